@@ -16,8 +16,18 @@ export interface Replica {
   close(): Promise<void>;
 }
 
-/** Opens one on that nats-server, or on the first of a cluster while that lives; it is closed after the test. */
+/** As {@link startReplica}; it is closed after the test. */
 export async function openReplica(
+  servers: string | string[],
+  ...file: Parameters<typeof entityFile> | []
+): Promise<Replica> {
+  const replica = await startReplica(servers, ...file);
+  onTestFinished(replica.close);
+  return replica;
+}
+
+/** Opens one on that nats-server, or on the first of a cluster while that lives. */
+export async function startReplica(
   servers: string | string[],
   ...file: Parameters<typeof entityFile> | []
 ): Promise<Replica> {
@@ -41,6 +51,5 @@ export async function openReplica(
     });
     return closing;
   };
-  onTestFinished(close);
   return { administration, connection: connectionString(port), port, lines, close };
 }

@@ -184,7 +184,7 @@ describe("a change", () => {
     expect(bodies.sort()).toEqual([1, 2, 3]);
     await administration.delete("to");
     await sender.sendMessages({ body: 4 });
-    const dead = connect(other.connection).createReceiver("from", { subQueueType: "transferDeadLetter" });
+    const dead = connect(other.connection).createReceiver("from", { subQueueType: "deadLetter" });
     expect(await dead.receiveMessages(1)).toMatchObject([{ body: 4, deadLetterReason: "ForwardingTargetNotFound" }]);
   });
 

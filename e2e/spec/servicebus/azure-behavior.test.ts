@@ -1,5 +1,6 @@
 // Details that Microsoft's own tests and documentation state about Azure, seen through the JavaScript SDK.
 import { randomUUID } from "node:crypto";
+import { encodeMessage, fields } from "@amqp/codec10";
 import {
   type CreateQueueOptions,
   ServiceBusAdministrationClient,
@@ -11,7 +12,8 @@ import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
-import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { Transactor } from "../../harness/transactor.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -102,12 +104,15 @@ describe("a message", () => {
     expect((await next(dead)).deliveryCount).toBe(0);
   });
 
-  it("that cannot be forwarded stays in the transfer dead-letter queue, until its entity is deleted", async () => {
+  it("that is sent via a queue and cannot be delivered stays in the transfer dead-letter queue, until its entity is deleted", async () => {
     const [disabled, other] = [await open({ status: "SendDisabled" }), await open()];
-    const { name, sender } = await open({ forwardTo: disabled.name, forwardDeadLetteredMessagesTo: other.name });
+    const { name } = await open({ forwardDeadLetteredMessagesTo: other.name });
     const transfer = client.createReceiver(name, { subQueueType: "transferDeadLetter" });
     expect(await transfer.peekMessages(1)).toEqual([]);
-    await sender.sendMessages([{ body: 1 }, { body: 2 }]);
+    const own = await Transactor.connect(port, putToken(port));
+    const via = await own.sender(name, fields({ "com.microsoft:transfer-destination-address": disabled.name }));
+    for (const text of ["1", "2"]) await own.sendOctets(via, encodeMessage({ body: Buffer.from(text) }));
+    own.destroy();
     await transfer.completeMessage(await next(transfer));
     expect(await admin.getQueueRuntimeProperties(name)).toMatchObject({
       transferDeadLetterMessageCount: 1,

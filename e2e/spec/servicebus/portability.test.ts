@@ -215,9 +215,9 @@ describe("a dead letter", () => {
       forwardTo: "circle",
     });
     await client.createSender("circle").sendMessages({ body: 1 });
-    expect(
-      (await receiveOne(client.createReceiver("circle", { subQueueType: "transferDeadLetter" }))).deadLetterReason,
-    ).toBe("MaxTransferHopCountExceeded");
+    expect((await receiveOne(client.createReceiver("circle", { subQueueType: "deadLetter" }))).deadLetterReason).toBe(
+      "MaxTransferHopCountExceeded",
+    );
     await admin.createTopic("echo");
     for (const name of "abcde") await admin.createSubscription("echo", name, { forwardTo: "echo" });
     await expect(admin.createSubscription("echo", "f", { forwardTo: "echo" })).rejects.toThrow("in a circle");
@@ -249,7 +249,7 @@ describe("the Standard tier", () => {
       error: { condition: "amqp:resource-limit-exceeded" },
     });
     expect((await own.discharge(refused)).type).toBe("rejected");
-    await expect.poll(() => countsOn("amqp-sb.wide$s19.m.active")).toEqual([100]);
+    expect(await countsOn("amqp-sb.wide$s19.m.active")).toEqual([100]);
     expect((await client.createReceiver("wide", "s0").peekMessages(200)).map(({ body }) => body)).toEqual(bodies);
   });
 

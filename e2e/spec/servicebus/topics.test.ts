@@ -9,13 +9,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { openBus } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
-import {
-  connect,
-  connectionString,
-  type QueueEntry,
-  ruleNames,
-  startNamespace,
-} from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, ruleNames, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 const WAIT = { maxWaitTimeInMs: 20_000 };
 
@@ -43,7 +37,6 @@ beforeAll(async () => {
     { Name: "failing", Subscriptions: [{ Name: "all" }, { Name: "failing", Rules: [failing] }] },
     { Name: "managed", Subscriptions: [{ Name: "one" }] },
     { Name: "typed", Subscriptions: [{ Name: "one" }] },
-    { Name: "round", Subscriptions: [{ Name: "one", Properties: { ForwardTo: "ring-1" } }] },
     { Name: "later", Subscriptions: [{ Name: "one" }] },
     { Name: "wide", Subscriptions: [{ Name: "one" }, { Name: "two" }] },
     { Name: "busy", Subscriptions: [{ Name: "all" }, { Name: "large", Rules: [sql("large", "amount > 0")] }] },
@@ -51,13 +44,7 @@ beforeAll(async () => {
   const first = { Name: "first", Properties: { ForwardTo: "second" } };
   const second = { Name: "second", Properties: { ForwardTo: "chained" } };
   const window = { RequiresDuplicateDetection: true, DuplicateDetectionHistoryTimeWindow: "PT1M" };
-  const ring = (Name: string, ForwardDeadLetteredMessagesTo: string): QueueEntry => ({
-    Name,
-    Properties: { RequiresSession: true, ForwardDeadLetteredMessagesTo },
-  });
   const queues = [
-    ring("ring-1", "ring-2"),
-    ring("ring-2", "ring-1"),
     { Name: "target" },
     first,
     second,
@@ -253,12 +240,6 @@ describe("a queue", () => {
     await send("first", ...[1, 2, 3].map((body) => ({ body })));
     expect((await drain("chained")).map(({ body }) => body)).toEqual([1, 2, 3]);
     await expect(client.createReceiver("first").receiveMessages(1)).rejects.toThrow("forwards its messages");
-  });
-
-  it("keeps a dead letter that was forwarded four times", async () => {
-    await send("round", { body: "without a session" });
-    const letters = client.createReceiver("ring-2", { subQueueType: "deadLetter" });
-    expect(await letters.peekMessages(1)).toMatchObject([{ deadLetterReason: "Session ID is null" }]);
   });
 
   it("takes a message once where it detects duplicates", async () => {

@@ -2,6 +2,7 @@
 // XML. All replicas see a change at once, and links that are open follow it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { SelectorError } from "@amqp/selector";
+import { atMost } from "../util/at-most.ts";
 import { appliesTo, lacksRight, type Right } from "./auth/sas.ts";
 import {
   inNamespace,
@@ -143,6 +144,8 @@ export interface ServiceBusAdministration {
 
 /** A write is retried when someone else changes the same entity. */
 const MAX_WRITE_ATTEMPTS = 100;
+/** An update is answered after this time, although stored messages are still being forwarded. */
+const FORWARD_TIMEOUT_MS = 10_000;
 /** A probe fails if JetStream has not stored its message by then. */
 const PROBE_TIMEOUT_MS = 2_000;
 /** The largest message of Azure's Premium tier. */
@@ -294,7 +297,7 @@ export class Administration implements ServiceBusAdministration {
     properties: Properties,
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity> {
-    const { records, exchanges } = this.#shared;
+    const { records, entities, exchanges } = this.#shared;
     return await this.#checked(async () => {
       for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await this.#find(path);
@@ -303,6 +306,12 @@ export class Administration implements ServiceBusAdministration {
         await this.#checkTargets(record);
         if (!(await records.write(record, present))) continue;
         if (record.kind === "topic") await exchanges.follow();
+        // Later sends should not overtake the messages that a new ForwardTo moves.
+        const { queue } = entities.find(this.#pathOf(path)) ?? {};
+        await atMost(
+          FORWARD_TIMEOUT_MS,
+          Promise.all([queue, queue?.deadLetters].map((each) => each?.forwarding.settled)),
+        );
         return this.#toAdministered(record);
       }
       throw busy(path);

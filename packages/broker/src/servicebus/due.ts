@@ -6,7 +6,7 @@ import type { Pull, PulledMessage, PullSink } from "../core/ports/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { TaskStatus, untilDone } from "../util/background.ts";
 import { type Backoff, backoffMs } from "../util/retry.ts";
-import type { Target } from "./entities/target.ts";
+import { routed, type Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
@@ -127,9 +127,7 @@ export class DueMessages implements PullSink {
       for (const [index, message] of turn.entries()) {
         const messages = plans[index];
         if (messages === undefined) continue;
-        // Writes are stored in the order of the calls, so only a message that needs several batches is awaited.
         sending.push(this.#send(message, messages).catch((error: unknown) => this.#failed(message, error)));
-        if (messages.length > this.#store.maxBatchMessages) await sending.at(-1);
       }
       await Promise.all(sending);
       this.#refill();
@@ -165,15 +163,14 @@ export class DueMessages implements PullSink {
     const intent = await this.#records.writeIntent(sequence, 0, record, {});
     if (intent === undefined) throw new Error(CONTESTED_TEXT);
     const stored = await this.#store.getOrProveGone(sequence);
-    const copies = stored === undefined ? [] : target.copies(withId(readMessage(stored.payload)));
+    if (stored === undefined) return [];
+    const message = withId(readMessage(stored.payload));
+    const copies = routed((route) => target.copies(message, route));
     return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent)];
   }
 
   async #send({ sequence }: Waiting, messages: readonly NewMessage[]): Promise<void> {
-    // Nearly always one batch.
-    for (let from = 0, size = this.#store.maxBatchMessages; from < messages.length; from += size) {
-      if ((await this.#store.append(messages.slice(from, from + size))) === undefined) throw new Error(CONTESTED_TEXT);
-    }
+    if ((await this.#store.append(messages, { isOrdered: true })) === undefined) throw new Error(CONTESTED_TEXT);
     await this.#store.remove(sequence);
     await this.#records.remove(sequence);
     this.#status.succeeded();

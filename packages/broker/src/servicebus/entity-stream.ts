@@ -45,9 +45,9 @@ export class EntityStream {
       await store.open();
       await store.consumers.repair();
       await openRecords(stream, store, options);
-      for (const queue of entities.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
+      await entities.startForwarding();
       await stream.#due.open();
-      stream.#timers = startMaintenance({ entities, idle, log: options.log });
+      stream.#timers = startMaintenance({ entities, idle, store, log: options.log });
       if (options.visits !== true) void stream.#expiry.run();
       return stream;
     } catch (error) {
@@ -72,6 +72,7 @@ export class EntityStream {
     this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
     this.#expiry = new Expiry(store, entities, log);
     store.admission.makeRoom = () => this.#expiry.sweep();
+    store.journal.isServed = (subject) => entities.serves(subject);
     const stalls = new Stalls();
     this.#alarms = [
       new AlarmWatch("queue-stalled", log, () => stalls.find(store.isConnected ? store.receivers : [])),
@@ -134,6 +135,10 @@ async function openRecords(
     settle: (request) => settleHere(entities, request),
   });
   await records.open();
+  // Before any send, which must not overtake a write that a crash has interrupted. Maintenance repeats it after a failure.
+  await store.journal
+    .recover(0)
+    .catch((error: unknown) => log.warn({ err: error }, "the copies of a large write are stored later"));
   const { ending } = records;
   if (ending.length > 0) await finishDeletion(ending, records, store);
   await namespaces.start(options.tenant === undefined);

@@ -15,7 +15,7 @@ import type { EntityRecords } from "./entities/records.ts";
 import { copiesOf } from "./entities/target.ts";
 import { readMessage, withId, withSubject } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
-import { marked, marksOf, toMark } from "./nats/marks.ts";
+import { marksOf, toMark } from "./nats/marks.ts";
 import type { Store } from "./nats/store.ts";
 
 export interface TopicExchangesOptions {
@@ -143,13 +143,9 @@ export class TopicExchanges implements Subscriber {
       log.warn({ exchange, octets: octets.length }, "a message was dropped: it is too large for its topic");
       return undefined;
     }
-    const copies = copiesOf(target, message, this.#options.store.maxBatchMessages);
-    if (copies.length === 0) return undefined;
     // With the time, because a stream that has lost data assigns sequences again.
-    return {
-      delivery,
-      copies: marked(copies, toMark(`${this.#options.store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS)),
-    };
+    const copies = copiesOf(target, message, toMark(`${store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS));
+    return copies.length === 0 ? undefined : { delivery, copies };
   }
 
   /** Copies all that wait, in order. */

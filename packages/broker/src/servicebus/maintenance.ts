@@ -1,18 +1,22 @@
-// Periodic background work: binds exchanges declared on other replicas, recovers stranded messages and deletes idle entities.
+// Periodic background work: binds exchanges declared on other replicas, finishes large writes, recovers stranded messages and deletes idle entities.
 import { TaskStatus } from "../util/background.ts";
 import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";
 
 const RECOVERY_INTERVAL_MS = 30_000;
+/** Also the time after which a large write that makes no progress is taken over. */
+const JOURNAL_INTERVAL_MS = 2_500;
 
 /** Returns the timers, which the caller clears on close. */
 export function startMaintenance({
   entities,
   idle,
+  store,
   log,
-}: Pick<Shared, "entities" | "idle" | "log">): readonly NodeJS.Timeout[] {
+}: Pick<Shared, "entities" | "idle" | "store" | "log">): readonly NodeJS.Timeout[] {
   const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
+  const journal = new TaskStatus({ name: "servicebus-journal", failure: "a large write was not finished", log });
   const recovery = { name: "servicebus-recovery", failure: "the check for skipped messages failed", log };
   // One status per queue, so that healthy queues do not hide one that keeps failing.
   const recoveries = new WeakMap<Queue, TaskStatus>();
@@ -23,7 +27,11 @@ export function startMaintenance({
       await report(status, queue.recover());
     }
   };
-  return [every(RECOVERY_INTERVAL_MS, recover), every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()))];
+  return [
+    every(RECOVERY_INTERVAL_MS, recover),
+    every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep())),
+    every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS))),
+  ];
 }
 
 export function followExchanges({ exchanges, log }: Shared): NodeJS.Timeout {
@@ -44,8 +52,11 @@ function report(status: TaskStatus, work: Promise<void>): Promise<void> {
 
 /** Runs never overlap. */
 function every(intervalMs: number, work: () => Promise<void>): NodeJS.Timeout {
-  let latest = Promise.resolve();
+  let running: Promise<void> | undefined;
   return setInterval(() => {
-    latest = latest.then(work);
+    if (running !== undefined) return;
+    running = work().finally(() => {
+      running = undefined;
+    });
   }, intervalMs).unref();
 }

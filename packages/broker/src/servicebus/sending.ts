@@ -2,7 +2,6 @@
 import { ErrorCondition, type Message, textOf } from "@amqp/codec10";
 import { copiesOf, type Target } from "./entities/target.ts";
 import { Topic } from "./entities/topic.ts";
-import type { Write } from "./links/transactions.ts";
 import { scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marksOf } from "./nats/marks.ts";
@@ -12,26 +11,25 @@ import { toScheduled } from "./queue/schedule.ts";
 /** Azure's quota for all properties of a message. */
 const MAX_TIER_PROPERTY_BYTES = 65_536;
 
-/** A client's message and its stored copies, one per destination queue. */
+/** A message that a client sends to a queue or topic. */
 export interface SentMessage {
+  readonly target: Target;
   readonly message: Message;
-  readonly copies: readonly NewMessage[];
+  /** Set if it is enqueued later: the message as it is stored until then. */
+  readonly scheduled?: readonly NewMessage[];
 }
 
 /** @throws CodecError */
-export function toSent(target: Target, octets: Uint8Array, maxBatchMessages: number): SentMessage {
+export function toSent(target: Target, octets: Uint8Array): SentMessage {
   const message = toStored(octets);
   const at = scheduledTime(message);
   const isDue = at === undefined || at <= Date.now();
-  return { message, copies: isDue ? copiesOf(target, message, maxBatchMessages) : toScheduled(target, message, at) };
+  return isDue ? { target, message } : { target, message, scheduled: toScheduled(target, message, at) };
 }
 
-/** A message of a transaction: the form in which due.ts would copy it, and its copies. */
-export function toWrite(target: Target, { message, copies }: SentMessage): Write {
-  const [first] = copies;
-  if (first?.subject.startsWith(target.scheduled) === true) return { ...first, copies };
-  const mark = target.duplicates?.idOf(message);
-  return { subject: target.due, payload: message.octets, ...(mark && { marks: [mark] }), copies };
+/** The copies to store, by the rules and the forwarding that apply now. */
+export function toCopies({ target, message, scheduled }: SentMessage): readonly NewMessage[] {
+  return scheduled ?? copiesOf(target, message);
 }
 
 /** The error for the first message that the entity, or the chosen tier of Azure, does not take. */
@@ -61,22 +59,22 @@ function checkProperties(target: Target, message: Message): string | undefined {
   return binary && `Azure's topics take no binary property: send '${textOf(binary[0])}' as a string`;
 }
 
-/** Splits the copies into atomic batches, keeping those of one message together. */
+/** Splits the copies of each message into atomic writes, keeping those of one message together. */
 export function toBatches(
-  messages: readonly SentMessage[],
+  messages: readonly (readonly NewMessage[])[],
   maxBatchMessages: number,
 ): readonly (readonly NewMessage[])[] {
   const parts: (readonly NewMessage[])[] = [];
   let part: NewMessage[] = [];
   let size = 0;
-  for (const { copies } of messages) {
+  for (const copies of messages) {
     const count = copies.length + marksOf(copies).length;
     if (size + count > maxBatchMessages) {
       parts.push(part);
       [part, size] = [[], 0];
     }
-    part.push(...copies);
+    for (const copy of copies) part.push(copy);
     size += count;
   }
-  return [...parts, part];
+  return [...parts, part].filter(({ length }) => length > 0);
 }

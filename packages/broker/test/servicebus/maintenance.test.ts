@@ -13,11 +13,18 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   const log = { debug: vi.fn(), warn: vi.fn() };
   const healthy = { name: "healthy", recover: vi.fn(() => Promise.resolve()) };
   const entities = { queues: [{ name: "broken", recover: fail }, healthy] };
-  const shared = { entities, exchanges: { followChanges: fail }, idle: { sweep: fail }, log } as unknown as Shared;
+  const store = { journal: { recover: fail } };
+  const shared = {
+    entities,
+    store,
+    exchanges: { followChanges: fail },
+    idle: { sweep: fail },
+    log,
+  } as unknown as Shared;
   startMaintenance(shared);
   followExchanges(shared);
   await vi.advanceTimersByTimeAsync(30_000);
-  expect(log.warn).not.toHaveBeenCalled();
+  expect(log.warn.mock.calls.map(([{ task }]) => task)).toEqual(["servicebus-journal"]);
   await vi.advanceTimersByTimeAsync(90_000);
   expect(healthy.recover).toHaveBeenCalledTimes(4);
   expect(log.warn).toHaveBeenCalledWith(

@@ -2,10 +2,9 @@
 // to open links, and a deletion ends them.
 import { ErrorCondition } from "@amqp/codec10";
 import { toSelects } from "../../amqp10/links/filters.ts";
-import { Duplicates } from "../queue/duplicates.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
-import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenOf, withoutNamespace } from "./addresses.ts";
+import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenIn, tokenOf, withoutNamespace } from "./addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "./description.ts";
 import { Keepers } from "./keepers.ts";
 import { EntityLinks } from "./links.ts";
@@ -63,6 +62,8 @@ export class Entities {
   readonly #byToken: Map<string, Node | undefined> = new Map();
   /** Rises when stored messages may expire earlier than before. */
   expiryVersion: number = 0;
+  /** False while the records are loaded at the start. */
+  #isForwarding: boolean = false;
 
   constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
     this.#records = records;
@@ -96,6 +97,27 @@ export class Entities {
     return this.#byToken.get(token);
   }
 
+  /** Whether the subject belongs to an entity or one of its dead-letter queues. */
+  serves(subject: string): boolean {
+    const token = tokenIn(this.#context.store.root, subject);
+    // A subscription may be called "dlq".
+    return this.#byToken.has(token) || this.#byToken.has(token.replace(/\$dlq(\$transfer)?$/, ""));
+  }
+
+  /** Forwards the stored messages of all entities that forward, and from now on whenever their target returns. */
+  async startForwarding(): Promise<void> {
+    this.#isForwarding = true;
+    for (const queue of this.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
+  }
+
+  #resumeForwardingTo(path: string): void {
+    for (const { queue } of this.#entities.values()) {
+      if (queue?.options.forwardTo === path) queue.runInBackground(queue.forwarding.forwardAll());
+      if (queue?.options.forwardDeadLettersTo === path && queue.deadLetters !== undefined)
+        queue.runInBackground(queue.deadLetters.forwarding.forwardAll());
+    }
+  }
+
   findDue(subject: string): Target | undefined {
     return this.#due.get(subject);
   }
@@ -109,6 +131,7 @@ export class Entities {
   update(path: string): void {
     const record = this.#records.get(path);
     const present = this.#entities.get(path);
+    const wasAway = this.#findEnabled(path) === undefined;
     if (present === undefined) {
       if (record !== undefined) this.#add(path, record);
     } else if (record === undefined) this.#remove(path, present);
@@ -118,6 +141,7 @@ export class Entities {
     } else if (present.record !== record) this.#change(present, record);
     // Their messages live no longer than their topic says.
     if (record?.kind === "topic") for (const each of this.#records.subscriptions(path)) this.#limit(each);
+    if (this.#isForwarding && wasAway && this.#findEnabled(path) !== undefined) this.#resumeForwardingTo(path);
   }
 
   /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
@@ -269,12 +293,8 @@ export class Entities {
 
   #toTopic(path: string, record: EntityRecord): Entity {
     const settings = { options: readOptions(record) };
-    const subject = `${this.#context.store.root}.${tokenOf(path)}`;
     const { store } = this.#context;
-    const duplicates =
-      settings.options.duplicateWindow === undefined ? undefined : new Duplicates(`${subject}.d`, settings);
-    const limit = (): number => Math.min(store.maxMessageSize, settings.options.maxMessageSize);
-    const target = new Topic(withoutNamespace(record.path), subject, duplicates, this.#of(path), limit);
+    const target = new Topic(withoutNamespace(record.path), tokenOf(path), settings, this.#of(path), store);
     const links = new EntityLinks();
     return { record, settings, links, nodes: new Map([[path, { settings, links, target }]]), due: target };
   }

@@ -3,15 +3,15 @@ import { errorOf, type Link } from "@amqp/engine10";
 import type { Right } from "../auth/sas.ts";
 
 export class EntityLinks {
-  readonly #links: Map<Link, Right> = new Map<Link, Right>();
+  readonly #links: Map<Link, Right | undefined> = new Map();
   /** Detached links are pruned when the map reaches this size. */
   #limit = 16;
   /** The latest use since the last call of {@link usedAt}, by the monotonic clock. */
   #touchedAt: number | undefined;
   #usedAt: number | undefined;
 
-  /** @param right what its client does with the entity */
-  add(link: Link, right: Right): void {
+  /** @param right what its client does with the entity; undefined if only a deletion ends the link */
+  add(link: Link, right: Right | undefined): void {
     this.#links.set(link, right);
     this.touch();
     if (this.#links.size < this.#limit) return;

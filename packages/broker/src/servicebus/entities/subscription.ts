@@ -6,7 +6,7 @@ import { type NewMessage, TooLargeError } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import { azureRefusalOf, compileRule, type Rule, type RuleDescription } from "./rule.ts";
-import type { Target } from "./target.ts";
+import type { Route, Target } from "./target.ts";
 
 export interface MatchedRule extends Rule {
   /** Set if the filter has failed for the message. */
@@ -48,20 +48,20 @@ export class Subscription {
   }
 
   /** The copies to store for a message that is sent to the topic, and matches these rules. */
-  copies(message: Message, matching: readonly MatchedRule[], hops: number): readonly NewMessage[] {
+  copies(message: Message, matching: readonly MatchedRule[], route: Route): readonly NewMessage[] {
     if (this.#selects?.(message) === false) return [];
-    const changed = matching.flatMap((rule) => this.#changed(message, rule, hops));
+    const changed = matching.flatMap((rule) => this.#changed(message, rule, route));
     const isTakenAsItIs = matching.some(({ act, filterError }) => act === undefined && filterError === undefined);
-    return isTakenAsItIs ? [...this.#target.copies(message, hops), ...changed] : changed;
+    return isTakenAsItIs ? [...this.#target.copies(message, route), ...changed] : changed;
   }
 
-  #changed(message: Message, { act, filterError, description }: MatchedRule, hops: number): readonly NewMessage[] {
+  #changed(message: Message, { act, filterError, description }: MatchedRule, route: Route): readonly NewMessage[] {
     const failed = (letter: Message, reason: string, error: unknown): readonly NewMessage[] =>
       this.#deadLetter(
         letter,
         reason,
         `${error instanceof Error ? error.message : String(error)} (rule '${description.name}')`,
-        hops,
+        route,
       );
     if (filterError !== undefined) return failed(message, "FilterException", filterError);
     if (act === undefined) return [];
@@ -69,20 +69,19 @@ export class Subscription {
       const { changed, error } = act(message);
       const { length } = changed.octets;
       if (length > this.#store.largest) throw new TooLargeError(length, this.#store.largest);
-      return error === undefined ? this.#target.copies(changed, hops) : failed(changed, "RuleActionException", error);
+      return error === undefined ? this.#target.copies(changed, route) : failed(changed, "RuleActionException", error);
     } catch (error) {
       return failed(message, "RuleActionException", error);
     }
   }
 
-  #deadLetter(message: Message, reason: string, text: string, hops: number): readonly NewMessage[] {
+  #deadLetter(message: Message, reason: string, text: string, route: Route): readonly NewMessage[] {
     if (!this.#queue.options.deadLetterFailed) return [];
     const letter = withProperties(message, [["DeadLetterSource", "FilteringEngine"]]);
     return this.#queue.forwarding.undeliverable(
       letter.octets.length > this.#store.largest ? message : letter,
-      reason,
-      text,
-      hops,
+      { reason, description: text },
+      route,
     );
   }
 }

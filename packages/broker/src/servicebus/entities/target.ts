@@ -1,33 +1,57 @@
 // A queue or topic, as the destination of sends and of forwarding.
 import type { Message } from "@amqp/codec10";
-import type { NewMessage } from "../nats/batches.ts";
-import { marked, marksOf } from "../nats/marks.ts";
-import type { Duplicates } from "../queue/duplicates.ts";
+import type { ClaimRoom, NewMessage } from "../nats/batches.ts";
+import { marked } from "../nats/marks.ts";
+import type { EntityOptions } from "./description.ts";
 
 export interface Target {
   readonly name: string;
+  readonly options: EntityOptions;
   /** Octets of the largest message that a client may send there. */
   readonly maxMessageSize: number;
   /** Undefined where a message may come twice. */
-  readonly duplicates: Duplicates | undefined;
+  readonly duplicates: { idOf(message: Message): NewMessage } | undefined;
   /** The subject prefix of scheduled messages. */
   readonly scheduled: string;
   /** Where JetStream publishes them when their time has come. */
   readonly due: string;
-  /**
-   * The message as it is stored: once for each queue that gets it. `hops`: how often it was forwarded before; where it was, it may
-   * be a duplicate here.
-   */
-  copies(message: Message, hops?: number): readonly NewMessage[];
+  /** The name of the queue through which a client sends, if any. */
+  readonly via?: string;
+  /** The message as it is stored: once for each queue that gets it. If it was forwarded here, it may be a duplicate. */
+  copies(message: Message, route?: Route): readonly NewMessage[];
   /** Returns the reason if a client may not send this message. */
   refuses(message: Message): string | undefined;
 }
 
-/** The copies to store for a message from outside, with the mark for duplicate detection. */
-export function copiesOf(target: Target, message: Message, maxBatchMessages: number): readonly NewMessage[] {
-  const copies = target.copies(message);
-  // If the copies and two more marks exceed one batch, the message is stored as due, and due.ts makes the copies.
-  const isLarge = copies.length + marksOf(copies).length > maxBatchMessages - 2;
-  const stored = isLarge ? [{ subject: target.due, payload: message.octets }] : copies;
-  return marked(stored, target.duplicates?.idOf(message));
+/** A message's way from entity to entity. */
+export interface Route {
+  /** How often it was forwarded before. */
+  readonly hops: number;
+  readonly claimRoom: ClaimRoom;
+  /** Called if a copy stays in a dead-letter queue because it may not be forwarded once more. */
+  readonly onHopLimit?: () => void;
+}
+
+/** The route of a message that ignores the sizes of its targets. */
+export const UNLIMITED_ROUTE: Route = { hops: 0, claimRoom: () => true };
+
+/** Makes the copies of one message. If it is forwarded, the store makes them anew when it finds a target full. */
+export function routed(copy: (route: Route) => readonly NewMessage[]): readonly NewMessage[] {
+  let isForwarded = false;
+  const claimRoom = (): boolean => {
+    isForwarded = true;
+    return true;
+  };
+  const copies = copy({ hops: 0, claimRoom });
+  if (!isForwarded) return copies;
+  const tagged = (all: readonly NewMessage[]): readonly NewMessage[] => all.map((each) => ({ ...each, reroute }));
+  const reroute = (claimRoom: ClaimRoom): readonly NewMessage[] => tagged(copy({ hops: 0, claimRoom }));
+  return tagged(copies);
+}
+
+/** The copies to store for a message from outside, with the mark for duplicate detection and the caller's own `mark`. */
+export function copiesOf(target: Target, message: Message, mark?: NewMessage): readonly NewMessage[] {
+  // A message that is sent via a queue gets its mark on arrival, like a forwarded one.
+  const id = target.via === undefined ? target.duplicates?.idOf(message) : undefined;
+  return routed((route) => marked(marked(target.copies(message, route), id), mark));
 }

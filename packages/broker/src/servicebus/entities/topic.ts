@@ -1,36 +1,45 @@
 // A topic: each of its subscriptions is a queue that gets copies of the messages that its rules take. They are copied when a
-// message is sent, all in one atomic batch, so that what does not match is nowhere counted or seen.
+// message is sent, all in one atomic write, so that what does not match is nowhere counted or seen.
 import type { Message } from "@amqp/codec10";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
-import type { Duplicates } from "../queue/duplicates.ts";
+import type { Store } from "../nats/store.ts";
+import { Duplicates } from "../queue/duplicates.ts";
+import type { EntityOptions } from "./description.ts";
 import type { Subscriptions } from "./subscriptions.ts";
-import type { Target } from "./target.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
 export class Topic implements Target {
   readonly name: string;
   readonly subject: string;
   readonly duplicates: Duplicates | undefined;
+  readonly #settings: { readonly options: EntityOptions };
   readonly #subscriptions: Subscriptions;
-  readonly #limit: () => number;
+  readonly #store: Store;
 
-  /** @param limit octets of the largest message, which may change */
+  /** The options in `settings` may be replaced at any time. */
   constructor(
     name: string,
-    subject: string,
-    duplicates: Duplicates | undefined,
+    token: string,
+    settings: { readonly options: EntityOptions },
     subscriptions: Subscriptions,
-    limit: () => number,
+    store: Store,
   ) {
     this.name = name;
-    this.subject = subject;
-    this.duplicates = duplicates;
+    this.subject = `${store.root}.${token}`;
+    const detects = settings.options.duplicateWindow !== undefined;
+    this.duplicates = detects ? new Duplicates(`${this.subject}.d`, settings) : undefined;
+    this.#settings = settings;
     this.#subscriptions = subscriptions;
-    this.#limit = limit;
+    this.#store = store;
+  }
+
+  get options(): EntityOptions {
+    return this.#settings.options;
   }
 
   get maxMessageSize(): number {
-    return this.#limit();
+    return Math.min(this.#store.maxMessageSize, this.options.maxMessageSize);
   }
 
   get scheduled(): string {
@@ -41,11 +50,11 @@ export class Topic implements Target {
     return `${this.subject}.m.due`;
   }
 
-  copies(message: Message, hops = 0): readonly NewMessage[] {
+  copies(message: Message, route: Route = UNLIMITED_ROUTE): readonly NewMessage[] {
     const copies = [...this.#subscriptions.match(message)].flatMap(([subscription, rules]) =>
-      subscription.copies(message, rules, hops),
+      subscription.copies(message, rules, route),
     );
-    return hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
+    return route.hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
   }
 
   refuses(): undefined {}

@@ -55,6 +55,7 @@ import {
 import { Publisher } from "./publisher.ts";
 import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
 import { type EntityTransactions, inEither } from "./transactions.ts";
+import { sentVia } from "./via.ts";
 
 export interface Shared {
   readonly namespaces: Namespaces;
@@ -261,12 +262,15 @@ export class ServiceBusConnection implements ConnectionNodes {
     node.links.add(link, "Manage");
   }
 
-  /** With cross-entity transactions, Azure lets a client receive only from the entity that it used first. */
-  #spansEntities(link: Receiver | Sender, path: string): boolean {
+  /**
+   * With cross-entity transactions, Azure sends via the queue or topic that a client used first, and lets it receive only from that
+   * one. For other clients, this is the link's own `path`.
+   */
+  #firstEntityOf(link: Receiver | Sender, path: string): string {
     const first = this.#transactional.get(link.session);
-    if (first === undefined || !this.#usesTokens || this.#shared.store.tier === undefined) return false;
+    if (first === undefined || !this.#usesTokens) return path;
     first.entity ??= topLevelOf(path);
-    return !link.role && first.entity !== topLevelOf(path);
+    return first.entity;
   }
 
   #attachSubscription(link: Receiver | Sender, path: string, appliesSelector: boolean): void {
@@ -320,12 +324,12 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
   }
 
-  /** `isVia`: the entity is the final destination of a send-via link. `appliesSelector`: it was created with the link's selector. */
+  /** `via`: the entity is the destination of a link to that one. `appliesSelector`: it was created with the link's selector. */
   #attachEntity(
     link: Receiver | Sender,
     node: Node,
     path: string,
-    { isVia = false, appliesSelector = false } = {},
+    { via, appliesSelector = false }: { readonly via?: string; readonly appliesSelector?: boolean } = {},
   ): void {
     const { target, settings, links } = node;
     const right = link.role ? "Send" : "Listen";
@@ -334,19 +338,28 @@ export class ServiceBusConnection implements ConnectionNodes {
       link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
       return;
     }
-    if (!allows(settings.options.status, right)) {
+    const destination = link.role && via === undefined ? destinationOf(link) : undefined;
+    const through = via ?? this.#firstEntityOf(link, path);
+    // A topic has no transfer dead-letter queue.
+    const first = link.role && destination === undefined && through !== path ? this.#find(through) : undefined;
+    const transfer = first?.target && first.queue;
+    if (transfer === undefined && !allows(settings.options.status, right)) {
       link.refuse(errorOf(DISABLED, disabled(path, settings.options.status)));
       return;
     }
     this.#authorizations.guard(link, path, right);
-    links.add(link, right);
-    if (this.#spansEntities(link, path)) refuse(link, SPANS_ENTITIES);
-    else if (link.role) {
-      const destination = isVia ? undefined : destinationOf(link);
-      if (destination !== undefined) this.#attachVia(link, destination);
-      else if (target === undefined) refuse(link, `nobody can send to '${path}': send to its queue or topic`);
-      else this.#attachPublisher(link, target, links);
-    } else this.#attachReceiving(link, node, path, appliesSelector);
+    links.add(link, transfer === undefined ? right : undefined);
+    if (transfer !== undefined && via === undefined) first?.links.add(link, undefined);
+    if (!link.role) {
+      const spansEntities = this.#shared.store.tier !== undefined && topLevelOf(through) !== topLevelOf(path);
+      if (spansEntities) refuse(link, SPANS_ENTITIES);
+      else this.#attachReceiving(link, node, path, appliesSelector);
+    } else if (destination !== undefined) this.#attachVia(link, path, destination);
+    else if (target === undefined) refuse(link, `nobody can send to '${path}': send to its queue or topic`);
+    else {
+      const own = inNamespace(this.#authorizations.namespace ?? "", path);
+      this.#attachPublisher(link, transfer === undefined ? target : sentVia(transfer, target, own), links);
+    }
   }
 
   #attachReceiving(link: Sender, { queue, sessions, links }: Node, path: string, appliesSelector: boolean): void {
@@ -377,14 +390,10 @@ export class ServiceBusConnection implements ConnectionNodes {
     return this.#isPremium && isQueue && hasSelector(filter) && sessionFilter(link.peer?.source) === undefined;
   }
 
-  /**
-   * Send-via: a client sends through another entity in order to settle that entity's messages in the same transaction. Here
-   * a transaction may span any entities, so messages go directly to their destination.
-   */
-  #attachVia(link: Receiver, path: string): void {
+  #attachVia(link: Receiver, via: string, path: string): void {
     const node = this.#find(path);
     if (node === undefined) link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
-    else this.#attachEntity(link, node, path, { isVia: true });
+    else this.#attachEntity(link, node, path, { via });
   }
 
   #attachPublisher(link: Receiver, target: Target, links: EntityLinks): void {

@@ -11,7 +11,7 @@ import type { Target } from "../entities/target.ts";
 import { messagesOf } from "../message.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
-import { refusalOf, type SentMessage, toBatches, toSent, toWrite } from "../sending.ts";
+import { refusalOf, type SentMessage, toBatches, toCopies, toSent } from "../sending.ts";
 import { type EntityTransactions, enlist } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
@@ -76,9 +76,7 @@ export class Publisher implements IncomingLink {
     }
     let messages: readonly SentMessage[];
     try {
-      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) =>
-        toSent(this.#target, octets, this.#store.maxBatchMessages),
-      );
+      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) => toSent(this.#target, octets));
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
@@ -89,10 +87,14 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, refused);
       return;
     }
-    const copies = messages.flatMap((sent) => sent.copies);
+    const { state } = delivery;
+    const isTransactional = state?.type === "transactional-state";
+    // The messages of a transaction are routed at its commit.
+    const routed = isTransactional ? [] : messages.map(toCopies);
+    const copies = routed.flat();
     const { traffic } = this.#connection;
     traffic.received += messages.length;
-    traffic[copies.length === 0 ? "unroutableDropped" : "routed"] += messages.length;
+    traffic[copies.length === 0 && !isTransactional ? "unroutableDropped" : "routed"] += messages.length;
     if (!delivery.settled) traffic.receivedConfirm += messages.length;
     const [first] = copies;
     const maxBytes = this.#target.maxMessageSize;
@@ -101,20 +103,21 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, "a batch without messages"));
     } else if (large !== undefined) {
       this.#rejectLarge(delivery, large.message.octets.length, maxBytes);
-    } else if (delivery.state?.type === "transactional-state") {
-      this.#publishInTransaction(delivery, delivery.state, messages);
+    } else if (isTransactional) {
+      this.#publishInTransaction(delivery, state, messages);
     } else if (first === undefined) {
       this.#confirms.settle(delivery, ACCEPTED); // no subscription matches
     } else if (
       copies.length === 1 &&
       first.headers === undefined &&
       first.marks === undefined &&
+      first.reroute === undefined &&
       this.#pendingBatches === 0
     ) {
       this.#store.publish(first.subject, first.payload, this.#confirms, this.#confirms.expect(delivery));
     } else {
       // Queue all batches in one tick, so that no other message comes between them.
-      const storing = toBatches(messages, this.#store.maxBatchMessages).map((part) =>
+      const storing = toBatches(routed, this.#store.maxBatchMessages).map((part) =>
         this.#store.append(part, { mayWait: true, isSend: true }),
       );
       this.#connection.finish(this.#confirmWhenStored(delivery, Promise.all(storing)));
@@ -136,8 +139,7 @@ export class Publisher implements IncomingLink {
   }
 
   #publishInTransaction(delivery: IncomingDelivery, state: TransactionalState, messages: readonly SentMessage[]): void {
-    const writes = messages.map((sent) => toWrite(this.#target, sent));
-    const error = enlist(this.#transactions, state, writes, this.#store);
+    const error = enlist(this.#transactions, state, messages, this.#store);
     if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
     else this.#confirms.reject(delivery, error);
   }

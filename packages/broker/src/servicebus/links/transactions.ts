@@ -9,14 +9,16 @@ import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import type { Session } from "../queue/sessions.ts";
+import type { SentMessage } from "../sending.ts";
 
-/** A message that is stored when its transaction commits. */
-export interface Write extends NewMessage {
+/** A session's state, or the cancellation of a scheduled message. */
+export interface StateWrite extends NewMessage {
   /** Set for a session's state: the client must still hold the session at the commit. */
   readonly session?: Session;
-  /** Set for a client's message. These are stored in its place, unless the commit leaves the copying to due.ts. */
-  readonly copies?: readonly NewMessage[];
 }
+
+/** What a transaction stores when it commits. */
+export type Write = SentMessage | StateWrite;
 
 export type EntityTransactions = Transactions<Write, HeldMessage>;
 
@@ -36,11 +38,15 @@ export function enlist(
   { tier }: Store,
 ): ErrorInput | undefined {
   for (const write of writes) {
-    const error = transactions.publish(state, write, write.payload.length);
+    const error = transactions.publish(
+      state,
+      write,
+      ("message" in write ? write.message.octets : write.payload).length,
+    );
     if (error !== undefined) return error;
   }
   if (tier === undefined) return undefined;
-  const sent = transactions.messagesOf(state.txnId).filter(({ copies }) => copies !== undefined);
+  const sent = transactions.messagesOf(state.txnId).filter((write) => "message" in write);
   return sent.length > MAX_TIER_MESSAGES ? TOO_MANY : undefined;
 }
 

@@ -1,9 +1,10 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
+// A forwarded copy for a full entity is routed anew instead of refused, so that it becomes a dead letter of its source.
 // NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RECORD_BYTES, type StreamSpace } from "../../nats/publish/space.ts";
 import { atMost } from "../../util/at-most.ts";
-import type { NewMessage } from "./batches.ts";
+import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 
 /** The part of an entity's limit that one measurement allows: each further gateway can overshoot by as much. */
@@ -55,43 +56,83 @@ export class SendAdmission {
     space.writers.add({ pendingBytes });
   }
 
-  /** Calls `store`, usually at once, or `refuse`. */
-  admit(messages: readonly NewMessage[], store: () => void, refuse: (error: unknown) => void): void {
-    if (this.#waiting === 0 && this.#tryAdmit(messages)) {
-      store();
-      return;
+  /**
+   * Calls `store`, usually at once, or `refuse`. If `store` returns a promise, later writes wait for it.
+   *
+   * @param isSend false for the broker's own write, which is never refused
+   */
+  admit(
+    messages: readonly NewMessage[],
+    isSend: boolean,
+    store: (admitted: readonly NewMessage[]) => Promise<unknown> | undefined,
+    refuse: (error: unknown) => void,
+  ): void {
+    let work: Promise<unknown> | undefined;
+    if (this.#waiting === 0 && this.#tryAdmit(messages, isSend)) work = store(messages);
+    else {
+      const arrivedAt = performance.now();
+      work = this.#last.then(() => this.#admitSlowly(messages, isSend, arrivedAt)).then(store);
     }
+    if (work === undefined) return;
     this.#waiting++;
-    const arrivedAt = performance.now();
-    this.#last = this.#last
-      .then(() => this.#admitSlowly(messages, arrivedAt))
-      .then(store)
-      .catch(refuse)
-      .then(() => void this.#waiting--);
+    this.#last = work.catch(refuse).then(() => void this.#waiting--);
   }
 
-  #tryAdmit(messages: readonly NewMessage[]): boolean {
-    const shares = this.#sharesOf(messages);
+  #tryAdmit(messages: readonly NewMessage[], isSend: boolean): boolean {
+    const shares = this.#sharesOf(messages, isSend);
     for (const [entity, bytes] of shares) if (!this.#isAllowed(entity, bytes)) return false;
-    if (this.#space.admit(storedBytes(messages), false) !== "admitted") return false;
+    if (this.#space.admit(storedBytes(messages), !isSend) !== "admitted" && isSend) return false;
     this.#count(shares);
     return true;
   }
 
-  async #admitSlowly(messages: readonly NewMessage[], arrivedAt: number): Promise<void> {
-    const shares = this.#sharesOf(messages);
-    for (const [entity, bytes] of shares) if (!this.#isAllowed(entity, bytes)) await this.#requireRoom(entity, bytes);
+  async #admitSlowly(
+    wanted: readonly NewMessage[],
+    isSend: boolean,
+    arrivedAt: number,
+  ): Promise<readonly NewMessage[]> {
+    const messages = await this.#fit(wanted, isSend);
     for (;;) {
-      const admission = this.#space.admit(storedBytes(messages), false);
-      if (admission === "admitted") break;
+      const admission = this.#space.admit(storedBytes(messages), !isSend);
+      if (admission === "admitted" || !isSend) break;
       // The client may have just made room, and does not retry this error.
       if (admission === "full" && this.#space.readAt > arrivedAt) throw streamFull(this.#space);
       await this.#space.read();
     }
-    this.#count(shares);
+    this.#count(this.#sharesOf(messages, isSend));
+    return messages;
   }
 
-  async #requireRoom(entity: SizedEntity, bytes: number): Promise<void> {
+  /** Routes forwarded messages anew until no further entity turns out to be full. @throws QuotaError */
+  async #fit(wanted: readonly NewMessage[], isSend: boolean): Promise<readonly NewMessage[]> {
+    /** The free bytes of the entities that were too small for their shares. */
+    const free = new Map<SizedEntity, number>();
+    for (let messages = wanted; ; messages = rerouted(wanted, this.#claimFrom(new Map(free)))) {
+      const { size } = free;
+      const shares = this.#sharesOf(messages, isSend);
+      for (const [entity, bytes] of shares) {
+        const left = free.has(entity) || this.#isAllowed(entity, bytes) ? bytes : await this.#freeBytes(entity, bytes);
+        if (left < bytes) free.set(entity, left);
+      }
+      if (free.size > size) continue;
+      for (const [entity, left] of free)
+        if (isSend && (shares.get(entity) ?? 0) > Math.max(0, left)) throw entityFull(entity, left);
+      return messages;
+    }
+  }
+
+  #claimFrom(free: Map<SizedEntity, number>): ClaimRoom {
+    return (subject, copies) => {
+      const entity = this.#entityOf(subject);
+      const [left, bytes] = entity === undefined ? [] : [free.get(entity), this.#sharesOf(copies, true).get(entity)];
+      if (entity === undefined || left === undefined || bytes === undefined) return true;
+      if (bytes <= left) free.set(entity, left - bytes);
+      return bytes <= left;
+    };
+  }
+
+  /** Measures the entity, unless it has just been found too full for `bytes`. */
+  async #freeBytes(entity: SizedEntity, bytes: number): Promise<number> {
     const maxBytes = entity.maxBytes();
     let known = this.#measurements.get(entity);
     if (known === undefined || known.bytes + bytes <= maxBytes || performance.now() > known.validUntil) {
@@ -107,10 +148,7 @@ export class SendAdmission {
       known = { bytes: size, validUntil: end + (end - start) * REMEASURE_PAUSE_FACTOR, admittedBytes: 0 };
       this.#measurements.set(entity, known);
     }
-    if (known.bytes + bytes <= maxBytes) return;
-    throw new QuotaError(
-      `'${entity.name}' holds ${known.bytes} of ${maxBytes} bytes: receive messages, or raise its MaxSizeInMegabytes`,
-    );
+    return maxBytes - known.bytes - known.admittedBytes;
   }
 
   #isAllowed(entity: SizedEntity, bytes: number): boolean {
@@ -129,15 +167,35 @@ export class SendAdmission {
     }
   }
 
-  /** The payload bytes for each entity. The token of a subscription or dead-letter queue is its entity's, `$` and more. */
-  #sharesOf(messages: readonly NewMessage[]): ReadonlyMap<SizedEntity, number> {
+  /** The payload bytes for each entity. Of the broker's own writes, only forwarded messages count. */
+  #sharesOf(messages: readonly NewMessage[], isSend: boolean): ReadonlyMap<SizedEntity, number> {
     const shares = new Map<SizedEntity, number>();
-    for (const { subject, payload } of messages) {
-      const entity = this.entities.get(MESSAGE_SUBJECT.exec(subject.slice(this.#root.length))?.[1] ?? "");
+    for (const { subject, payload, reroute } of messages) {
+      const entity = isSend || reroute !== undefined ? this.#entityOf(subject) : undefined;
       if (entity !== undefined) shares.set(entity, (shares.get(entity) ?? 0) + payload.length);
     }
     return shares;
   }
+
+  /** The token of a subscription or dead-letter queue is its entity's, `$` and more. */
+  #entityOf(subject: string): SizedEntity | undefined {
+    return this.entities.get(MESSAGE_SUBJECT.exec(subject.slice(this.#root.length))?.[1] ?? "");
+  }
+}
+
+function rerouted(messages: readonly NewMessage[], claimRoom: ClaimRoom): readonly NewMessage[] {
+  return messages.flatMap((message, at) => {
+    const { reroute } = message;
+    if (reroute === undefined) return message;
+    return reroute === messages[at - 1]?.reroute ? [] : reroute(claimRoom);
+  });
+}
+
+function entityFull(entity: SizedEntity, freeBytes: number): QuotaError {
+  const maxBytes = entity.maxBytes();
+  return new QuotaError(
+    `'${entity.name}' holds ${maxBytes - freeBytes} of ${maxBytes} bytes: receive messages, or raise its MaxSizeInMegabytes`,
+  );
 }
 
 function streamFull({ limit }: StreamSpace): QuotaError {

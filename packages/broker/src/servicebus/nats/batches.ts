@@ -29,7 +29,12 @@ export interface NewMessage {
   readonly payload: Uint8Array;
   /** See marks.ts. */
   readonly marks?: readonly NewMessage[];
+  /** Shared by all copies of a message that is forwarded. Makes them anew if a target is full: see admission.ts. */
+  readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
 }
+
+/** Reserves room for forwarded copies in the entity that has this subject; false if they do not fit. */
+export type ClaimRoom = (subject: string, copies: readonly NewMessage[]) => boolean;
 
 /** A message's time to live as a header: whole seconds, at least one. */
 export function ttlHeader(milliseconds: number): string {
@@ -52,6 +57,8 @@ export interface Terms {
   readonly before?: number;
   /** They are new messages, which must leave room in a limited stream: see quota.ts. */
   readonly isSend?: boolean;
+  /** They are stored after earlier sends, and after earlier writes with this flag. */
+  readonly isOrdered?: boolean;
 }
 
 /** The stream's limits: see quota.ts. */

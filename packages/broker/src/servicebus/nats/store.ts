@@ -28,6 +28,7 @@ import { browse, type StoredMessage, sampleDirect, type WideFilter } from "./bro
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Deletions } from "./deletions.ts";
 import { Holders } from "./holders.ts";
+import { Journal } from "./journal.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
 import { requireRoom } from "./quota.ts";
@@ -91,6 +92,7 @@ export class Store {
   readonly root: string;
   readonly consumers: EntityConsumers;
   readonly admission: SendAdmission;
+  readonly journal: Journal = new Journal(this, (messages, terms) => this.#append(messages, terms));
   readonly holders: Holders = new Holders({
     ask: async (query, timeoutMs) =>
       (await this.#announcements?.held(query, timeoutMs)) ?? { held: [], isComplete: true },
@@ -318,7 +320,8 @@ export class Store {
   publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
     this.admission.admit(
       [{ subject, payload }],
-      () => this.#publish(subject, payload, sink, tag),
+      true,
+      () => void this.#publish(subject, payload, sink, tag),
       (error) => sink.published(tag, toOutcome(error), subject),
     );
   }
@@ -346,27 +349,37 @@ export class Store {
   }
 
   /**
-   * Stores messages atomically and consecutively. Resolves to the last sequence, or to undefined if an expected subject
+   * Stores messages atomically, through the journal if they exceed one batch. Resolves to the last sequence, or to undefined if an expected subject
    * sequence did not match. Clients' sends wait for NATS and are stored in call order; all other writes are decided under a
    * lock, so they are stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
    */
   async append(messages: readonly NewMessage[], terms: Terms = {}): Promise<number | undefined> {
     const { restarts } = this;
-    const store = async (): Promise<number | undefined> => {
-      if (terms.mayWait === true || restarts === this.restarts) return await this.#appendAdmitted(messages, terms);
+    const store = async (admitted: readonly NewMessage[]): Promise<number | undefined> => {
+      if (admitted.length === 0) return 0;
+      if (terms.mayWait === true || restarts === this.restarts) return await this.#appendAdmitted(admitted, terms);
       throw new JetStreamError("NATS was restarted", { code: Code.noResponders, timeout: false });
     };
-    if (terms.isSend === true) {
-      return await new Promise((resolve, reject) => this.admission.admit(messages, () => resolve(store()), reject));
-    }
-    return await this.#append(messages, terms);
+    const { isSend = false, isOrdered = isSend } = terms;
+    if (!(isOrdered || messages.some(({ reroute }) => reroute) || this.journal.isNeededFor(messages)))
+      return await this.#append(messages, terms);
+    return await new Promise((resolve, reject) => {
+      const start = (admitted: readonly NewMessage[]): Promise<unknown> | undefined => {
+        const storing = store(admitted);
+        resolve(storing);
+        return this.journal.isNeededFor(admitted) ? storing : undefined;
+      };
+      this.admission.admit(messages, isSend, start, reject);
+    });
   }
 
   async #appendAdmitted(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const bytes = storedBytes(messages);
     this.#pendingBytes += bytes;
     try {
-      return await this.#append(messages, terms);
+      return await (this.journal.isNeededFor(messages)
+        ? this.journal.append(messages, terms)
+        : this.#append(messages, terms));
     } finally {
       this.#pendingBytes -= bytes;
     }

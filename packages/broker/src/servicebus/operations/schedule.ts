@@ -4,7 +4,7 @@ import type { Answer } from "../links/requests.ts";
 import { scheduledTime, toStored } from "../message.ts";
 import type { StoredMessage } from "../nats/store.ts";
 import { findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
-import { refusalOf, toWrite } from "../sending.ts";
+import { refusalOf } from "../sending.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {
@@ -34,7 +34,7 @@ export const scheduleMessage: Operation = {
           sequences.push((await store.append(toScheduled(target, message, at), { mayWait: true, isSend: true })) ?? 0);
         } else {
           const sequence = await reserveSequence(store);
-          enlist([toWrite(target, { message, copies: toScheduled(target, message, at, sequence) })]);
+          enlist([{ target, message, scheduled: toScheduled(target, message, at, sequence) }]);
           sequences.push(sequence);
         }
       }

@@ -1,5 +1,6 @@
 // The reason for dead-lettering a message, which clients read from its application properties.
-import { type Composite, type Entries, fields, lookup, textOf } from "@amqp/codec10";
+import { type Composite, type Entries, fields, lookup, type Message, textOf } from "@amqp/codec10";
+import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 
 /** A reason and a description of this length fit even into a message of the maximum size. */
 const TRUNCATED_REASON_CHARS = 80;
@@ -21,6 +22,18 @@ export function reasonOf({ error }: Composite<"rejected">): DeadLetterReason {
     description: textOf(lookup(info, DESCRIPTION)) ?? error?.description,
     changed: (info ?? []).filter(([name]) => ![REASON, DESCRIPTION].includes(textOf(name) ?? "")),
   };
+}
+
+/** Why an entity with sessions cannot take the message; undefined if it can. */
+export function sessionFailure({ properties }: Message): DeadLetterReason | undefined {
+  const id = properties?.groupId;
+  if (id === undefined)
+    return {
+      reason: "Session ID is null",
+      description: "An entity with sessions takes no message without a session id.",
+    };
+  const description = `The session id has ${id.length} characters: ${SESSION_ID_TOO_LONG}.`;
+  return isSessionId(id) ? undefined : { reason: "Session ID is too long", description };
 }
 
 /** The reason, truncated to fit into any message. */

@@ -1,17 +1,24 @@
 // Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be stranded:
-// those enqueued before forwarding was set, and those that the consumer has skipped.
+// those enqueued before forwarding was set, dead letters whose target was away, and those that the consumer has skipped.
 import { fields, type Message } from "@amqp/codec10";
-import { TRANSFER_SUFFIX } from "../entities/addresses.ts";
+import { TRANSFER_SUFFIX, withoutNamespace } from "../entities/addresses.ts";
 import type { QueueOptions } from "../entities/description.ts";
 import { MAX_FORWARD_HOPS } from "../entities/forwarding.ts";
-import type { Target } from "../entities/target.ts";
-import { readMessage, toDeadLetter } from "../message.ts";
+import { type Route, routed, type Target } from "../entities/target.ts";
+import { readMessage, toDeadLetter, withProperties } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
+import { type DeadLetterReason, sessionFailure } from "./dead-letter-reason.ts";
 import type { Records } from "./records.ts";
 
 /** The record of a republished message must outlive another replica's attempt to republish the same message. */
 const MOVED_RECORD_TTL_MS = 3_600_000;
+
+const HOP_LIMIT_REASON = "MaxTransferHopCountExceeded";
+const BROWSE_MESSAGES = 100;
+
+/** A stored dead letter cannot be forwarded yet. */
+class NotForwarded extends Error {}
 
 /** The members of `Queue` that forwarding uses. */
 interface ForwardingQueue extends Target {
@@ -34,6 +41,8 @@ export class Forwarding {
   readonly #context: ForwardingContext;
   /** The last pass did not finish, or scheduled messages may have become active since. */
   #mayForward = false;
+  /** Resolves when the passes started so far have ended. */
+  #passes: Promise<unknown> = Promise.resolve();
   /** Highest sequence already checked for skipped messages. */
   #checkedSequence = 0;
 
@@ -50,39 +59,74 @@ export class Forwarding {
     return subject.endsWith(TRANSFER_SUFFIX) ? undefined : options.forwardDeadLettersTo;
   }
 
-  /** The copies to store for a message that has been forwarded `hops` times. */
-  route(message: Message, hops: number): readonly NewMessage[] {
-    const forward = this.target;
-    if (forward === undefined) return [{ subject: this.#queue.active, payload: message.octets }];
-    const target = this.#context.find(forward);
-    if (target !== undefined && hops < MAX_FORWARD_HOPS) return target.copies(message, hops + 1);
-    // A dead letter that cannot be forwarded stays in its dead-letter queue.
-    if (this.#queue.deadLetters === undefined) return [{ subject: this.#queue.active, payload: message.octets }];
-    const [reason, description] =
-      target === undefined
-        ? ["ForwardingTargetNotFound", `The entity '${forward}' does not exist or is disabled.`]
-        : ["MaxTransferHopCountExceeded", `The message was forwarded ${hops} times before.`];
-    return this.undeliverable(message, reason, description, hops, this.#queue.transferDeadLetters);
+  /** Resolves when the stored messages that can be forwarded now have left. Never rejects. */
+  get settled(): Promise<unknown> {
+    return this.#passes;
+  }
+
+  /** The copies to store for a message that arrives at this queue. */
+  route(message: Message, route: Route): readonly NewMessage[] {
+    const path = this.target;
+    const kept = [{ subject: this.#queue.active, payload: message.octets }];
+    if (path === undefined) return kept;
+    const isDeadLetter = this.#queue.deadLetters === undefined;
+    // The dead letter of a message that has used up its hops gets one more.
+    const sent = this.#send(message, path, route, MAX_FORWARD_HOPS + (isDeadLetter ? 1 : 0));
+    if ("length" in sent) return sent;
+    if (!isDeadLetter) return this.undeliverable(message, sent, route);
+    if (sent.reason === HOP_LIMIT_REASON) route.onHopLimit?.();
+    return kept;
+  }
+
+  /** The copies to store for a message that a client sends via this queue to the entity at `path`. */
+  transfer(message: Message, path: string, route: Route): readonly NewMessage[] {
+    const sent = this.#send(message, path, route, MAX_FORWARD_HOPS);
+    return "length" in sent ? sent : this.undeliverable(message, sent, route, this.#queue.transferDeadLetters);
+  }
+
+  /** The target's copies, or the reason why it cannot take the message. */
+  #send(message: Message, path: string, route: Route, maxHops: number): readonly NewMessage[] | DeadLetterReason {
+    const { hops, claimRoom } = route;
+    if (hops >= maxHops)
+      return { reason: HOP_LIMIT_REASON, description: `The message was forwarded ${hops} times before.` };
+    const target = this.#context.find(path);
+    if (target === undefined) {
+      const description = `The entity '${withoutNamespace(path)}' does not exist or is disabled.`;
+      return { reason: "ForwardingTargetNotFound", description };
+    }
+    const failure = target.refuses(message) === undefined ? undefined : sessionFailure(message);
+    if (failure !== undefined) return failure;
+    const copies = target.copies(message, { ...route, hops: hops + 1 });
+    if (claimRoom(target.due, copies)) return copies;
+    return {
+      reason: "ForwardingTargetFull",
+      description: `The entity '${target.name}' has reached its MaxSizeInMegabytes.`,
+    };
   }
 
   /** The dead letter to store for a message that cannot be enqueued. The reason is omitted if it does not fit. */
   undeliverable(
     message: Message,
-    reason: string,
-    description: string,
-    hops: number,
+    { reason, description }: DeadLetterReason,
+    route: Route,
     into: Target = this.#queue.deadLetters ?? this.#queue,
   ): readonly NewMessage[] {
     const why = fields({ DeadLetterReason: reason, DeadLetterErrorDescription: description });
     const letter = toDeadLetter(message, this.#queue.name, 0, why);
-    return into.copies(letter.octets.length > this.#store.largest ? message : letter, hops);
+    return into.copies(letter.octets.length > this.#store.largest ? message : letter, route);
   }
 
   /**
-   * Forwards, in order, the messages that were enqueued before ForwardTo was set. Messages scheduled before then arrive
-   * later, so {@link forwardPending} repeats the pass while any remain, and after a failure.
+   * Forwards the stored messages in order. Messages scheduled before ForwardTo was set arrive later, so {@link forwardPending}
+   * repeats the pass while any remain, and after a failure.
    */
-  async forwardAll(): Promise<void> {
+  forwardAll(): Promise<void> {
+    const pass = this.#passes.then(() => this.#forwardAll());
+    this.#passes = pass.catch(() => undefined);
+    return pass;
+  }
+
+  async #forwardAll(): Promise<void> {
     this.#mayForward = false;
     const target = this.target;
     if (target === undefined) return;
@@ -97,8 +141,12 @@ export class Forwarding {
     }
   }
 
+  /** Any replica may have left a dead letter here, so a dead-letter queue is always checked. */
   async forwardPending(): Promise<void> {
-    if (this.#mayForward) await this.forwardAll();
+    const { deadLetters, active } = this.#queue;
+    const hasDeadLetters =
+      deadLetters === undefined && this.target !== undefined && (await this.#store.first(active)) !== undefined;
+    if (this.#mayForward || hasDeadLetters) await this.forwardAll();
   }
 
   /**
@@ -117,26 +165,66 @@ export class Forwarding {
     this.#checkedSequence = 0;
   }
 
-  /** Replaces each message, unless deferred, with a new copy. If several replicas try, only one succeeds. */
+  /** Replaces each message, unless deferred, with a new copy. Stops at a dead letter whose target is full. */
   async #republish(from: number, to: number): Promise<void> {
-    for (let next = from; next <= to; ) {
-      const messages = await this.#store.browse(this.#queue.active, next, 100);
+    const { target } = this;
+    // Once the queue no longer forwards, the pass would meet its own copies.
+    for (let next = from; next <= to && target === this.target; ) {
+      const messages = await this.#store.browse(this.#queue.active, next, BROWSE_MESSAGES);
       if (messages.length === 0) return;
-      for (const { sequence } of messages) {
-        if (sequence > to) return;
+      for (const { sequence, payload } of messages) {
+        if (sequence > to || target !== this.target) return;
         next = sequence + 1;
-        // Read the record first, because it is deleted after the message.
-        const record = await this.#queue.records.read(sequence);
-        // Browsing may read from a lagging follower; the leader knows whether the message still exists.
-        const stored = await this.#store.get({ seq: sequence });
-        if (stored === undefined || record?.state === "deferred") continue;
-        if (record?.state !== "moved") {
-          const moved = this.#queue.records.toMoved(sequence, record);
-          const headers = { ...moved.headers, "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
-          await this.#store.append([{ ...moved, headers }, ...this.#queue.copies(readMessage(stored.payload))]);
+        if (!this.#canLeave(readMessage(payload))) continue;
+        try {
+          while (!(await this.#replace(sequence)));
+        } catch (error) {
+          if (error instanceof NotForwarded) return;
+          throw error;
         }
-        await this.#store.remove(sequence);
       }
     }
+  }
+
+  /** False if the message's record has changed meanwhile. If several replicas try, only one stores the copies. */
+  async #replace(sequence: number): Promise<boolean> {
+    // Read the record first, because it is deleted after the message.
+    const record = await this.#queue.records.read(sequence);
+    // Browsing may read from a lagging follower; the leader knows whether the message still exists.
+    const stored = await this.#store.get({ seq: sequence });
+    if (stored === undefined || record?.state === "deferred") return true;
+    if (record?.state !== "moved") {
+      const moved = this.#queue.records.toMoved(sequence, record);
+      const headers = { ...moved.headers, "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
+      const message = readMessage(stored.payload);
+      const changed = withProperties(message, record?.changed ?? []);
+      const copies = this.#copiesOf(changed.octets.length > this.#store.largest ? message : changed);
+      if ((await this.#store.append([{ ...moved, headers }, ...copies])) === undefined) return false;
+    }
+    await this.#store.remove(sequence);
+    return true;
+  }
+
+  #canLeave(message: Message): boolean {
+    try {
+      if (this.#queue.deadLetters === undefined) this.#copiesOf(message);
+      return true;
+    } catch (error) {
+      if (error instanceof NotForwarded) return false;
+      throw error;
+    }
+  }
+
+  /** @throws NotForwarded for a dead letter that would return here, or travel in a circle at every pass */
+  #copiesOf(message: Message): readonly NewMessage[] {
+    const { active, deadLetters } = this.#queue;
+    const stay = (): void => {
+      if (deadLetters === undefined && this.target !== undefined) throw new NotForwarded();
+    };
+    return routed((route) => {
+      const copies = this.#queue.copies(message, { ...route, onHopLimit: stay });
+      if (copies.some(({ subject }) => subject === active)) stay();
+      return copies;
+    });
   }
 }

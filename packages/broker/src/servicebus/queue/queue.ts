@@ -8,7 +8,7 @@ import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../entities/description.ts";
-import type { Target } from "../entities/target.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "../entities/target.ts";
 import { readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
@@ -60,7 +60,7 @@ export class Queue implements Target {
   readonly settings: QueueSettings;
   /** Undefined for a dead-letter queue. */
   readonly deadLetters: Queue | undefined;
-  /** Receives the messages that cannot be forwarded. Undefined for dead-letter queues and sessions. */
+  /** Receives the messages sent via this queue that cannot reach their destination. Undefined for dead-letter queues and sessions. */
   transferDeadLetters: Queue | undefined;
   /** The subject prefix of the queue's messages and records. */
   readonly subject: string;
@@ -177,9 +177,9 @@ export class Queue implements Target {
     return this.isForwarding ? `${this.subject}.m.due` : this.active;
   }
 
-  copies(message: Message, hops = 0): readonly NewMessage[] {
-    const copies = this.forwarding.route(message, hops);
-    if (hops === 0) return copies;
+  copies(message: Message, route: Route = UNLIMITED_ROUTE): readonly NewMessage[] {
+    const copies = this.forwarding.route(message, route);
+    if (route.hops === 0) return copies;
     this.#forwardedAt = performance.now();
     return marked(copies, this.duplicates?.idOf(message));
   }

@@ -7,11 +7,13 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
-import type { Target } from "../entities/target.ts";
-import { isSessionId, readMessage, SESSION_ID_TOO_LONG } from "../message.ts";
+import type { QueueOptions } from "../entities/description.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "../entities/target.ts";
+import { readMessage } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { StoredMessage } from "../nats/browse.ts";
 import { marked } from "../nats/marks.ts";
+import { sessionFailure } from "./dead-letter-reason.ts";
 import type { Duplicates } from "./duplicates.ts";
 import { FREE_SESSION_POLL_MS, FreeSessions } from "./free-sessions.ts";
 import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
@@ -52,6 +54,10 @@ export class Sessions implements Target {
     return this.#queue.name;
   }
 
+  get options(): QueueOptions {
+    return this.#queue.options;
+  }
+
   get maxMessageSize(): number {
     return this.#queue.maxMessageSize;
   }
@@ -68,29 +74,21 @@ export class Sessions implements Target {
     return `${this.#queue.subject}.m.due`;
   }
 
-  copies(message: Message, hops = 0): readonly NewMessage[] {
-    const copies = this.#copies(message, hops);
-    return hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
-  }
-
-  #copies(message: Message, hops: number): readonly NewMessage[] {
-    const { isForwarding } = this.#queue;
+  copies(message: Message, route: Route = UNLIMITED_ROUTE): readonly NewMessage[] {
     // Called even if the copies are not used, so that the queue notes a forwarded message as activity.
-    const copies = this.#queue.copies(message, hops);
-    if (isForwarding) return copies;
-    const session = message.properties?.groupId;
-    if (session !== undefined && isSessionId(session))
-      return [{ subject: this.#subjectOf(session.toLowerCase()), payload: message.octets }];
-    // The message comes from a topic or was forwarded, so there is no sender to refuse.
-    const [reason, description] =
-      session === undefined
-        ? ["Session ID is null", "An entity with sessions takes no message without a session id."]
-        : ["Session ID is too long", `The session id has ${session.length} characters: ${SESSION_ID_TOO_LONG}.`];
-    return this.#queue.forwarding.undeliverable(message, reason, description, hops);
+    const forwarded = this.#queue.copies(message, route);
+    if (this.#queue.isForwarding) return forwarded;
+    const failure = sessionFailure(message);
+    // A failing message comes from a topic or a NATS client, so there is no sender to refuse.
+    const copies =
+      failure === undefined
+        ? [{ subject: this.#subjectOf(message.properties?.groupId?.toLowerCase() ?? ""), payload: message.octets }]
+        : this.#queue.forwarding.undeliverable(message, failure, route);
+    return route.hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
   }
 
-  refuses({ properties }: Message): string | undefined {
-    if (this.#queue.isForwarding || properties?.groupId !== undefined) return undefined;
+  refuses(message: Message): string | undefined {
+    if (this.#queue.isForwarding || sessionFailure(message) === undefined) return undefined;
     return `'${this.name}' requires sessions: give the message a session id`;
   }
 

@@ -7,7 +7,7 @@ import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import { atMost } from "../../util/at-most.ts";
 import type { QueueOptions } from "../entities/description.ts";
-import type { Target } from "../entities/target.ts";
+import { routed, type Target } from "../entities/target.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
@@ -20,7 +20,7 @@ import type { Removals } from "./removals.ts";
 
 /** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
 export const ACK_WAIT_MARGIN_MS = 5_000;
-/** How long later messages, and the answer to a rollback, wait for an abandoned message. */
+/** How long later messages, and the answer to a rollback or commit, wait for a settled message. */
 const ORDERED_RETURN_TIMEOUT_MS = 2_000;
 const RENEW_RETRY_DELAY_MS = 100;
 
@@ -174,9 +174,11 @@ export class Settlement implements Settler {
     this.#queue.runInBackground(this.renew(held));
   }
 
-  /** Runs the second phase after a commit. */
-  finish(step: Step): void {
-    this.#queue.runInBackground(step.finish());
+  /** Runs the second phase after a commit. Never rejects, and continues in the background if NATS is slow. */
+  async finish(step: Step): Promise<void> {
+    const finishing = step.finish();
+    this.#queue.runInBackground(finishing);
+    await atMost(ORDERED_RETURN_TIMEOUT_MS, finishing);
   }
 
   /**
@@ -372,7 +374,7 @@ export class Settlement implements Settler {
     const isTooLarge = whole.octets.length > this.#store.largest;
     // If the properties that clients added do not fit, drop them and keep the message.
     const letter = isTooLarge ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why)) : whole;
-    return [...deadLetters.copies(letter), this.#queue.records.toMoved(sequence, before)];
+    return [...routed((route) => deadLetters.copies(letter, route)), this.#queue.records.toMoved(sequence, before)];
   }
 
   /** Deletes a message, then its record and its lease. */

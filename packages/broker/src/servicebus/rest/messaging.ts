@@ -13,7 +13,7 @@ import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Taken } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
-import { refusalOf, toBatches, toSent } from "../sending.ts";
+import { refusalOf, toBatches, toCopies, toSent } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
@@ -48,14 +48,12 @@ export class Messaging implements RestMessaging {
     const { target } = await this.#find("Send");
     if (target === undefined) throw new RestError(400, "Messages can be sent only to a queue or topic.");
     try {
-      const sent = messages.map((message) =>
-        toSent(target, fromRest(message, Date.now()), this.#store.maxBatchMessages),
-      );
+      const sent = messages.map((message) => toSent(target, fromRest(message, Date.now())));
       const size = sent.reduce((sum, { message }) => sum + message.octets.length, 0);
       if (size > target.maxMessageSize) throw new TooLargeError(size, target.maxMessageSize);
       const refused = refusalOf(target, sent, this.#store);
       if (refused !== undefined) throw new RestError(400, refused.description);
-      const batches = toBatches(sent, this.#store.maxBatchMessages).filter((batch) => batch.length > 0);
+      const batches = toBatches(sent.map(toCopies), this.#store.maxBatchMessages);
       await Promise.all(batches.map((batch) => this.#store.append(batch, { mayWait: true, isSend: true })));
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);

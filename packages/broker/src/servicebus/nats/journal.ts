@@ -1,0 +1,196 @@
+// Stores a write that exceeds one atomic batch, such as a transaction's copies for many subscriptions. One batch stores the copies in
+// compact form, as a journal, with a cursor and the rest of the write. Further batches store the copies themselves, and each advances
+// the cursor on condition that nobody else has. So any replica can finish the write, and each copy is stored once and in order.
+import { randomBytes } from "node:crypto";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
+import { JetStreamError } from "../../nats/api/api.ts";
+import { retry } from "../../util/retry.ts";
+import { storedBytes } from "./admission.ts";
+import { MAX_BATCH_MESSAGES, type NewMessage, replacing, type Terms } from "./batches.ts";
+import type { StoredMessage } from "./browse.ts";
+import { decodeJournal, encodeJournal } from "./journal-format.ts";
+import { marksOf } from "./marks.ts";
+
+/** The members of `Store` that the journal uses. */
+interface JournalStore {
+  readonly root: string;
+  readonly timeout: number;
+  readonly largest: number;
+  readonly maxBatchMessages: number;
+  get(which: { readonly last_by_subj: string }): Promise<StoredMessage | undefined>;
+  subjects(filter: string): Promise<ReadonlyMap<string, number>>;
+  purge(subject: string, before: number): Promise<void>;
+  remove(sequence: number): Promise<boolean>;
+}
+
+type AppendBatch = (messages: readonly NewMessage[], terms: Terms) => Promise<number | undefined>;
+
+interface Cursor {
+  /** The journal is split into this many messages. */
+  readonly parts: number;
+  /** How many of its copies are stored; null once all are. */
+  readonly stored: number | null;
+  /** The cursor's own stream sequence. */
+  readonly version: number;
+}
+
+/** Even as a journal, the write does not fit into one batch. Nothing was stored. */
+export class BatchOverflowError extends RangeError {}
+
+/** NATS keeps a batch in memory. */
+const MAX_BATCH_BYTES: number = 32 * 1024 * 1024;
+const STEP_BYTES: number = 4 * 1024 * 1024;
+const RETRY_DELAY_MS = 100;
+
+export class Journal {
+  /** False for the subject of an entity that was deleted since the write. */
+  isServed: (subject: string) => boolean = () => true;
+  readonly #store: JournalStore;
+  readonly #appendBatch: AppendBatch;
+  /** The cursor subjects of this replica's writes in progress. */
+  readonly #writing: Set<string> = new Set();
+
+  constructor(store: JournalStore, appendBatch: AppendBatch) {
+    this.#store = store;
+    this.#appendBatch = appendBatch;
+  }
+
+  isNeededFor(messages: readonly NewMessage[]): boolean {
+    const count = messages.length + marksOf(messages).length;
+    const isLarge = count > this.#store.maxBatchMessages || storedBytes(messages) > MAX_BATCH_BYTES;
+    return count > MAX_BATCH_MESSAGES || (isLarge && messages.some(isCopy));
+  }
+
+  /** As `Store.append`. Resolves when every copy is stored. @throws BatchOverflowError */
+  async append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
+    const { root, largest, maxBatchMessages } = this.#store;
+    const subject = `${root}.$journal.${randomBytes(12).toString("hex")}`;
+    const copies = messages.filter(isCopy);
+    const bytes = encodeJournal(copies);
+    const parts = Array.from({ length: Math.ceil(bytes.length / largest) }, (_, part) => ({
+      subject: `${subject}.${part}`,
+      payload: bytes.subarray(part * largest, (part + 1) * largest),
+    }));
+    const start = { parts: parts.length, stored: 0, version: 0 };
+    const batch = [...messages.filter((message) => !isCopy(message)), ...parts, toMessage(subject, start)];
+    if (batch.length + marksOf(batch).length > maxBatchMessages)
+      throw new BatchOverflowError(`a batch of ${batch.length} messages`);
+    this.#writing.add(subject);
+    try {
+      const version = await this.#appendBatch(batch, terms);
+      if (version === undefined) return undefined;
+      await this.#finish(subject, { ...start, version }, copies).catch((cause: unknown) => {
+        throw new JetStreamError("the copies of a large write are stored later", { code: 0, timeout: true, cause });
+      });
+      return version;
+    } finally {
+      this.#writing.delete(subject);
+    }
+  }
+
+  /** Finishes the writes whose cursors have not moved for that long, because their replica has died or given up. */
+  async recover(idleMs: number): Promise<void> {
+    for (const subject of (await this.#store.subjects(`${this.#store.root}.$journal.*`)).keys()) {
+      const stored = this.#writing.has(subject) ? undefined : await this.#store.get({ last_by_subj: subject });
+      if (stored === undefined || (idleMs > 0 && Date.now() - stored.time < idleMs)) continue;
+      const cursor = toCursor(stored);
+      const parts = await Promise.all(
+        partsOf(subject, cursor).map(async (part) => (await this.#store.get({ last_by_subj: part }))?.payload ?? []),
+      );
+      if (cursor.stored === null) await this.#delete(subject, cursor);
+      // Otherwise another replica has just finished.
+      else if (parts.every(({ length }) => length > 0))
+        await this.#finish(subject, cursor, decodeJournal(Buffer.concat(parts.flat())));
+    }
+  }
+
+  async #finish(subject: string, first: Cursor, unnamed: readonly NewMessage[]): Promise<void> {
+    const copies = withNamedMarks(unnamed, subject);
+    let cursor = first;
+    while (cursor.stored !== null) {
+      const from = cursor.stored;
+      const end = this.#endOfStep(copies, from);
+      const next = { ...cursor, stored: end === copies.length ? null : end };
+      const step = async (): Promise<Cursor> => {
+        const served = copies.slice(from, end).filter((copy) => this.isServed(copy.subject));
+        const batch = [...(await this.#withoutOwnMarks(served, copies[from - 1])), toMessage(subject, next)];
+        const version = await this.#appendBatch(batch, { mayWait: true });
+        return version === undefined ? await this.#readCursor(subject, first.parts) : { ...next, version };
+      };
+      cursor = await retry(step, {
+        delayMs: RETRY_DELAY_MS,
+        timeoutMs: this.#store.timeout,
+        shouldRetry: isUnanswered,
+      });
+    }
+    // After a failure, the next recovery deletes the journal.
+    await this.#delete(subject, cursor).catch(() => undefined);
+  }
+
+  /** A deposed leader can miss the cursor, so only a write proves that another replica has finished and deleted it. */
+  async #readCursor(subject: string, parts: number): Promise<Cursor> {
+    const stored = await this.#store.get({ last_by_subj: subject });
+    if (stored !== undefined) return toCursor(stored);
+    const finished = { parts, stored: null, version: 0 };
+    const version = await this.#appendBatch([toMessage(subject, finished)], { mayWait: true });
+    if (version !== undefined) return { ...finished, version };
+    throw new JetStreamError("the stream's leader does not know a journal", { code: 0, timeout: true });
+  }
+
+  /** The position after the copies that fit into one batch with their marks and the cursor. */
+  #endOfStep(copies: readonly NewMessage[], from: number): number {
+    const marks = new Set<NewMessage>();
+    let bytes = 0;
+    for (let end = from; end < copies.length; end++) {
+      const copy = copies[end] as NewMessage;
+      for (const mark of copy.marks ?? []) marks.add(mark);
+      const isFull = bytes >= STEP_BYTES || end - from + 1 + marks.size >= this.#store.maxBatchMessages;
+      if (isFull && end > from) return end;
+      bytes += copy.payload.length;
+    }
+    return copies.length;
+  }
+
+  /** A mark that was stored with the earlier copies of a message must not make its later ones duplicates. */
+  async #withoutOwnMarks(copies: readonly NewMessage[], previous: NewMessage | undefined): Promise<NewMessage[]> {
+    const own = new Set<NewMessage>();
+    // The copies that share a mark are adjacent.
+    for (const mark of previous?.marks ?? []) {
+      const stored = await this.#store.get({ last_by_subj: mark.subject });
+      if (stored !== undefined && Buffer.compare(stored.payload, mark.payload) === 0) own.add(mark);
+    }
+    return copies.map((copy) => ({ ...copy, marks: copy.marks?.filter((mark) => !own.has(mark)) ?? [] }));
+  }
+
+  async #delete(subject: string, cursor: Cursor): Promise<void> {
+    await Promise.all(partsOf(subject, cursor).map((part) => this.#store.purge(part, cursor.version)));
+    await this.#store.remove(cursor.version);
+  }
+}
+
+/** Records, schedules and session states have headers. Their conditions decide whether the write is stored at all. */
+function isCopy({ headers }: NewMessage): boolean {
+  return headers === undefined;
+}
+
+/** Gives each mark a payload by which every replica tells it from the mark of another message with the same id. */
+function withNamedMarks(copies: readonly NewMessage[], subject: string): readonly NewMessage[] {
+  const named = new Map(
+    marksOf(copies).map((mark, at) => [mark, { ...mark, payload: Buffer.from(`${subject}.${at}`) }]),
+  );
+  if (named.size === 0) return copies;
+  return copies.map((copy) => ({ ...copy, marks: copy.marks?.map((mark) => named.get(mark) ?? mark) ?? [] }));
+}
+
+function partsOf(subject: string, { parts }: Cursor): readonly string[] {
+  return Array.from({ length: parts }, (_, part) => `${subject}.${part}`);
+}
+
+/** Replaces the cursor at `version`. */
+function toMessage(subject: string, { parts, stored, version }: Cursor): NewMessage {
+  return { subject, headers: replacing(version), payload: Buffer.from(JSON.stringify({ parts, stored })) };
+}
+
+function toCursor({ payload, sequence }: StoredMessage): Cursor {
+  return { ...(JSON.parse(Buffer.from(payload).toString()) as Cursor), version: sequence };
+}
