@@ -158,7 +158,8 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       const deleted = await virtualHost.deleteQueue(client, spec.name, { ifUnused: true, ifEmpty: false });
       if (isRefusal(deleted)) return toInUse(deleted);
     }
-    const declared = await virtualHost.declareQueue(client, spec);
+    // A kept queue is not declared again: clients may not declare a name of the form that the broker generates.
+    const declared = this.#isPrivate && spec.name !== "" ? spec : await virtualHost.declareQueue(client, spec);
     if (isRefusal(declared)) return declared.name === "inequivalent-queue" ? "again" : declared;
     this.#queue = declared.name;
     const subscription = await virtualHost.subscribe(client, this.#queue, this, this.#options());
