@@ -4,10 +4,10 @@ import type { RoutedPlace } from "@amqp/topology";
 import { type ExchangeKind, isFault, matches, toFilters, toSubject } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { canonical } from "../../../src/arguments/canonical.ts";
-import { toMatcher } from "../../../src/core/routing/matchers.ts";
-import { type ExchangeNode, walk } from "../../../src/core/routing/walk.ts";
-import { routingFields } from "../../../src/message/routing-fields.ts";
+import { canonical } from "../../src/arguments/canonical.ts";
+import { toMatcher } from "../../src/core/routing/matchers.ts";
+import { type ExchangeNode, walk } from "../../src/core/routing/walk.ts";
+import { routingFields } from "../../src/message/routing-fields.ts";
 
 const fieldsOf = (headers: FieldTable) => () => routingFields({ properties: encodeProperties({ headers }), body: [] });
 const toQueue = (destination: string, key: string, args = ""): RoutedPlace => ({

@@ -1,0 +1,197 @@
+// The rights that each operation of a virtual host needs under the RabbitMQ profile.
+import { describe, expect, it } from "vitest";
+import { GuardedVirtualHost } from "../../src/auth/users/guarded-virtual-host.ts";
+import { Rights } from "../../src/auth/users/rights.ts";
+import type { User } from "../../src/auth/users/user.ts";
+
+/** Arguments that the guard only passes on. */
+const any = {} as never;
+const ALL = ["configure", "write", "read"].flatMap((right) =>
+  ["q", "x", "y", "amq.default"].map((name) => `${right} ${name}`),
+);
+
+/** `grants` are a right and a name each, such as `read q`. */
+function rightsOf(grants: readonly string[], more: Partial<User> = {}): Rights {
+  const pattern = (right: string) =>
+    `^(${grants.flatMap((grant) => (grant.startsWith(right) ? [grant.split(" ")[1]] : [])).join("|")})$`;
+  const permission = { vhost: "v", configure: pattern("configure"), write: pattern("write"), read: pattern("read") };
+  return Rights.of({ name: "u.1", passwordHash: "", tags: [], permissions: [permission], ...more }, "v") as Rights;
+}
+
+/** A guard before a virtual host that records its calls. `existing` is the type of every exchange, and makes every queue exist. */
+function guardOf(rights: Rights, existing?: string) {
+  const calls: string[] = [];
+  const fixed = { holdsLease: true, sync() {}, exchangeType: () => existing, describeQueue: () => existing };
+  const host = new Proxy(fixed, {
+    get: (known, name: keyof typeof fixed) =>
+      name in known ? known[name] : () => calls.push(name) && { done: 1, cancel() {}, close() {} },
+  }) as never;
+  return { calls, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: any }, rights) };
+}
+
+type Operation = (guard: GuardedVirtualHost) => unknown;
+
+async function isPermitted(operation: Operation, rights: Rights, existing?: string): Promise<boolean> {
+  const { guard, calls } = guardOf(rights, existing);
+  await operation(guard);
+  return calls.length > 0;
+}
+
+const route = (exchange: string, more = {}) => ({ exchange, exchangeKind: "topic", routingKey: "k", ...more }) as never;
+const sink = { published() {} };
+const binding = { queue: "q", exchange: "x", key: "k", arguments: "" };
+const exchangeBinding = { destination: "y", source: "x", key: "k", arguments: "" };
+const deadLettering = (exchange: string) => ({ name: "q", policy: { deadLetter: { exchange } } }) as never;
+const subscriber = { deliver() {}, cancelled() {} };
+
+const OPERATIONS = {
+  "declaring an exchange": ["configure x", (guard) => guard.declareExchange({ name: "x" } as never)],
+  "declaring an exchange with an alternate": [
+    "configure x, write y, read x",
+    (guard) => guard.declareExchange({ name: "x", alternate: "y" } as never),
+  ],
+  "deleting an exchange": ["configure x", (guard) => guard.deleteExchange("x", any)],
+  "declaring a queue": ["configure q", (guard) => guard.declareQueue(any, { name: "q" } as never)],
+  "declaring a queue with dead letters": [
+    "configure q, write x, read q",
+    (guard) => guard.declareQueue(any, deadLettering("x")),
+  ],
+  "declaring a queue with dead letters for the default exchange": [
+    "configure q, write amq.default, read q",
+    (guard) => guard.declareQueue(any, deadLettering("")),
+  ],
+  "deleting a queue": ["configure q", (guard) => guard.deleteQueue(any, "q", any)],
+  purging: ["read q", (guard) => guard.purgeQueue(any, "q")],
+  binding: ["write q, read x", (guard) => guard.bind(any, [binding])],
+  unbinding: ["write q, read x", (guard) => guard.unbind(any, binding)],
+  "binding an exchange": ["write y, read x", (guard) => guard.changeExchangeBinding(any, exchangeBinding)],
+  publishing: ["write x", (guard) => guard.publish(route("x"), any, any, sink, 0)],
+  "sending to a queue": ["write amq.default", (guard) => guard.publish(route(""), any, any, sink, 0)],
+  "publishing on several routes": [
+    "write x, write y",
+    (guard) => guard.publishToAll([route("x"), route("y")], any, any, sink, 0),
+  ],
+  committing: [
+    "write x, write y",
+    (guard) => guard.commit([{ route: route("x") }, { route: route("y") }] as never, []),
+  ],
+  getting: ["read q", (guard) => guard.get(any, "q", any)],
+  consuming: ["read q", (guard) => guard.subscribe(any, "q", subscriber, any)],
+  browsing: ["read q", (guard) => guard.browse(any, "q")],
+  "watching an exchange": ["read x", (guard) => guard.watch("x", "k", any)],
+  "listing delayed messages": ["read x", (guard) => guard.readDelayed({ kind: "exchange", name: "x" } as never)],
+} satisfies Record<string, [string, Operation]>;
+
+const operationOf = (name: keyof typeof OPERATIONS): Operation => OPERATIONS[name][1];
+
+async function where<T>(candidates: readonly T[], holds: (each: T) => Promise<boolean>): Promise<T[]> {
+  const results = await Promise.all(candidates.map(holds));
+  return candidates.filter((_, index) => results[index]);
+}
+
+it.for(Object.entries(OPERATIONS).map(([name, row]) => [name, ...row] as const))(
+  "%s needs exactly: %s",
+  async ([, needs, operation]) => {
+    const without = (grant: string) => rightsOf(ALL.filter((each) => each !== grant));
+    const needed = await where(ALL, async (grant) => !(await isPermitted(operation, without(grant))));
+    expect(needed.join(", ")).toBe(needs);
+    expect(await isPermitted(operation, rightsOf(needed))).toBe(true);
+  },
+);
+
+it.for<[string, Operation]>([
+  ["q", (guard) => guard.checkQueue(any, "q")],
+  ["x", (guard) => guard.checkExchange("x")],
+])("a passive declaration of %s needs any one right on it", async ([name, operation]) => {
+  const enough = await where(ALL, (grant) => isPermitted(operation, rightsOf([grant])));
+  expect(enough).toEqual([`configure ${name}`, `write ${name}`, `read ${name}`]);
+});
+
+it("checks a dead-letter or alternate exchange only when its source is created", async () => {
+  for (const name of ["declaring a queue with dead letters", "declaring an exchange with an alternate"] as const)
+    expect(await isPermitted(operationOf(name), rightsOf(["configure q", "configure x"]), "direct")).toBe(true);
+});
+
+it("checks a server-named queue by a name of its form", async () => {
+  const operation: Operation = (guard) => guard.declareQueue(any, { name: "" } as never);
+  expect(await isPermitted(operation, rightsOf(["configure amq\\.gen-.+"]))).toBe(true);
+  expect(await isPermitted(operation, rightsOf(ALL))).toBe(false);
+});
+
+it.for<[string, Operation]>([
+  ["changing settings", (guard) => guard.changeSettings(any)],
+  ["purging delayed messages", (guard) => guard.purgeDelayed()],
+])("%s needs the tag administrator", async ([, operation]) => {
+  const tags = ["management", "policymaker", "monitoring", "administrator"];
+  expect(await where(tags, (tag) => isPermitted(operation, rightsOf(ALL, { tags: [tag] })))).toEqual(["administrator"]);
+});
+
+it.for([
+  ["u.1", [], true],
+  ["other", ["administrator"], false],
+  ["other", ["impersonator"], true],
+] as const)("the user id %s, with the tags %j, is permitted: %s", ([id, tags, expected]) => {
+  expect(guardOf(rightsOf([], { tags })).guard.checkUserId(id) === undefined).toBe(expected);
+});
+
+describe("topic permissions", () => {
+  const withTopic = (write: string, read: string, vhost = "v") =>
+    rightsOf(ALL, { topicPermissions: [{ vhost, exchange: "x", write, read }] });
+  const refused = async (rights: Rights, type: string) => {
+    const names = Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[];
+    return await where(names, async (name) => !(await isPermitted(operationOf(name), rights, type)));
+  };
+
+  it("limit the routing keys of publishes, and the keys of bindings", async () => {
+    expect(await refused(withTopic("^no", "^k"), "topic")).toEqual([
+      "publishing",
+      "publishing on several routes",
+      "committing",
+    ]);
+    expect(await refused(withTopic("^k", "^no"), "topic")).toEqual([
+      "binding",
+      "unbinding",
+      "binding an exchange",
+      "watching an exchange",
+    ]);
+  });
+
+  it("apply only to a topic exchange, in their own virtual host", async () => {
+    expect(await refused(withTopic("^no", "^no", "elsewhere"), "topic")).toEqual([]);
+    expect(await isPermitted(operationOf("binding"), withTopic("^no", "^no"), "direct")).toBe(true);
+    for (const other of [{ exchangeKind: "direct" }, { isDelaying: true }])
+      expect(guardOf(withTopic("^no", "^no")).guard.checkRoute(route("x", other))).toBeUndefined();
+  });
+
+  it("expand {username} and {vhost} as plain text", () => {
+    const rights = withTopic("^{vhost}-{username}$", "");
+    expect(["v-u.1", "v-ux1"].map((key) => rights.checkTopic("write", "x", key)?.code)).toEqual([undefined, 403]);
+  });
+});
+
+describe("a change of rights", () => {
+  it("applies to a route that was permitted before", () => {
+    const [{ guard }, same] = [guardOf(rightsOf(ALL)), route("x")];
+    expect(guard.checkRoute(same)).toBeUndefined();
+    guard.update(rightsOf([]));
+    for (let round = 0; round < 2; round++) expect(guard.checkRoute(same)).toMatchObject({ code: 403 });
+  });
+
+  it.for(["consuming", "browsing", "watching an exchange"] as const)("ends %s while that lasts", async (name) => {
+    const { guard } = guardOf(rightsOf(ALL));
+    const reader = (await operationOf(name)(guard)) as { cancel?(): void; close(): void };
+    expect(guard.update(rightsOf(["read q", "read x"]))).toBeUndefined();
+    expect(guard.update(rightsOf([]))).toMatchObject({ code: 403 });
+    (reader.cancel ?? reader.close)();
+    await operationOf(name)(guard);
+    expect(guard.update(rightsOf([]))).toBeUndefined();
+  });
+});
+
+it("makes the bindings before the first forbidden one", async () => {
+  const { guard } = guardOf(rightsOf(["write q", "read x"]));
+  expect(await guard.bind(any, [binding, { ...binding, exchange: "y" }])).toMatchObject({
+    done: 1,
+    refusal: { text: "read access to exchange 'y' in vhost 'v' refused for user 'u.1'" },
+  });
+});
