@@ -70,6 +70,8 @@ const slow = {
 /** Most of a test's time is waiting for other processes. */
 const maxWorkers = Math.max(4, 2 * availableParallelism());
 
+const e2e = { globalSetup: "e2e/harness/shared-gateway.ts", isolate: false, maxWorkers };
+
 export default defineConfig({
   ssr: { resolve: { conditions, externalConditions: conditions } },
   test: {
@@ -98,12 +100,20 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          ...e2e,
           name: "e2e",
           include: ["{bench,e2e,examples}/**/*.test.ts"],
           exclude: [...defaultExclude, SLOW],
-          globalSetup: "e2e/harness/shared-gateway.ts",
-          isolate: false,
-          maxWorkers,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          ...e2e,
+          name: "e2e-profile",
+          include: ["e2e/spec/{amqp091,amqp10,exchanges,queues}/*.test.ts"],
+          exclude: ["**/*.profile.test.ts"],
+          env: { AMQP_PROFILE: "rabbitmq" },
         },
       },
       {

@@ -13,10 +13,12 @@ declare module "vitest" {
 let gateway: Gateway | undefined;
 let isStopping = false;
 
-export async function setup({ provide }: TestProject): Promise<void> {
+export async function setup({ provide, config }: TestProject): Promise<void> {
   if (isReference) return;
   // Logins that are refused come from the same address as all others: they must not delay them.
-  gateway = await startGateway({ env: { LOG_LEVEL: "info", AMQP_LOGIN_DELAY: "0" } });
+  gateway = await startGateway({
+    env: { AMQP_PROFILE: config.env?.AMQP_PROFILE, LOG_LEVEL: "info", AMQP_LOGIN_DELAY: "0" },
+  });
   const { url, natsUrl, exited, lines } = gateway;
   provide("gateway", { url, natsUrl });
   void exited.then((exit) => {

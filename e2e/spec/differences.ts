@@ -1,7 +1,7 @@
 // What our gateway does otherwise than RabbitMQ, on purpose: one row each, with the clause that asks for it.
 // Tests ask `differs("…")` to choose what to expect of the target; differences.test.ts fails for a row no test asks
 // about.
-import { isReference } from "../harness/reference.ts";
+import { hasProfile, isReference } from "../harness/reference.ts";
 
 interface Difference {
   /** What RabbitMQ 4 does. */
@@ -127,7 +127,26 @@ export const DIFFERENCES = {
 /** The id of a row. */
 export type DifferenceId = keyof typeof DIFFERENCES;
 
-/** Whether the target differs from RabbitMQ in this: true on our gateway. */
-export function differs(_id: DifferenceId): boolean {
-  return !isReference;
+/** In these, a gateway under the RabbitMQ profile behaves as RabbitMQ does. */
+const ENDED_BY_PROFILE: readonly DifferenceId[] = [
+  "multiple-on-nothing",
+  "recover-without-requeue",
+  "transactions",
+  "headers-exchange",
+  "exchange-to-exchange",
+  "hash-before-the-end",
+  "partial-wildcard",
+  "direct-wildcard",
+  "names",
+  "publish-keys",
+  "predeclared-exchanges",
+  "server-names",
+  "queue-arguments",
+  "content-too-large",
+  "large-properties",
+];
+
+/** Whether the target differs from RabbitMQ in this. */
+export function differs(id: DifferenceId): boolean {
+  return !isReference && !(hasProfile() && ENDED_BY_PROFILE.includes(id));
 }

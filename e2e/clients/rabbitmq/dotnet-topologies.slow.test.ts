@@ -3,10 +3,11 @@
 import type { ConfirmChannel, Options } from "amqplib";
 import { expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
+import { startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 
-const { open, http } = twoGateways();
+const { open, http } = twoGateways(startGateway);
 const QUORUM = { "x-queue-type": "quorum" };
 const WORKLOAD = Array.from({ length: 300 }, (_, n) => `${n}`);
 

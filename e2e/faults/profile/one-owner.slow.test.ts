@@ -9,7 +9,7 @@ import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 
-const { gateway, open, http } = twoGateways();
+const { gateway, open, http } = twoGateways(startGateway);
 
 const get = (channel: ConfirmChannel, queue: string) => until(() => channel.get(queue));
 const facts = ({ content, fields, properties }: Message) => [

@@ -4,6 +4,7 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;
@@ -31,7 +32,11 @@ it("is opened once, for the first of its clients, and is a namespace of its own"
   await until(() => texts.length === 1);
 });
 
-it.each(["a.b", "*", "a b", "x".repeat(64)])("is refused with the name %s", async (vhost) => {
+it.each(["a.b", "*", "a b", "x".repeat(64)])("has the name %s only under the profile", async (vhost) => {
+  if (hasProfile()) {
+    await expect((await enter(vhost)).checkQueue("q")).rejects.toThrow(`in vhost '${vhost}'`);
+    return;
+  }
   await expect(enter(vhost)).rejects.toThrow(/ConnectionClose/);
   const refused = connectTo(gateway.port, { hostname: `vhost:${vhost}` });
   await expect(refused).rejects.toMatchObject({ condition: "amqp:not-allowed" });

@@ -3,6 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { refusalOf } from "../../harness/amqplib/refusal.ts";
 import { connect, exchangeName, newExchange, newQueue, openChannel } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
@@ -146,6 +147,8 @@ describe("on the wire", () => {
       await socket.expect("basic.recover-ok");
       expect(await socket.expect("basic.deliver")).toMatchObject({ deliveryTag: 2n, redelivered: true });
       expect((await socket.expectContent()).body.toString()).toBe("held");
+    } else if (hasProfile()) {
+      await expectNotImplemented(socket, 60, 110, /requeue=true/);
     } else {
       await expectConnectionClosed(socket, "requeue=false");
     }

@@ -12,6 +12,7 @@ import {
   type PropertiesInput,
 } from "@amqp/codec";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { hasProfile } from "../../harness/reference.ts";
 import { AmqpSocket, type Handshake } from "../../harness/socket.ts";
 import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
@@ -219,7 +220,8 @@ describe("content too large", () => {
   it("is refused on the channel, and the connection goes on", async () => {
     const socket = await open();
     socket.send(1, "basic.publish", { exchange: "", routingKey: "x", mandatory: false, immediate: false });
-    const limit = differs("content-too-large") ? 8 * 1_048_576 : 16 * 1_048_576;
+    // Under the profile, a body may use the room that its properties leave.
+    const limit = (differs("content-too-large") ? 8 : hasProfile() ? 17 : 16) * 1_048_576;
     const header = Buffer.from("003c000000000000000000000000", "hex");
     header.writeBigUInt64BE(BigInt(limit + 1), 4);
     socket.frame(FrameType.HEADER, 1, header);
@@ -228,7 +230,8 @@ describe("content too large", () => {
     }
     const close = await socket.expect("channel.close");
     expect(close).toMatchObject({ replyCode: differs("content-too-large") ? 311 : 406, classId: 60, methodId: 40 });
-    if (!differs("content-too-large")) {
+    if (hasProfile()) expect(close.replyText).toContain("larger than the maximum");
+    else if (!differs("content-too-large")) {
       expect(close.replyText).toBe(
         `PRECONDITION_FAILED - message size ${limit + 1} is larger than configured max size ${limit}`,
       );

@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;
@@ -172,7 +173,7 @@ it.each([
   const body = { arguments: { "x-message-ttl": ttl } };
   await send(sender, { subject: "PUT", to: "/queues/odd", reply_to: "$me", message_id: "1", body });
   await until(() => messages.length === 1);
-  expect(messages[0]).toMatchObject({ subject: "400" });
+  expect(messages[0]?.subject).toMatch(hasProfile() ? /^40[09]$/ : /^400$/);
 });
 
 it("a request to /management that is no message is refused, and no error of the gateway", async () => {

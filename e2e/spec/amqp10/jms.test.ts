@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { type EventContext, filter, type Message, type Sender, types } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { ANONYMOUS_PRODUCER, browserOf, consumerOf, textMessage } from "../../harness/rhea/jms.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
 import { target } from "../../harness/target.ts";
@@ -105,7 +106,9 @@ describe("a producer", () => {
     });
     await (type === "queue" ? channel.deleteQueue(address) : channel.deleteExchange(address));
     const delivery = sender.send({ body: "late" });
-    await expect.poll(() => sender.error).toMatchObject({ condition: "amqp:resource-deleted" });
+    // RabbitMQ reports a deleted exchange as not found.
+    const condition = hasProfile() && type === "topic" ? "amqp:not-found" : "amqp:resource-deleted";
+    await expect.poll(() => sender.error).toMatchObject({ condition });
     // RabbitMQ's clients expect an error instead of an outcome.
     expect(delivery.remote_state).toBeUndefined();
   });

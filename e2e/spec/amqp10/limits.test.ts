@@ -9,6 +9,7 @@ import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;
@@ -45,7 +46,7 @@ it("a connection has so many queues and links to receive", async () => {
   expect(connection.is_open()).toBe(true);
 });
 
-it("what a link ends for is told to operators too", async () => {
+it("tells operators why a link was ended", async () => {
   const connection = await until(async () => (await connectTo(gateway.port).catch(() => undefined)) ?? false);
   const endOf = async (body: Buffer, tag?: Buffer): Promise<unknown> => {
     const sender = await openSender(connection, { target: { dynamic: true } });
@@ -54,8 +55,8 @@ it("what a link ends for is told to operators too", async () => {
     await closed;
     return sender.error;
   };
-  const large = "a message of more than 8387482 octets";
-  expect(await endOf(Buffer.alloc(9_000_000))).toMatchObject({ description: large });
+  const large = `a message of more than ${hasProfile() ? 17038234 : 8387482} octets`;
+  expect(await endOf(Buffer.alloc(hasProfile() ? 18_000_000 : 9_000_000))).toMatchObject({ description: large });
   expect(await endOf(Buffer.from("x"), Buffer.alloc(37))).toMatchObject({ condition: "amqp:invalid-field" });
   const expected = [
     { name: "link-error", text: expect.stringContaining("delivery-tag of up to 32 octets") },

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { types } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
 
@@ -104,12 +105,20 @@ describe("management", () => {
   });
 
   it.each([
-    ["PUT", "/queues/a.b", {}, 400],
+    ["/queues/a.b", {}, 201],
+    ["/queues/limited", { arguments: { "x-max-length": types.wrap_int(1) } }, 201],
+    ["/exchanges/by-headers", { type: "headers" }, 204],
+  ])("declares %s with %j only under the profile", async (path, body, status) => {
+    request = await openManagement(await connect10());
+    const refusal = { status: 400, body: expect.stringMatching(/\w+ \w+/) };
+    expect(await request("PUT", path, body)).toMatchObject(hasProfile() ? { status } : refusal);
+    await request("DELETE", path);
+  });
+
+  it.each([
     ["PUT", "/queues/q", { colour: "red" }, 400],
     ["PUT", "/queues/q", { durable: "yes" }, 400],
-    ["PUT", "/queues/q", { arguments: { "x-max-length": types.wrap_int(1) } }, 400],
     ["PUT", "/exchanges/", { type: "direct" }, 403],
-    ["PUT", "/exchanges/x", { type: "headers" }, 400],
     ["POST", "/bindings", { source: "missing", destination_queue: "q", binding_key: "" }, 404],
     ["DELETE", "/bindings/nothing", null, 400],
     ["GET", "/queues/%zz", null, 400],

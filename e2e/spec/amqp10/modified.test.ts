@@ -2,6 +2,7 @@
 import { type Entries, fields, lookup } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { target } from "../../harness/target.ts";
 import { type Taken, Transactor } from "../../harness/transactor.ts";
 
@@ -32,15 +33,17 @@ it.each(["1.0", "0-9-1"])("are merged into a message of AMQP %s, in its own queu
   if (protocol === "1.0") await client.request(exchange, { messageAnnotations: fields(headers), body });
   else channel.publish(exchange, "", body, { headers });
   const link = await client.receiver(work, 9);
+  // Only the profile has room for it.
+  const large = "x".repeat(50_000);
   modify(await client.take(link), fields({ "x-opt-step": "1" }));
-  modify(await client.take(link), fields({ "x-opt-oversized": "x".repeat(50_000) }));
+  modify(await client.take(link), fields({ "x-opt-oversized": large }));
   const again = await client.take(link);
   expect([
     again.text,
     again.deliveryCount,
     annotation(again, "x-opt-step"),
     annotation(again, "x-opt-oversized"),
-  ]).toEqual(["job", 2, "1", undefined]);
+  ]).toEqual(["job", 2, "1", hasProfile() ? large : undefined]);
   modify(again, fields({ "x-opt-reason": "broken" }), true);
   const letter = await until(() => channel.get(dead));
   expect(letter.content).toEqual(body);

@@ -4,6 +4,7 @@ import { encodeMessage } from "@amqp/codec10";
 import { message } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, openConfirmChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
 
 const digest = (octets: Buffer): string => createHash("sha256").update(octets).digest("hex");
@@ -113,7 +114,7 @@ describe("a message", () => {
     await channel.assertQueue(queue);
     const sender = await openSender(await connect10(), queue);
     const closed = new Promise((resolve) => sender.once("sender_close", () => resolve(sender.error)));
-    sender.send({ body: message.data_section(Buffer.alloc(9 * 1024 * 1024)) });
+    sender.send({ body: message.data_section(Buffer.alloc((hasProfile() ? 18 : 9) * 1024 * 1024)) });
     expect(await closed).toMatchObject({ condition: "amqp:link:message-size-exceeded" });
   });
 });

@@ -11,6 +11,7 @@ import {
   publish,
   queueName,
 } from "../../harness/amqplib/session.ts";
+import { hasProfile } from "../../harness/reference.ts";
 import { ownTarget } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
 
@@ -68,7 +69,8 @@ it.each(["a\tb", "a\r\nb", "a\u0000b"])("%j is no name and no key", async (text)
     (channel) => channel.assertQueue(text, { exclusive: true }),
     (channel) => channel.publish("amq.direct", text, Buffer.from("x")),
   ];
-  for (const act of actions) {
+  // The profile removes line breaks from names, as RabbitMQ does.
+  for (const act of actions.slice(hasProfile() && text.includes("\n") ? 1 : 0)) {
     const channel = await openConfirmChannel();
     if (differs("control-characters")) expect((await refusalOf(channel, () => act(channel))).code).toBe(406);
     else await act(channel);

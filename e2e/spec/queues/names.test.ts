@@ -75,7 +75,7 @@ describe("published keys", () => {
     async (key) => {
       const channel = await openConfirmChannel();
       const exchange = await newExchange(channel, "topic");
-      if (!differs("publish-keys")) {
+      if (!differs(/\p{Cc}/u.test(key) ? "control-characters" : "publish-keys")) {
         await publish(channel, exchange, key, "x");
         return;
       }
@@ -134,6 +134,6 @@ describe("a name that cannot be, where something is asked of it", () => {
     const refusal = await refusalOf(channel, () => ask(channel, queue));
     expect(refusal).toMatchObject({ scope: "channel", code: differs("names") ? 406 : 404 });
     expect(refusal.text).toContain(NOBODY);
-    if (differs("refusal-remedies")) expect(refusal.text).toMatch(/AMQP_NAMES=escaped$/);
+    if (differs("names")) expect(refusal.text).toMatch(/AMQP_NAMES=escaped$/);
   });
 });

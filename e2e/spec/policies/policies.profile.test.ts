@@ -1,11 +1,12 @@
 // Live policies and virtual hosts, over HTTP, the command line and definitions.
 import { expect, it } from "vitest";
 import { closing, drain, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 import { start } from "../../operations/cli/run.ts";
 
-const { gateway, connect, open, http } = twoGateways();
+const { gateway, connect, open, http } = twoGateways(bootGateway);
 const put = async (path: string, body: object = {}) => (await http().ask("PUT", path, body)).status;
 const run = (args: readonly string[], input = "") => start(args, { NATS_URL: gateway(0).natsUrl }, input).end;
 

@@ -2,12 +2,13 @@
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 
-const { gateway, open, http } = twoGateways();
+const { gateway, open, http } = twoGateways(bootGateway);
 const overflow = "reject-publish";
 const numbers = (length: number) => Array.from({ length }, (_, n) => `${n}`);
 

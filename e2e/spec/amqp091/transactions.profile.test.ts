@@ -2,9 +2,10 @@
 import { Connection } from "rabbitmq-client";
 import { expect, it, onTestFinished } from "vitest";
 import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 
-const { gateway, open } = twoGateways();
+const { gateway, open } = twoGateways(bootGateway);
 
 async function begin(queue: string, isSelected = true) {
   const connection = new Connection(gateway(1).url).on("error", () => undefined);

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
@@ -10,7 +11,7 @@ import { Transactor } from "../../harness/transactor.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 import { visit } from "../../operations/management/visitor.ts";
 
-const { gateway, open, connect, http } = twoGateways();
+const { gateway, open, connect, http } = twoGateways(bootGateway);
 
 async function bound(channel: ConfirmChannel, queue: string, exchange: string, key = "", args = {}): Promise<void> {
   await channel.assertQueue(queue);

@@ -1,11 +1,12 @@
 // RabbitMQ's size limits, under the profile.
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
+import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 
-const { gateway, open } = twoGateways();
+const { gateway, open } = twoGateways(bootGateway);
 
 it("delivers bodies of 16 MiB", async () => {
   const [publisher, consumer] = [await open(0), await open(1)];

@@ -7,12 +7,13 @@ import rhea from "rhea";
 import { expect, it, onTestFinished } from "vitest";
 import { drain, publish } from "../../harness/amqplib/logins.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 import { start } from "../../operations/cli/run.ts";
 
-const { gateway, open, http } = twoGateways();
+const { gateway, open, http } = twoGateways(bootGateway);
 const { types } = rhea;
 const stream = (more: object = {}) => ({ arguments: { "x-queue-type": "stream", ...more } });
 const described = (name: string, value: unknown) => types.wrap_described(value, name);

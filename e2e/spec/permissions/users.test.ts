@@ -1,11 +1,11 @@
 // The permissions and tags of the embedded server's users.
 import type { ConfirmChannel } from "amqplib";
 import { beforeAll, describe, expect, it } from "vitest";
-import { channelOf, closing, drain, type Login, login, publish } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../harness/http.ts";
-import { connectTo } from "../harness/rhea/links.ts";
-import { Transactor } from "../harness/transactor.ts";
+import { channelOf, closing, drain, type Login, login, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { connectTo } from "../../harness/rhea/links.ts";
+import { Transactor } from "../../harness/transactor.ts";
 
 const NONE = { configure: "", write: "", read: "" };
 const ALL = { configure: ".*", write: ".*", read: ".*" };
