@@ -48,7 +48,7 @@ export interface Gateway {
   readonly port: number;
   /** Where it has one. */
   readonly tlsPort: number | undefined;
-  /** The first address of its bus. */
+  /** The first address of its NATS server. */
   readonly natsUrl: string;
   readonly pid: number;
   readonly dataDir: string;

@@ -1,4 +1,4 @@
-// The gateway's bus seen by a program that knows NATS and nothing of AMQP: its stream, its bucket, its consumers.
+// The gateway's NATS server seen by a program that knows NATS and nothing of AMQP: its stream, its bucket, its consumers.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ConsumerConfig,
@@ -14,8 +14,8 @@ import { PATIENCE } from "./patience.ts";
 
 const BUCKET = "amqp";
 
-/** A native client of the bus. */
-export interface Bus {
+/** A native client of NATS. */
+export interface NatsClient {
   readonly nats: NatsConnection;
   readonly streamName: string;
   readonly stream: JetStreamClient;
@@ -35,12 +35,12 @@ export interface Bus {
   close(): Promise<void>;
 }
 
-/** Connects to the bus. */
-export async function openBus(
+/** Connects to NATS. */
+export async function openNats(
   url: string,
   login?: { readonly user: string; readonly pass: string },
   streamName = "AMQP",
-): Promise<Bus> {
+): Promise<NatsClient> {
   const nats = await connect({ ...login, servers: url.split(","), maxReconnectAttempts: -1 });
   const stream = jetstream(nats);
   const manager = await jetstreamManager(nats);
@@ -76,17 +76,17 @@ export async function openBus(
 
 /** Waits until the stream holds no message; throws with their number where it never does. */
 export async function untilStreamEmpty(url: string): Promise<void> {
-  const bus = await openBus(url);
+  const natsClient = await openNats(url);
   try {
     const end = Date.now() + PATIENCE;
     for (;;) {
-      const messages = await bus.messages();
+      const messages = await natsClient.messages();
       if (messages === 0) return;
       if (Date.now() > end) throw new Error(`${messages} messages are left in the stream after ${PATIENCE} ms`);
       await sleep(50);
     }
   } finally {
-    await bus.close();
+    await natsClient.close();
   }
 }
 

@@ -1,8 +1,9 @@
-// A real nats-server with JetStream as a child process: the bus of tests that need it apart from a gateway.
+// A real nats-server with JetStream as a child process, for tests that need it apart from a gateway.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect, type NatsConnection, type NodeConnectionOptions } from "@nats-io/transport-node";
 import { freePort } from "./free-ports.ts";
 import { endProcess, exited, own, removeFolder, temporaryFolder } from "./owned.ts";
 import { PATIENCE } from "./patience.ts";
@@ -15,9 +16,14 @@ export interface NatsOptions {
   readonly storeDir?: string;
   /** Lines of configuration (max_payload, authorization, …). */
   readonly conf?: string;
+  /** False starts it without JetStream. */
+  readonly hasJetStream?: boolean;
   /** Added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
 }
+
+/** As the embedded server has it. */
+export const LARGE_PAYLOADS = { conf: "max_payload: 8MB" };
 
 /** A running nats-server. */
 export interface NatsServer {
@@ -28,8 +34,13 @@ export interface NatsServer {
   readonly pid: number;
   /** By default SIGKILL, as a crash; resolves with the exit. The store stays. */
   kill(signal?: NodeJS.Signals): Promise<void>;
-  /** Kills what runs and starts again on the same port and store. */
-  restart(): Promise<void>;
+  /** Kills what runs and starts again on the same port and store, after a pause in milliseconds. */
+  restart(pauseMs?: number): Promise<void>;
+  /** Stops the process with SIGSTOP, until {@link thaw}. */
+  freeze(): void;
+  thaw(): void;
+  /** A connection that reconnects within tens of milliseconds. {@link stop} closes it. */
+  connect(options?: NodeConnectionOptions): Promise<NatsConnection>;
   /** Stops in order and removes what is temporary. */
   stop(): Promise<void>;
 }
@@ -40,11 +51,13 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
   const storeDir = options.storeDir ?? join(folder, "store");
   const configuration = join(folder, "nats.conf");
   writeFileSync(configuration, `${options.conf ?? ""}\n`);
+  const jetstream = options.hasJetStream === false ? [] : ["-js", "-sd", storeDir];
+  const connections: NatsConnection[] = [];
   let port = options.port ?? (await freePort());
   let child = await launch();
 
   async function launch(): Promise<ChildProcess> {
-    const flags = ["-c", configuration, "-a", "127.0.0.1", "-p", `${port}`, "-js", "-sd", storeDir];
+    const flags = ["-c", configuration, "-a", "127.0.0.1", "-p", `${port}`, ...jetstream];
     const started = spawn(binary(), [...flags, "--ports_file_dir", folder], {
       env: { ...process.env, ...options.env },
       stdio: ["ignore", "ignore", "pipe"],
@@ -76,11 +89,22 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
       child.kill(signal);
       await exited(child);
     },
-    restart: async () => {
+    freeze: () => void child.kill("SIGSTOP"),
+    thaw: () => void child.kill("SIGCONT"),
+    connect: async (more) => {
+      const reconnects = { maxReconnectAttempts: -1, reconnectTimeWait: 50, reconnectDelayHandler: () => 50 };
+      const connection = await connect({ servers: `nats://127.0.0.1:${port}`, ...reconnects, ...more });
+      connections.push(connection);
+      return connection;
+    },
+    restart: async (pauseMs = 0) => {
       await endProcess(child, "SIGKILL");
+      await sleep(pauseMs);
       child = await launch();
     },
     stop: async () => {
+      child.kill("SIGCONT");
+      await Promise.all(connections.splice(0).map((connection) => connection.close()));
       await endProcess(child, "SIGTERM");
       removeFolder(folder);
     },

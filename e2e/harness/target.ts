@@ -11,7 +11,7 @@ export interface Target {
   readonly url: string;
   readonly host: string;
   readonly port: number;
-  /** The gateway's bus; a reference has none. */
+  /** The gateway's NATS server; a reference has none. */
   readonly natsUrl?: string;
 }
 
@@ -33,6 +33,6 @@ export function ownTarget(env: Readonly<Record<string, string>> = {}): void {
 export function target(): Target {
   const { url, natsUrl } = REFERENCE_URL === undefined ? (own ?? inject("gateway")) : { url: REFERENCE_URL };
   const { hostname, port } = new URL(url);
-  const bus = natsUrl === undefined ? {} : { natsUrl };
-  return { url, host: hostname, port: port === "" ? 5672 : Number(port), ...bus };
+  const natsClient = natsUrl === undefined ? {} : { natsUrl };
+  return { url, host: hostname, port: port === "" ? 5672 : Number(port), ...natsClient };
 }

@@ -1,5 +1,5 @@
 // A tenant who writes into every field of AMQP what could reach beyond his own: other tenants' names, NATS's wildcards
-// and its own subjects, lines of its protocol. Nothing of it appears on the bus outside his own namespace, and what
+// and its own subjects, lines of its protocol. Nothing of it appears on NATS outside his own namespace, and what
 // another tenant has stays as it was, octet for octet.
 import { fromPlain } from "@amqp/codec";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -27,7 +27,7 @@ const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
 const MARK = "attacker-was-here";
 
 let nats: NatsServer;
-let bus: NatsConnection;
+let natsClient: NatsConnection;
 let key: Signing;
 let keys: KeyServer;
 let gateway: Gateway;
@@ -41,7 +41,7 @@ const as = async (org: string): Promise<{ response: string }> => ({
 
 beforeAll(async () => {
   nats = await startNats();
-  bus = await connect({ servers: nats.url });
+  natsClient = await connect({ servers: nats.url });
   key = await signing("one");
   keys = await KeyServer.start(key.jwk);
   gateway = await startGateway({
@@ -57,8 +57,8 @@ beforeAll(async () => {
   const spy = (_: Error | null, message: Msg): void => {
     if (message.string().includes(MARK)) seen.push(message.subject);
   };
-  bus.subscribe(">", { callback: spy });
-  await bus.flush();
+  natsClient.subscribe(">", { callback: spy });
+  await natsClient.flush();
   const victim = await AmqpSocket.open(at, await as("other"));
   await victim.channel(1);
   victim.send(1, "exchange.declare", { exchange: "vault", type: "topic", durable: true });
@@ -76,17 +76,17 @@ beforeAll(async () => {
   victim.destroy();
 });
 afterAll(async () => {
-  await bus?.close();
+  await natsClient?.close();
   await keys?.stop();
   await releaseAll();
 });
 
-/** What the other tenant has on the bus, as the bus tells it. */
+/** What the other tenant has on NATS, as NATS tells it. */
 async function treasure(): Promise<unknown> {
-  const manager = await jetstreamManager(bus);
+  const manager = await jetstreamManager(natsClient);
   const stream = await manager.streams.info("AMQP", { subjects_filter: "amqp.@other.>" });
   const consumer = await manager.consumers.info("AMQP", "other@secret");
-  const bucket = await new Kvm(bus).open("amqp");
+  const bucket = await new Kvm(natsClient).open("amqp");
   const entries: unknown[] = [];
   for await (const name of await bucket.keys("o.other.>")) {
     if (!/^o\.other\.(x|q|b)\./.test(name)) continue;
@@ -208,11 +208,11 @@ async function withstands(attacks: () => Promise<void>): Promise<void> {
   answered = 0;
   await attacks();
   expect(answered).toBeGreaterThan(100);
-  await bus.flush();
+  await natsClient.flush();
   expect(await treasure()).toEqual(before);
-  // The bus stores and hands on what was published under his own subjects, and deliveries under inboxes of the gateway.
+  // NATS stores and hands on what was published under his own subjects, and deliveries under inboxes of the gateway.
   expect(seen.filter((subject) => !/^(amqp\.@acme\.|_INBOX\.)/.test(subject))).toEqual([]);
-  const manager = await jetstreamManager(bus);
+  const manager = await jetstreamManager(natsClient);
   // The gateway's own temporary consumers end in a NUID.
   for await (const { name } of manager.consumers.list("AMQP"))
     expect(name).toMatch(/^((acme|other)@[\w-]+|\$(list|count)-\w{22})$/);

@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { app, DocumentedNats } from "../harness/documented-nats.ts";
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { Http } from "../harness/http.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { entityFile, tokenFor } from "../harness/servicebus/entity-file.ts";
 import { Authority, missingOpenssl } from "./authority.ts";
-import { app, DocumentedBus } from "./documented-bus.ts";
 import * as probe from "./door-probes.ts";
 import { MANAGEMENT_ROUTES, OPS_ROUTES, PAGE_FILES, SERVICE_BUS_ROUTES } from "./door-routes.ts";
 import { type RemoteHost, startRemoteHost, whyNoRemoteHost } from "./remote-host.ts";
@@ -157,7 +157,7 @@ const MODES: readonly Mode[] = [
       return { env: { ...env, NATS_URL: url, NATS_TOKEN: "nats-secret" }, login };
     },
   },
-  { name: "nats", logins: "required", setUp: async () => ({ env: (await DocumentedBus.start()).env, login: app }) },
+  { name: "nats", logins: "required", setUp: async () => ({ env: (await DocumentedNats.start()).env, login: app }) },
 ];
 
 const basic = ({ user, password }: probe.Credentials): string => `Basic ${btoa(`${user}:${password}`)}`;

@@ -3,21 +3,22 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
+import { app, DocumentedNats, umbrella } from "../harness/documented-nats.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { app, DocumentedBus, umbrella } from "./documented-bus.ts";
 
 const OWN = "change-me-umbrella }";
 const OTHER = "another }";
 
-let bus: DocumentedBus;
+let natsServer: DocumentedNats;
 
 beforeAll(async () => {
-  bus = await DocumentedBus.start();
+  natsServer = await DocumentedNats.start();
 });
-afterEach(() => bus.replace("", ""));
+afterEach(() => natsServer.replace("", ""));
 afterAll(releaseAll);
 
 const errors = ({ lines }: BootedGateway): string =>
@@ -35,7 +36,7 @@ async function queueOf(gateway: BootedGateway): ReturnType<typeof channelOf> {
 }
 
 it("an account that does not let the gateway in any more is left, and served again once it does", async () => {
-  const gateway = await bootGateway({ env: bus.env });
+  const gateway = await bootGateway({ env: natsServer.env });
   const acme = await channelOf(await login(gateway.port, app));
   await acme.assertQueue("jobs");
   const theirs = await login(gateway.port, umbrella);
@@ -43,18 +44,18 @@ it("an account that does not let the gateway in any more is left, and served aga
   await channel.assertQueue("jobs");
   await publish(channel, "", "jobs", "kept");
   const closed = closing(theirs);
-  bus.replace(OWN, OTHER);
+  natsServer.replace(OWN, OTHER);
   expect(await closed).toMatchObject({ code: 320 });
   await expect.poll(() => errors(gateway)).toMatch(/account UMBRELLA is not served: .*AMQP_NATS_ACCOUNTS/);
   await expect(login(gateway.port, umbrella)).rejects.toThrow();
   await publish(acme, "", "jobs", "goes on");
   expect(await drain(acme, "jobs")).toEqual(["goes on"]);
-  bus.replace("", "");
+  natsServer.replace("", "");
   expect(await drain(await queueOf(gateway), "jobs")).toEqual(["kept"]);
 });
 
 it("an account that does not let the gateway in when it starts is served once its login is corrected in the file", async () => {
-  const path = join(bus.folder, "wrong.json");
+  const path = join(natsServer.folder, "wrong.json");
   const write = (password: string): void => {
     const logins = {
       UMBRELLA: { user: "gateway-umbrella", password },
@@ -63,7 +64,7 @@ it("an account that does not let the gateway in when it starts is served once it
     writeFileSync(path, JSON.stringify(logins));
   };
   write("secret-in-it");
-  const gateway = await bootGateway({ env: { ...bus.env, AMQP_NATS_ACCOUNTS: path } });
+  const gateway = await bootGateway({ env: { ...natsServer.env, AMQP_NATS_ACCOUNTS: path } });
   expect(errors(gateway)).toMatch(/account UMBRELLA is not served: .*AMQP_NATS_ACCOUNTS/);
   expect(errors(gateway)).not.toContain("secret-in-it");
   await channelOf(await login(gateway.port, app));
@@ -72,12 +73,12 @@ it("an account that does not let the gateway in when it starts is served once it
 });
 
 it("an account whose bucket is deleted begins anew, and the others' clients stay connected", async () => {
-  const gateway = await bootGateway({ env: bus.env });
+  const gateway = await bootGateway({ env: natsServer.env });
   const acme = await channelOf(await login(gateway.port, app));
   await acme.assertQueue("jobs");
   const theirs = await login(gateway.port, umbrella);
   const closed = closing(theirs);
-  const native = await bus.dial({ user: umbrella.user, pass: umbrella.password });
+  const native = await natsServer.dial({ user: umbrella.user, pass: umbrella.password });
   await (await jetstreamManager(native)).streams.delete("KV_amqp");
   await native.close();
   expect(await closed).toMatchObject({ code: 320 });

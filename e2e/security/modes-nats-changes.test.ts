@@ -1,17 +1,18 @@
-// What changes at the bus under the logins of the mode `nats`: users come and go, rights are taken back, the bus is killed.
+// What changes at NATS under the logins of the mode `nats`: users come and go, rights are taken back, NATS is killed.
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
+import { app, consumer, DocumentedNats } from "../harness/documented-nats.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { app, consumer, DocumentedBus } from "./documented-bus.ts";
 
-let bus: DocumentedBus;
+let natsServer: DocumentedNats;
 let gateway: BootedGateway;
 
 beforeAll(async () => {
-  bus = await DocumentedBus.start();
-  gateway = await bootGateway({ env: bus.env });
+  natsServer = await DocumentedNats.start();
+  gateway = await bootGateway({ env: natsServer.env });
   const channel = await channelOf(await login(gateway.port, app));
   await channel.assertExchange("orders", "topic");
   await channel.assertQueue("invoices");
@@ -19,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(releaseAll);
 
-/** Whether a login is let in; asked until the bus has read its configuration again. */
+/** Whether a login is let in; asked until NATS has read its configuration again. */
 async function untilIn(user: string, password: string): Promise<void> {
   const tried = (): Promise<string> =>
     login(gateway.port, { user, password }).then(
@@ -35,9 +36,9 @@ describe("a user without the rights that every login needs", () => {
     ["to hear answers", 'publish: ["$SYS.REQ.USER.INFO", "amqp.>"], subscribe: ["nothing"]'],
   ])("is refused: %s", async (_, permissions) => {
     const user = randomUUID();
-    bus.addUser(`{ user: "${user}", password: bare, permissions { ${permissions} } }`);
+    natsServer.addUser(`{ user: "${user}", password: bare, permissions { ${permissions} } }`);
     const native = async (): Promise<string> => {
-      const connection = await bus.dial({ user, pass: "bare" }).catch(() => undefined);
+      const connection = await natsServer.dial({ user, pass: "bare" }).catch(() => undefined);
       await connection?.close();
       return connection === undefined ? "out" : "in";
     };
@@ -46,12 +47,12 @@ describe("a user without the rights that every login needs", () => {
   });
 });
 
-describe("a right that the bus takes back", () => {
+describe("a right that NATS takes back", () => {
   it("ends the consumer's connection, and nothing is lost", async () => {
     const user = randomUUID();
     const rights = (more: string): string =>
       `{ user: "${user}", password: p, permissions { publish: ["$SYS.REQ.USER.INFO"${more}], subscribe: ["_INBOX.>"] } }`;
-    bus.addUser(rights(', "$JS.API.CONSUMER.MSG.NEXT.AMQP.invoices", "$JS.ACK.AMQP.invoices.>"'));
+    natsServer.addUser(rights(', "$JS.API.CONSUMER.MSG.NEXT.AMQP.invoices", "$JS.ACK.AMQP.invoices.>"'));
     await untilIn(user, "p");
     const connection = await login(gateway.port, { user, password: "p" });
     const channel = await channelOf(connection);
@@ -61,7 +62,7 @@ describe("a right that the bus takes back", () => {
     await publish(sender, "orders", "k", "before");
     await expect.poll(() => taken).toEqual(["before"]);
     const closed = closing(connection);
-    bus.addUser(rights(""));
+    natsServer.addUser(rights(""));
     expect(await closed).toMatchObject({ code: 320 });
     const again = await channelOf(await login(gateway.port, app));
     await publish(again, "orders", "k", "after");
@@ -70,9 +71,9 @@ describe("a right that the bus takes back", () => {
   });
 });
 
-describe("several gateways and a bus that is killed", () => {
+describe("several gateways and a NATS server that is killed", () => {
   it("are one broker, and go on", async () => {
-    const second = await bootGateway({ env: bus.env });
+    const second = await bootGateway({ env: natsServer.env });
     const here = await login(gateway.port, app);
     const there = await login(second.port, consumer);
     const [sender, taker] = [await channelOf(here), await channelOf(there)];
@@ -86,7 +87,7 @@ describe("several gateways and a bus that is killed", () => {
     await publish(sender, "orders", "k", "1");
     await expect.poll(() => taken).toEqual(["1"]);
     expect((await sender.checkQueue("invoices")).consumerCount).toBe(1);
-    await bus.server.restart();
+    await natsServer.server.restart();
     await publish(sender, "orders", "k", "2");
     await expect.poll(() => taken).toContain("2");
     // Answered when the acknowledgement was read: a gateway that stops reads no more.
@@ -97,14 +98,14 @@ describe("several gateways and a bus that is killed", () => {
   });
 });
 
-describe("a user that the bus removes", () => {
+describe("a user that NATS removes", () => {
   it("is disconnected, and not let in again", async () => {
     const user = randomUUID();
-    bus.addUser(`{ user: "${user}", password: gone }`);
+    natsServer.addUser(`{ user: "${user}", password: gone }`);
     await untilIn(user, "gone");
     const connection = await login(gateway.port, { user, password: "gone" });
     const closed = closing(connection);
-    bus.addUser();
+    natsServer.addUser();
     expect(await closed).toMatchObject({ code: 320 });
     await expect(login(gateway.port, { user, password: "gone" })).rejects.toThrow("ACCESS_REFUSED");
   });

@@ -2,7 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -16,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(releaseAll);
 
-/** A gateway over a bus of that configuration, with these accounts. */
+/** A gateway over a NATS server of that configuration, with these accounts. */
 async function start(conf: string, accounts: object): Promise<BootedGateway> {
   const path = join(folder, `${Date.now()}.json`);
   writeFileSync(path, JSON.stringify(accounts));

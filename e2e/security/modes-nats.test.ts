@@ -1,24 +1,25 @@
 // Who may connect, in the mode `nats`, and what they may do: a gateway as its own process; real client libraries.
 import { Connection } from "rabbitmq-client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
+import { app, consumer, DocumentedNats, publisher, umbrella } from "../harness/documented-nats.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
-import { app, consumer, DocumentedBus, publisher, umbrella } from "./documented-bus.ts";
 
-let bus: DocumentedBus;
+let natsServer: DocumentedNats;
 let gateway: BootedGateway;
 
 beforeAll(async () => {
-  bus = await DocumentedBus.start();
-  gateway = await bootGateway({ env: bus.env });
+  natsServer = await DocumentedNats.start();
+  gateway = await bootGateway({ env: natsServer.env });
 });
 afterAll(releaseAll);
 
-/** How many connections to the bus the gateway has for logins, by the bus's own count. */
+/** How many connections to NATS the gateway has for logins, by NATS's own count. */
 async function connectionsOf(user: string): Promise<number> {
-  const sys = await bus.dial({ user: "sys", pass: "sys" });
+  const sys = await natsServer.dial({ user: "sys", pass: "sys" });
   const answer = await sys.request("$SYS.REQ.SERVER.PING.CONNZ", JSON.stringify({ auth: true, limit: 1000 }), {
     timeout: PATIENCE,
   });
@@ -30,7 +31,7 @@ async function connectionsOf(user: string): Promise<number> {
 }
 
 describe("a login", () => {
-  it("is one to the bus: right credentials open a connection, under `/`, no name and the account's own", async () => {
+  it("is one to NATS: right credentials open a connection, under `/`, no name and the account's own", async () => {
     for (const vhost of ["/", "", "ACME"]) await (await login(gateway.port, { ...app, vhost })).close();
     await expect(login(gateway.port, { ...app, vhost: "UMBRELLA" })).rejects.toThrow();
     await (await login(gateway.port, { ...umbrella, vhost: "UMBRELLA" })).close();
@@ -50,7 +51,7 @@ describe("a login", () => {
     );
   });
 
-  it("shares its two connections to the bus with others of it, until the last one goes", async () => {
+  it("shares its two connections to NATS with others of it, until the last one goes", async () => {
     const all = await Promise.all([1, 2, 3].map(() => login(gateway.port, app)));
     expect(await connectionsOf("app")).toBe(2);
     await all[0]?.close();
@@ -61,7 +62,7 @@ describe("a login", () => {
   });
 
   it("that another tenant answers for is refused", async () => {
-    const evil = await bus.dial({ user: "evil", pass: "evil" });
+    const evil = await natsServer.dial({ user: "evil", pass: "evil" });
     const claim = JSON.stringify({ data: { user: "evil", account: "ACME", account_name: "ACME" } });
     evil.subscribe("$SYS.REQ.USER.INFO", { callback: (_, message) => void message.respond(claim) });
     await evil.flush();
@@ -140,7 +141,7 @@ describe("two accounts", () => {
 });
 
 describe("rights that a login does not have", () => {
-  /** What the bus refuses: the code and the text of the channel's close. */
+  /** What NATS refuses: the code and the text of the channel's close. */
   async function refused(
     credentials: { user: string; password: string },
     act: (channel: Awaited<ReturnType<typeof channelOf>>) => Promise<unknown>,

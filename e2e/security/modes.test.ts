@@ -1,4 +1,4 @@
-// Who may connect, in the mode `jwt` (and `none` beside it on the same bus): a real nats-server, gateways as their own
+// Who may connect, in the mode `jwt` (and `none` beside it on the same NATS server): a real nats-server, gateways as their own
 // processes, real client libraries, and an issuer whose keys are made here.
 import { encodeTable, fromPlain, PROTOCOL_HEADER } from "@amqp/codec";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -15,7 +15,8 @@ import {
   signing,
   token,
 } from "../../packages/broker/test/auth/issuer.ts";
-import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
 import { releaseAll } from "../harness/owned.ts";
@@ -23,7 +24,7 @@ import { PATIENCE } from "../harness/patience.ts";
 import { AmqpSocket } from "../harness/socket.ts";
 
 let nats: NatsServer;
-let bus: NatsConnection;
+let natsClient: NatsConnection;
 let key: Signing;
 let keys: KeyServer;
 let gateway: BootedGateway;
@@ -44,14 +45,14 @@ const other = (claims = {}): Promise<string> => token(key, { org: "other", ...cl
 
 beforeAll(async () => {
   nats = await startNats();
-  bus = await connect({ servers: nats.url });
+  natsClient = await connect({ servers: nats.url });
   key = await signing("one");
   keys = await KeyServer.start(key.jwk);
   [gateway, second] = await Promise.all([bootGateway({ env: env() }), bootGateway({ env: env() })]);
   flat = await bootGateway({ env: { NATS_URL: nats.url } });
 });
 afterAll(async () => {
-  await bus?.close();
+  await natsClient?.close();
   await keys?.stop();
   await releaseAll();
 });
@@ -113,7 +114,7 @@ describe("a login", () => {
 
 describe("two tenants", () => {
   it("share a stream that is trimmed, and get back at once what they handed back before", async () => {
-    const manager = await jetstreamManager(bus);
+    const manager = await jetstreamManager(natsClient);
     const first = async (): Promise<number> => (await manager.streams.info("AMQP")).state.first_seq;
     const [a, b] = [
       await channelOf(await login(gateway.port, { password: await acme() })),
@@ -136,7 +137,7 @@ describe("two tenants", () => {
     await a.deleteQueue("back");
   });
 
-  it("have the same names and never meet, nor the flat namespace on the same bus", async () => {
+  it("have the same names and never meet, nor the flat namespace on the same NATS server", async () => {
     const ports = [
       ["acme", gateway.port, await acme()],
       ["other", gateway.port, await other()],
@@ -163,10 +164,12 @@ describe("two tenants", () => {
     for (const channel of channels.values()) await channel.deleteQueue("q");
   });
 
-  it("are spelled on the bus so that a native reader sees one of them only", async () => {
+  it("are spelled on NATS so that a native reader sees one of them only", async () => {
     const seen: string[] = [];
-    const subscription = bus.subscribe("amqp.@acme.>", { callback: (_, message) => void seen.push(message.subject) });
-    await bus.flush();
+    const subscription = natsClient.subscribe("amqp.@acme.>", {
+      callback: (_, message) => void seen.push(message.subject),
+    });
+    await natsClient.flush();
     const [a, b] = [
       await channelOf(await login(gateway.port, { password: await acme() })),
       await channelOf(await login(gateway.port, { password: await other() })),
@@ -180,10 +183,10 @@ describe("two tenants", () => {
     }
     await expect.poll(() => seen).toEqual(["amqp.@acme.nx.k.1", "amqp.@acme._.nq"]);
     subscription.unsubscribe();
-    const manager = await jetstreamManager(bus);
+    const manager = await jetstreamManager(natsClient);
     const info = await manager.consumers.info("AMQP", "acme@nq");
     expect(info.config.filter_subjects).toEqual(["amqp.@acme._.nq", "amqp.@acme.nx.k", "amqp.@acme.nx.k.>"]);
-    const bucket = await new Kvm(bus).open("amqp");
+    const bucket = await new Kvm(natsClient).open("amqp");
     for (const org of ["acme", "other"]) expect(await bucket.get(`o.${org}.q.nq`)).not.toBeNull();
     expect(await bucket.get("q.nq")).toBeNull();
   });

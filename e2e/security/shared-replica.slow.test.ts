@@ -2,22 +2,23 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { channelOf, closing, drain, login, publish } from "../harness/amqplib/logins.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
+import { app, consumer, DocumentedNats } from "../harness/documented-nats.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { app, consumer, DocumentedBus } from "./documented-bus.ts";
 
 const twin = { user: "twin", password: "p" };
-let bus: DocumentedBus;
+let natsServer: DocumentedNats;
 let gateway: Gateway;
 const withTwin = (text: string) => text.replace("users: [", () => "users: [ { user: twin, password: p }");
 const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
 
 beforeAll(async () => {
-  bus = await DocumentedBus.start();
-  bus.edit(withTwin);
-  gateway = await startGateway({ env: { ...bus.env, AMQP_PROFILE: "rabbitmq" } });
+  natsServer = await DocumentedNats.start();
+  natsServer.edit(withTwin);
+  gateway = await startGateway({ env: { ...natsServer.env, AMQP_PROFILE: "rabbitmq" } });
 });
 afterAll(releaseAll);
 
@@ -32,7 +33,7 @@ it("keeps the order of messages that two logins requeue, with one lease", async 
     a.nack(held[0]);
     expect(await drain(a, "order")).toEqual(["0", "1"]);
   }
-  const nats = await connect({ servers: bus.env.NATS_URL as string, user: twin.user, pass: twin.password });
+  const nats = await connect({ servers: natsServer.env.NATS_URL as string, user: twin.user, pass: twin.password });
   const topology = await Topology.open(await openBucket(nats, { provision: false }), { root: "amqp", lost() {} });
   expect(topology.replicas().size).toBe(1);
   await topology.close();
@@ -53,6 +54,6 @@ it("disconnects a subscriber whose login may no longer read the queue", async ()
   const connection = await login(gateway.port, consumer);
   await (await channelOf(connection)).consume("invoices", () => undefined);
   const closed = closing(connection);
-  bus.edit((text) => withTwin(text).replaceAll("MSG.NEXT.AMQP.invoices", "MSG.NEXT.AMQP.another"));
+  natsServer.edit((text) => withTwin(text).replaceAll("MSG.NEXT.AMQP.invoices", "MSG.NEXT.AMQP.another"));
   expect(await closed).toMatchObject({ code: 320, message: expect.stringContaining("does not permit") });
 });

@@ -1,10 +1,12 @@
 /** Backups of running gateways, with messages that are moved, and records that change, just before the backup reads them. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, headers } from "@nats-io/transport-node";
 import amqp, { type ConfirmChannel } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
+import { drain } from "../../../e2e/harness/amqplib/drain.ts";
 import { type Gateway, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
@@ -116,12 +118,8 @@ it.each([true, false])("agrees with a topology that changes, with allow_direct %
   expect(copy).toMatchObject({ subject: native?.subject, timestamp: native?.timestamp, header: native?.header });
   expect((await target.streams.info("AMQP")).state.bytes).toBe(streams[0]?.state.bytes);
   const { channel: after } = await target.start();
-  const drain = async (queue: string): Promise<string[]> => {
-    const message = await after.get(queue, { noAck: true });
-    return message === false ? [] : [`${message.content}`, ...(await drain(queue))];
-  };
-  expect(await drain("work")).toEqual(["rejected", "held", "ready"]);
-  expect(await drain("dead")).toEqual(["rejected"]);
+  expect(await drain(after, "work")).toEqual(["rejected", "held", "ready"]);
+  expect(await drain(after, "dead")).toEqual(["rejected"]);
   await expect(after.on("error", () => undefined).checkQueue("deleted")).rejects.toThrow("404");
 });
 

@@ -25,7 +25,7 @@ async function failure(args: readonly string[], env: NodeJS.ProcessEnv = {}): Pr
 }
 
 describe("boot fails closed", () => {
-  it("where the bus cannot be reached", async () => {
+  it("where NATS cannot be reached", async () => {
     const url = await site.serve();
     site.servers[0]?.signal("SIGTERM");
     await site.servers[0]?.ended;

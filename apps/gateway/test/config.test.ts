@@ -246,7 +246,7 @@ describe("limits", () => {
   });
 });
 
-describe("the bus", () => {
+describe("NATS", () => {
   it("is one or several servers, their credentials cut out of what is shown", () => {
     const { nats } = config([], { NATS_URL: "nats://ada:p%40ss@a:4333, b,c", NATS_JS_DOMAIN: "hub" });
     expect(nats).toEqual({

@@ -39,7 +39,7 @@ describe("who may connect", () => {
     expect(error(["--auth", "open"])).toMatch(/none, users, keys, jwt or nats/);
   });
 
-  it("whoever the bus lets in, by a file of its accounts; no login of ours beside it, and no bus without logins", () => {
+  it("whoever NATS lets in, by a file of its accounts; no login of ours beside it, and no NATS without logins", () => {
     expect(config(["--host", "0.0.0.0"], nats)).toMatchObject({
       auth: { kind: "nats", accountsFile: { path: resolve("/etc/accounts.json") } },
     });
@@ -88,7 +88,7 @@ describe("TLS", () => {
     expect(error([], env)).toMatch(line);
   });
 
-  it("of the bus is demanded by its address, its authority or a certificate for it", () => {
+  it("of NATS is demanded by its address, its authority or a certificate for it", () => {
     const plain = { NATS_URL: "nats://a" };
     expect(config([], plain).nats).toMatchObject({ tls: undefined });
     expect(config([], { ...plain, NATS_CA: "/a" }).nats).toMatchObject({

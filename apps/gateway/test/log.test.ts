@@ -12,7 +12,7 @@ describe("the log", () => {
     const secrets = { password: "hunter2", token: "hunter2", seed: "hunter2", response: "hunter2" };
     const lines = logged("trace", (log) => {
       log.info(secrets, "at the top");
-      log.info({ login: secrets, bus: { login: secrets } }, "inside");
+      log.info({ login: secrets, natsClient: { login: secrets } }, "inside");
       log.child({ peer: "127.0.0.1:1" }).info({ login: secrets }, "of a child");
     });
     expect(lines).toHaveLength(3);

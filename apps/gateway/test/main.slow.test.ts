@@ -16,7 +16,7 @@ const site = new Site("main");
 const anyPorts = ["--port", "0", "--nats-port", "0"] as const;
 
 describe("a gateway that serves", () => {
-  it("says so in one line with its address and its bus, and accepts", async () => {
+  it("says so in one line with its address and its NATS server, and accepts", async () => {
     const program = site.run(anyPorts);
     const line = await program.line("serving AMQP on localhost:");
     const [nats = ""] = line.nats ?? [];
@@ -48,7 +48,7 @@ describe("a gateway that serves", () => {
     expect(program.text).not.toContain("undici/undici");
   });
 
-  it("uses the bus it is given, and shows no credential of it at any level", async () => {
+  it("uses NATS it is given, and shows no credential of it at any level", async () => {
     const url = await site.serve(site.jetstream, 'authorization { user: "ada", password: "hunter2" }');
     const program = site.run(["--port", "0"], { NATS_URL: url.replace("//", "//ada:hunter2@"), LOG_LEVEL: "trace" });
     expect(await program.line("serving")).toMatchObject({ nats: [url], embedded: false });

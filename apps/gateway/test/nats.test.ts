@@ -1,4 +1,4 @@
-/** What the bus may answer while the gateway boots: each is one line with a remedy. Real servers, but for the old one. */
+/** What NATS may answer while the gateway boots: each is one line with a remedy. Real servers, but for the old one. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -42,8 +42,8 @@ const jetstream = (): string => `jetstream { store_dir: ${JSON.stringify(folder)
 
 async function refusal(url: string, login: Login = { kind: "none" }): Promise<string> {
   const answer = await connectNats({ servers: [url], tls: undefined, login, domain: undefined }, log).then(
-    async (bus) => {
-      await bus.close();
+    async (natsClient) => {
+      await natsClient.close();
       return "connected";
     },
     (error: unknown) => error,
@@ -55,7 +55,7 @@ async function refusal(url: string, login: Login = { kind: "none" }): Promise<st
   return text;
 }
 
-describe("the bus is refused in one line with a remedy", () => {
+describe("NATS is refused in one line with a remedy", () => {
   it("where nobody listens", async () => {
     const url = await serve();
     server?.signal("SIGTERM");
@@ -121,20 +121,23 @@ describe("the bus is refused in one line with a remedy", () => {
   });
 });
 
-describe("a bus that will do", () => {
+describe("a NATS server that will do", () => {
   it("is connected twice, and both connections survive its restart", async () => {
     const url = await serve(jetstream());
-    const bus = await connectNats({ servers: [url], tls: undefined, login: { kind: "none" }, domain: undefined }, log);
-    expect(bus.publishing.info?.client_id).not.toBe(bus.delivering.info?.client_id);
+    const natsClient = await connectNats(
+      { servers: [url], tls: undefined, login: { kind: "none" }, domain: undefined },
+      log,
+    );
+    expect(natsClient.publishing.info?.client_id).not.toBe(natsClient.delivering.info?.client_id);
     const { port } = server ?? { port: 0 };
     server?.signal("SIGKILL");
     await server?.ended;
     await serve(jetstream(), `port: ${port}`);
     const back = (): number => lines.filter((line) => line.includes("connected to NATS again")).length;
     while (back() < 2) await sleep(10);
-    await Promise.all([bus.publishing.flush(), bus.delivering.flush()]);
-    await Promise.all([bus.close(), bus.close()]);
-    expect(bus.publishing.isClosed() && bus.delivering.isClosed()).toBe(true);
+    await Promise.all([natsClient.publishing.flush(), natsClient.delivering.flush()]);
+    await Promise.all([natsClient.close(), natsClient.close()]);
+    expect(natsClient.publishing.isClosed() && natsClient.delivering.isClosed()).toBe(true);
   });
 
   it.each([
@@ -146,15 +149,18 @@ describe("a bus that will do", () => {
     ["a token", 'authorization { token: "hunter2" }', { kind: "token", token: "hunter2" }],
   ] as const)("takes %s", async (_what, configuration, login) => {
     const url = await serve(jetstream(), configuration);
-    const bus = await connectNats({ servers: [url], tls: undefined, login, domain: undefined }, log);
-    await bus.close();
+    const natsClient = await connectNats({ servers: [url], tls: undefined, login, domain: undefined }, log);
+    await natsClient.close();
     expect(lines.join("")).not.toContain("hunter2");
   });
 
   it("is asked in its domain", async () => {
     const url = await serve(`jetstream { store_dir: ${JSON.stringify(folder)}, domain: hub }`);
-    const bus = await connectNats({ servers: [url], tls: undefined, login: { kind: "none" }, domain: "hub" }, log);
-    await bus.close();
+    const natsClient = await connectNats(
+      { servers: [url], tls: undefined, login: { kind: "none" }, domain: "hub" },
+      log,
+    );
+    await natsClient.close();
     await expect(
       connectNats({ servers: [url], tls: undefined, login: { kind: "none" }, domain: "elsewhere" }, log),
     ).rejects.toThrow("NATS_JS_DOMAIN");

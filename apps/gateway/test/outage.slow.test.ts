@@ -17,7 +17,7 @@ describe("an embedded server", () => {
   });
 });
 
-describe("a bus that stays away", () => {
+describe("a NATS server that stays away", () => {
   it("closes the port, which a readiness check sees, and opens it when it is back", async () => {
     const url = await site.serve();
     const program = site.run(["--port", "0", "--nats-url", url, "--nats-timeout", "1"]);

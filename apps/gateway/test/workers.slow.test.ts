@@ -1,5 +1,5 @@
 /**
- * Workers as real processes: one port, one bus, one line that says it serves; one that dies is replaced, a stop drains
+ * Workers as real processes: one port, one NATS server, one line that says it serves; one that dies is replaced, a stop drains
  * all of them. What the replicas agree on is tested in e2e/faults/replicas.
  */
 import { join } from "node:path";
@@ -56,7 +56,7 @@ describe("--workers 2", () => {
     expect(program.lines.filter(({ level }) => level === "error" || level === "fatal")).toEqual([]);
   });
 
-  it("closes its port while the bus stays away, and opens it again", async () => {
+  it("closes its port while NATS stays away, and opens it again", async () => {
     const program = run(["--nats-timeout", "1"]);
     const { port = 0 } = await program.line("serving AMQP");
     // Killed as soon as it is back it comes later each time, up to some seconds.

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
 import { blocks } from "../readme/documents.ts";
 
@@ -26,7 +26,7 @@ it("prints messages with their properties and headers, also those that it has mi
     });
     return { child, output: () => output };
   };
-  const bus = await openBus(natsUrl);
+  const natsClient = await openNats(natsUrl);
   const connection = await connect(url);
   const channel = await connection.createConfirmChannel();
   await channel.assertExchange("orders", "topic");
@@ -36,13 +36,13 @@ it("prints messages with their properties and headers, also those that it has mi
   };
 
   const first = start();
-  await expect.poll(() => bus.consumers()).toContain("audit");
+  await expect.poll(() => natsClient.consumers()).toContain("audit");
   await publish("one");
   await expect.poll(first.output).toBe("amqp.orders.eu.paid one { type: 'order' } { region: 'eu' }\n");
   await endProcess(first.child, "SIGTERM");
   await publish("two");
   await expect.poll(start().output).toBe("amqp.orders.eu.paid two { type: 'order' } { region: 'eu' }\n");
 
-  await bus.close();
+  await natsClient.close();
   await connection.close();
 });

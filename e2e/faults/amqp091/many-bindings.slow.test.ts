@@ -1,6 +1,7 @@
 // A queue with a thousand bindings.
 import { expect, it } from "vitest";
-import { drain, newExchange, newQueue, openChannel, openConfirmChannel } from "../../harness/amqplib/session.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { newExchange, newQueue, openChannel, openConfirmChannel } from "../../harness/amqplib/session.ts";
 
 // amqplib sends a channel's next bind when the last one was answered: what comes together comes over channels.
 it("1,000 over 20 channels are made within seconds, and all take", async () => {

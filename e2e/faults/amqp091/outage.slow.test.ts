@@ -1,4 +1,4 @@
-// A bus that goes away under our gateway and comes back: clients wait, or are told, and nothing confirmed is lost.
+// A NATS server that goes away under our gateway and comes back: clients wait, or are told, and nothing confirmed is lost.
 // It starts a gateway and a nats-server of its own; a reference broker has no part in it.
 import { LEADER_KEY, Lease, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
@@ -24,7 +24,7 @@ async function muteLeader(servers: string): Promise<() => Promise<void>> {
 }
 
 describe.runIf(!isReference)("our gateway over a nats-server of its user's", () => {
-  it("goes on after the bus was killed and came back, and what was confirmed is there", async () => {
+  it("goes on after NATS was killed and came back, and what was confirmed is there", async () => {
     const nats = await startNats();
     const gateway = await startGateway({ args: ["--nats-url", nats.url] });
     expect(gateway.natsUrl).toBe(nats.url);
@@ -61,7 +61,7 @@ describe.runIf(!isReference)("our gateway over a nats-server of its user's", () 
     await nats.stop();
   });
 
-  it("does not serve over a bus that is not there, and says what to do", async () => {
+  it("does not serve over a NATS server that is not there, and says what to do", async () => {
     const nats = await startNats();
     await nats.kill();
     const { code, lines } = await failToStart({ args: ["--nats-url", nats.url] });

@@ -121,7 +121,7 @@ describe.runIf(!isReference)("our gateway", () => {
     expect(taken.map(({ text }) => text)).toEqual(["handed back", "ready"]);
   });
 
-  it("loses none of 5,000 confirmed messages when it and its bus are killed; what was acked stays away", async () => {
+  it("loses none of 5,000 confirmed messages when it and its NATS server are killed; what was acked stays away", async () => {
     const dataDir = temporaryFolder("amqp-restart");
     const first = await start({ dataDir });
     const { channel } = await open(first);

@@ -5,13 +5,13 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
 import { channelOf, type Login, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { app, consumer, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { ownStop } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { ANONYMOUS_PRODUCER, clientId, consumerOf, TEMPORARY_TOPIC, textMessage } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { app, consumer, DocumentedBus, umbrella } from "../../security/documented-bus.ts";
 
 interface Mode {
   readonly env: Readonly<Record<string, string>>;
@@ -36,7 +36,7 @@ const MODES: Readonly<Record<string, () => Promise<Mode>>> = {
     const env = { NATS_URL: (await startNats()).url, AMQP_AUTH: "jwt", ...issuer };
     return { env, user: await bearer("acme"), colleague: await bearer("acme"), stranger: await bearer("other") };
   },
-  nats: async () => ({ env: (await DocumentedBus.start()).env, user: app, colleague: consumer, stranger: umbrella }),
+  nats: async () => ({ env: (await DocumentedNats.start()).env, user: app, colleague: consumer, stranger: umbrella }),
 };
 
 const ID_IN_USE = { condition: "amqp:invalid-field", info: { "invalid-field": "container-id" } };

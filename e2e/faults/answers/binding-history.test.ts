@@ -1,13 +1,13 @@
 // A backlog that was published while its queue's bindings kept changing.
 import { expect, it, onTestFinished } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { openChannel } from "./stage.ts";
 
 it.for(["%2F", "shop"])("is counted exactly, without a temporary consumer for each change: %s", async (vhost) => {
   const gateway = await bootGateway({ env: { AMQP_VHOSTS: "shop" } });
-  const bus = await openBus(gateway.natsUrl);
-  onTestFinished(() => bus.close().finally(() => gateway.stop()));
+  const natsClient = await openNats(gateway.natsUrl);
+  onTestFinished(() => natsClient.close().finally(() => gateway.stop()));
   const channel = await openChannel(`${gateway.url}/${vhost}`);
   const publish = async (key: string) => {
     channel.publish("amq.topic", key, Buffer.from("x"));
@@ -25,10 +25,10 @@ it.for(["%2F", "shop"])("is counted exactly, without a temporary consumer for ea
     await publish(key);
   }
 
-  const created = bus.nats.subscribe("$JS.API.CONSUMER.CREATE.AMQP.>", { callback: () => undefined });
-  await bus.nats.flush();
+  const created = natsClient.nats.subscribe("$JS.API.CONSUMER.CREATE.AMQP.>", { callback: () => undefined });
+  await natsClient.nats.flush();
   expect((await channel.checkQueue("work")).messageCount).toBe(50);
-  await bus.nats.flush();
+  await natsClient.nats.flush();
   expect(created.getReceived()).toBeLessThan(20);
   for (let taken = 0; taken < 5; taken++) await channel.get("work", { noAck: true });
   await publish("key.0");

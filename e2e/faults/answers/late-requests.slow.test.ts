@@ -4,9 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { closing, drain, login } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { closing, login } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -75,7 +76,7 @@ it.for([
 it("a recorded purge is repeated, but not on newer messages that have reused its sequences", async () => {
   const nats = await startNats();
   const gateway = await start(nats.url);
-  const bus = await openBus(nats.url);
+  const natsClient = await openNats(nats.url);
   const channel = await openChannel(gateway.url);
   await channel.assertQueue("work");
   await publish(channel, "", "work", ["planned"]);
@@ -83,10 +84,10 @@ it("a recorded purge is repeated, but not on newer messages that have reused its
   await sleep(20);
   await publish(channel, "", "work", ["newer"]);
   const fence = { newest, purges: [null, { filter: "amqp._.work", below: 100 }] };
-  await bus.nats.request("$KV.amqp.purge", JSON.stringify(fence), { timeout: 10_000 });
+  await natsClient.nats.request("$KV.amqp.purge", JSON.stringify(fence), { timeout: 10_000 });
   await channel.bindQueue("work", "amq.direct", "new");
   expect(await drain(channel, "work")).toEqual(["newer"]);
-  await bus.close();
+  await natsClient.close();
   await gateway.stop();
 });
 
@@ -95,16 +96,16 @@ it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind
   async ({ durable = true, next }) => {
     const nats = await startNats();
     const gateway = await start(nats.url);
-    const bus = await openBus(nats.url);
+    const natsClient = await openNats(nats.url);
     const channel = await openChannel(gateway.url);
     await channel.assertQueue("work", { durable });
     await channel.bindQueue("work", "amq.direct", "old");
-    const config = await bus.consumer("work");
+    const config = await natsClient.consumer("work");
     await channel.bindQueue("work", "amq.direct", "new");
     const received = new Set<string>();
     await channel.consume("work", (message) => received.add(`${message?.content}`), { noAck: true });
 
-    await bus.nats.request(
+    await natsClient.nats.request(
       "$JS.API.CONSUMER.CREATE.AMQP.work",
       JSON.stringify({ stream_name: "AMQP", config, action: "update" }),
       { timeout: 10_000 },
@@ -116,7 +117,7 @@ it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind
     if (next === "unbind") await channel.unbindQueue("work", "amq.direct", "old");
 
     await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
-    await bus.close();
+    await natsClient.close();
     await gateway.stop();
   },
 );
@@ -172,20 +173,20 @@ it("a publisher without confirms is closed with 320 if NATS does not answer its 
 
 it("a repeated purge of all entities spares a newer message", async () => {
   const { sdk, nats, gateway } = await startStage();
-  const bus = await openBus(nats.url);
+  const natsClient = await openNats(nats.url);
   const sender = sdk.createSender("entity");
   await sender.sendMessages({ body: "old" });
   const subject = "$JS.API.STREAM.PURGE.AMQP_SB";
   const purges: string[] = [];
-  const watching = bus.nats.subscribe(subject, { callback: (_, message) => void purges.push(message.string()) });
-  await bus.nats.flush();
+  const watching = natsClient.nats.subscribe(subject, { callback: (_, message) => void purges.push(message.string()) });
+  await natsClient.nats.flush();
   expect((await fetch(`http://127.0.0.1:${gateway.port}/$messages`, { method: "DELETE" })).ok).toBe(true);
   await watching.drain();
   expect(purges.length).toBeGreaterThan(0);
   await sender.sendMessages({ body: "new" });
-  for (const data of purges) await bus.nats.request(subject, data, { timeout: 10_000 });
+  for (const data of purges) await natsClient.nats.request(subject, data, { timeout: 10_000 });
   expect(await sdk.createReceiver("entity").peekMessages(2)).toMatchObject([{ body: "new" }]);
-  await bus.close();
+  await natsClient.close();
 });
 
 it("a slow deletion spares the entity that was created again meanwhile", async () => {

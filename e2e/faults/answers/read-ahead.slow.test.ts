@@ -1,8 +1,10 @@
 // What a single gateway has read ahead reaches the next gateway in order, and is not flagged as redelivered.
+
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { channelOn, gateway, server } from "../environments/site.ts";
 import { NatsTap } from "./nats-tap.ts";
@@ -34,10 +36,8 @@ async function startReadAhead(channel: ConfirmChannel, natsPort: number) {
   }
 }
 
-async function drain(channel: ConfirmChannel) {
-  const all: GetMessage[] = [];
-  for (let got = await channel.get("q", { noAck: true }); got; got = await channel.get("q", { noAck: true }))
-    all.push(got);
+async function drainNumbers(channel: ConfirmChannel) {
+  const all = await drainMessages(channel, "q");
   const numbers = (messages: GetMessage[]) => messages.map(({ content }) => Number(content));
   return { numbers: numbers(all), flagged: numbers(all.filter(({ fields }) => fields.redelivered)) };
 }
@@ -54,7 +54,7 @@ it("a gateway that joins serves only when they are back in the queue", async () 
   const timer = setTimeout(() => tap.release(), 700);
   onTestFinished(() => clearTimeout(timer));
   const joined = await channelOn(await gateway({ NATS_URL: nats.url }));
-  expect(await drain(joined)).toEqual({ numbers: from(next), flagged: [] });
+  expect(await drainNumbers(joined)).toEqual({ numbers: from(next), flagged: [] });
 });
 
 it("they are not flagged after graceful restarts", async () => {
@@ -66,7 +66,7 @@ it("they are not flagged after graceful restarts", async () => {
   const channel = await channelOn(await gateway({ NATS_URL: nats.url }));
   expect(await channel.get("q")).toMatchObject({ fields: { redelivered: false } });
   channel.nackAll();
-  expect(await drain(channel)).toEqual({ numbers: from(next), flagged: [next] });
+  expect(await drainNumbers(channel)).toEqual({ numbers: from(next), flagged: [next] });
 });
 
 it.for(["first", "joined"] as const)("a joined gateway's requeue keeps its place for the %s one", async (reader) => {
@@ -76,7 +76,7 @@ it.for(["first", "joined"] as const)("a joined gateway's requeue keeps its place
   const joined = await channelOn(await gateway({ NATS_URL: nats.url }));
   joined.nack((await joined.get("q")) as GetMessage);
   await joined.checkQueue("q");
-  expect(await drain({ first, joined }[reader])).toEqual({ numbers: from(next), flagged: [next] });
+  expect(await drainNumbers({ first, joined }[reader])).toEqual({ numbers: from(next), flagged: [next] });
 });
 
 it("they keep their order after the gateway is killed", async () => {
@@ -85,7 +85,7 @@ it("they keep their order after the gateway is killed", async () => {
   onTestFinished(() => doomed.stop());
   const next = await startReadAhead(await channelOn(doomed), nats.port);
   await doomed.kill("SIGKILL");
-  const { numbers } = await drain(await channelOn(await gateway({ NATS_URL: nats.url })));
+  const { numbers } = await drainNumbers(await channelOn(await gateway({ NATS_URL: nats.url })));
   expect(numbers).toEqual(from(next));
 });
 
@@ -97,5 +97,5 @@ it("two gateways do not read ahead", async () => {
   for (let sent = 0; sent < BACKLOG; sent++) busy.sendToQueue("q", Buffer.from(`${sent}`));
   await busy.waitForConfirms();
   for (let taken = 0; taken < 300; taken++) await busy.get("q", { noAck: true });
-  expect(await drain(other)).toEqual({ numbers: from(300), flagged: [] });
+  expect(await drainNumbers(other)).toEqual({ numbers: from(300), flagged: [] });
 });

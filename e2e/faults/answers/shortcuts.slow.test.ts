@@ -1,8 +1,10 @@
 // The answers that save NATS requests stay true, also when another gateway changes the queue.
+
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import type { ConfirmChannel, GetMessage } from "amqplib";
+import type { GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
@@ -32,13 +34,6 @@ async function twoGateways() {
   return { nats, tap, leader, other, sentDuring, stored };
 }
 
-async function drain(channel: ConfirmChannel) {
-  const texts: string[] = [];
-  for (let got = await channel.get("q", { noAck: true }); got; got = await channel.get("q", { noAck: true }))
-    texts.push(`${got.content}`);
-  return texts;
-}
-
 it("a poll of an empty queue sends no pull, and sees another gateway's binding, message and requeue", async () => {
   const { leader, other, sentDuring } = await twoGateways();
   const pulls = await sentDuring("$JS.API.CONSUMER.MSG.NEXT.AMQP.q", async () => {
@@ -48,14 +43,14 @@ it("a poll of an empty queue sends no pull, and sees another gateway's binding, 
   for (const key of ["a", "b", "c"]) {
     await leader.bindQueue("q", "amq.direct", key);
     await publish(leader, "amq.direct", key, key);
-    expect(await drain(other)).toEqual([key]);
+    expect(await drain(other, "q")).toEqual([key]);
     await publish(leader, "", "q", "held");
     const held = (await leader.get("q")) as GetMessage;
     expect(await other.get("q")).toBe(false);
     leader.nack(held);
     await leader.checkQueue("q");
     expect((await other.checkQueue("q")).messageCount).toBe(1);
-    expect(await drain(other)).toEqual(["held"]);
+    expect(await drain(other, "q")).toEqual(["held"]);
   }
 });
 
@@ -87,7 +82,7 @@ it("a get sends no probe to a single server, and the acks before it outlive the 
   // The message of the last get returns when the gateway's lease has ended.
   const left: number[] = [];
   await until(async () => {
-    left.push(...(await drain(leader)).map(Number));
+    left.push(...(await drain(leader, "q")).map(Number));
     return left.includes(100);
   });
   expect(left.sort((a, b) => a - b)).toEqual(Array.from({ length: 100 }, (_, at) => 100 + at));
@@ -125,7 +120,7 @@ it("a purge skips a long backlog, spares other queues, and frees the storage", a
   await expect.poll(stored).toBe(0);
   await leader.bindQueue("q", "amq.direct", "later");
   await publish(leader, "amq.direct", "later", "later");
-  expect(await drain(other)).toEqual(["later"]);
+  expect(await drain(other, "q")).toEqual(["later"]);
 });
 
 it("a purge of a long backlog spares the message that another gateway's client holds", async () => {
@@ -135,7 +130,7 @@ it("a purge of a long backlog spares the message that another gateway's client h
   await other.get("q");
   expect(await leader.purgeQueue("q")).toEqual({ messageCount: BACKLOG });
   other.nackAll();
-  expect(await drain(other)).toEqual(["held"]);
+  expect(await drain(other, "q")).toEqual(["held"]);
 });
 
 it.for(["CREATE", "MSG.NEXT"])(
@@ -152,7 +147,7 @@ it.for(["CREATE", "MSG.NEXT"])(
     const left = BACKLOG + 1 - (await purged).messageCount;
     expect(await counted).toMatchObject({ messageCount: left });
     await publish(other, "", "q", "after");
-    expect(await drain(other)).toEqual([...Array(left).fill("meanwhile"), "after"]);
+    expect(await drain(other, "q")).toEqual([...Array(left).fill("meanwhile"), "after"]);
   },
 );
 
@@ -167,5 +162,5 @@ it.for(["park", "amqp._.q"])("a purge holds although its update of the filters t
   tap.release();
   expect(await purged).toEqual({ messageCount: BACKLOG + 1 });
   await publish(other, "", "q", "new");
-  expect(await drain(other)).toEqual(["new"]);
+  expect(await drain(other, "q")).toEqual(["new"]);
 });

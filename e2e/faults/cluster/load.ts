@@ -11,7 +11,7 @@ export interface Seen {
   readonly refused: Set<number>;
   /** Id to how often it came. */
   readonly delivered: Map<number, number>;
-  /** Acknowledged, and since when the broker has known that the bus has processed it. */
+  /** Acknowledged, and since when the broker has known that NATS has processed it. */
   readonly settled: Map<number, number>;
   /** What must not happen. */
   readonly faults: string[];
@@ -201,7 +201,7 @@ export class Load {
       proving = true;
       const proven = unproven;
       unproven = [];
-      // A count waits until the bus has processed what this channel settled.
+      // A count waits until NATS has processed what this channel settled.
       void channel
         .checkQueue(this.queue)
         .then(() => {

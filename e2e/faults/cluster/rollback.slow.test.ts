@@ -1,7 +1,8 @@
 // A cluster loses the tail of the stream under a running gateway. Messages that are confirmed afterwards are delivered.
 import { cpSync, rmSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { PATIENCE } from "../../harness/patience.ts";

@@ -1,7 +1,8 @@
 // Four servers and three replicas. One member loses its two peers, but still reaches the gateway's server, which has no replica.
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";

@@ -10,16 +10,16 @@ import { releaseAll } from "../../harness/owned.ts";
 vi.setConfig({ testTimeout: 180_000 });
 
 let gateway: Gateway;
-let bus: NatsConnection;
+let natsClient: NatsConnection;
 let manager: JetStreamManager;
 
 beforeAll(async () => {
   gateway = await startGateway();
-  bus = await connect({ servers: gateway.natsUrl });
-  manager = await jetstreamManager(bus);
+  natsClient = await connect({ servers: gateway.natsUrl });
+  manager = await jetstreamManager(natsClient);
 });
 afterAll(async () => {
-  await bus.close();
+  await natsClient.close();
   await releaseAll();
 });
 

@@ -11,11 +11,11 @@ import { consumeAll, declare, embeddedPid, getOne, isAlive, numbered, openPublis
 afterAll(releaseAll);
 
 async function killBoth(gateway: Gateway): Promise<void> {
-  const bus = embeddedPid(gateway);
+  const natsClient = embeddedPid(gateway);
   process.kill(gateway.pid, "SIGKILL");
-  process.kill(bus, "SIGKILL");
+  process.kill(natsClient, "SIGKILL");
   await gateway.exited;
-  await expect.poll(() => isAlive(bus)).toBe(false);
+  await expect.poll(() => isAlive(natsClient)).toBe(false);
 }
 
 describe("after kill -9 of gateway and nats-server", () => {

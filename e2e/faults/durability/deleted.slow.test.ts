@@ -2,7 +2,7 @@
 // the next start serves the same queues, empty.
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { declare, getOne, openPublisher, publishAll } from "./load.ts";
@@ -22,8 +22,8 @@ it("ends the gateway, and its queues take messages again when it is started", as
   await publisher.expect("queue.bind-ok");
   await publishAll(publisher, "q", ["lost"]);
 
-  const bus = await openBus(nats.url);
-  await bus.manager.streams.delete("AMQP");
+  const natsClient = await openNats(nats.url);
+  await natsClient.manager.streams.delete("AMQP");
   publisher.publish(1, { routingKey: "q" }, "neither stored nor confirmed");
   await publisher.expect("connection.blocked");
   expect(await publisher.expect("connection.close")).toMatchObject({ replyCode: 320 });
@@ -37,6 +37,6 @@ it("ends the gateway, and its queues take messages again when it is started", as
   await socket.expect("basic.ack");
   expect(await getOne(socket, "q")).toMatchObject({ text: "by its name", redelivered: false });
   expect(await getOne(socket, "q")).toMatchObject({ text: "by its binding", redelivered: false });
-  await expect.poll(() => bus.messages()).toBe(0);
-  await bus.close();
+  await expect.poll(() => natsClient.messages()).toBe(0);
+  await natsClient.close();
 });

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from "vitest";
 import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
@@ -22,7 +22,7 @@ const BINDINGS = "bindings/%2F/e/amq.direct/q/kept0";
 const DELETED = [...Object.keys(RECORDS), `${BINDINGS}/gone`];
 
 /** Format 4 has no manifest, and its markers expire. */
-async function toFormat4({ nats, stream, manager }: Bus) {
+async function toFormat4({ nats, stream, manager }: NatsClient) {
   const marker = headers();
   marker.set("KV-Operation", "DEL");
   marker.set("Nats-TTL", "3600s");
@@ -47,20 +47,20 @@ it.for(["before a sweep", "after a sweep", "after an upgrade"])(
     for (const [path, body] of Object.entries(RECORDS)) expect(await ask("PUT", path, body), path).toBe(201);
     for (const path of kept) await ask("PUT", path, { durable: true });
     expect(await ask("POST", BINDINGS, { routing_key: "gone" })).toBe(201);
-    const bus = await openBus(nats.url);
-    await rollBlock(bus.nats);
+    const natsClient = await openNats(nats.url);
+    await rollBlock(natsClient.nats);
     for (const path of DELETED) expect(await ask("DELETE", path), path).toBe(204);
     if (when !== "before a sweep") {
       await gateway.stop();
-      if (when === "after an upgrade") await toFormat4(bus);
+      if (when === "after an upgrade") await toFormat4(natsClient);
       gateway = await start();
       await expect
-        .poll(async () => (await outliveMarkers(bus.nats)).filter((key) => key.endsWith("q.gone")))
+        .poll(async () => (await outliveMarkers(natsClient.nats)).filter((key) => key.endsWith("q.gone")))
         .toEqual([]);
     }
-    await outliveMarkers(bus.nats);
-    await rollBlock(bus.nats);
-    await bus.close();
+    await outliveMarkers(natsClient.nats);
+    await rollBlock(natsClient.nats);
+    await natsClient.close();
 
     await gateway.crash();
     await nats.restart();

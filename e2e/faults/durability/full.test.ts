@@ -2,7 +2,7 @@
 // read, so that consumers make room, and then it goes on.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import type { AmqpSocket } from "../../harness/socket.ts";
 import { declare, getOne, openPublisher } from "./load.ts";
@@ -43,9 +43,9 @@ async function take(socket: AmqpSocket, answers: Answers): Promise<void> {
 
 /** There is room for everything as soon as the stream is trimmed. */
 async function untilTrimmed(): Promise<void> {
-  const bus = await openBus(gateway.natsUrl);
-  await expect.poll(() => bus.messages()).toBe(0);
-  await bus.close();
+  const natsClient = await openNats(gateway.natsUrl);
+  await expect.poll(() => natsClient.messages()).toBe(0);
+  await natsClient.close();
 }
 
 describe("a full stream", () => {

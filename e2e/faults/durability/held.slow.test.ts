@@ -3,7 +3,7 @@
 import amqp, { type ConsumeMessage } from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 vi.setConfig({ testTimeout: 180_000 });
@@ -12,14 +12,14 @@ const LIMIT = 8 * 1024 * 1024;
 const BODY = Buffer.alloc(4 * 1024, "x");
 
 let gateway: Gateway;
-let bus: Bus;
+let natsClient: NatsClient;
 
 beforeAll(async () => {
   gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: `${LIMIT}` } });
-  bus = await openBus(gateway.natsUrl);
+  natsClient = await openNats(gateway.natsUrl);
 });
 afterAll(async () => {
-  await bus.close();
+  await natsClient.close();
   await releaseAll();
 });
 
@@ -61,6 +61,6 @@ it("lets four times the stream's size pass beside one forgotten delivery", async
       return texts;
     })
     .toEqual(["forgotten"]);
-  await expect.poll(() => bus.messages()).toBe(0);
+  await expect.poll(() => natsClient.messages()).toBe(0);
   await connection.close();
 });

@@ -2,25 +2,25 @@
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterAll(releaseAll);
 
 it("is deleted soon after a gateway began to lead", async () => {
   const gateway = await startGateway();
-  const bus = await openBus(gateway.natsUrl);
+  const natsClient = await openNats(gateway.natsUrl);
   const connection = await connect(gateway.url);
   const channel = await connection.createChannel();
   await channel.assertQueue("gone");
   await channel.assertQueue("stays");
-  const { config } = await bus.manager.consumers.info("AMQP", "gone");
+  const { config } = await natsClient.manager.consumers.info("AMQP", "gone");
   await channel.deleteQueue("gone");
-  await expect.poll(() => bus.consumers()).toEqual(["stays"]);
-  await bus.manager.consumers.add("AMQP", config);
-  expect((await bus.consumers()).toSorted()).toEqual(["gone", "stays"]);
-  await expect.poll(() => bus.consumers()).toEqual(["stays"]);
+  await expect.poll(() => natsClient.consumers()).toEqual(["stays"]);
+  await natsClient.manager.consumers.add("AMQP", config);
+  expect((await natsClient.consumers()).toSorted()).toEqual(["gone", "stays"]);
+  await expect.poll(() => natsClient.consumers()).toEqual(["stays"]);
   expect(await channel.checkQueue("stays")).toMatchObject({ messageCount: 0 });
   await connection.close();
-  await bus.close();
+  await natsClient.close();
 });

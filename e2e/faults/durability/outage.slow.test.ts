@@ -1,4 +1,4 @@
-// The bus goes away under load and comes back: publishers that asked for it are told (connection.blocked), every confirm
+// NATS goes away under load and comes back: publishers that asked for it are told (connection.blocked), every confirm
 // is true, consumers go on without reconnecting, and nothing that was confirmed is missing.
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";

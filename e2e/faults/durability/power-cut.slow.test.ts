@@ -9,7 +9,7 @@ import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
 import { isFullRun } from "../../harness/full-run.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
@@ -128,9 +128,9 @@ async function untilTrimmed({ url, natsUrl }: Gateway, cut: number): Promise<voi
   const channel = await connection.createChannel();
   const queues = ["warm-up", ...Array.from({ length: cut - 1 }, (_, index) => `orders-${index + 1}`)];
   for (const queue of queues) await channel.consume(queue, (message) => message !== null && channel.ack(message));
-  const bus = await openBus(natsUrl);
-  await expect.poll(() => bus.messages(), { message: "messages left in the stream" }).toBe(0);
-  await Promise.all([bus.close(), connection.close()]);
+  const natsClient = await openNats(natsUrl);
+  await expect.poll(() => natsClient.messages(), { message: "messages left in the stream" }).toBe(0);
+  await Promise.all([natsClient.close(), connection.close()]);
 }
 
 interface Clients {

@@ -23,7 +23,7 @@ afterAll(releaseAll);
 describe("SIGTERM", () => {
   it("closes connections with 320, exits with 0 and leaves no nats-server", async () => {
     const gateway = await startGateway();
-    const bus = embeddedPid(gateway);
+    const natsClient = embeddedPid(gateway);
     const socket = await openPublisher(gateway);
     const exit = gateway.kill("SIGTERM");
     const close = await socket.expect("connection.close");
@@ -32,7 +32,7 @@ describe("SIGTERM", () => {
     socket.send(0, "connection.close-ok", {});
     await socket.expectClosed();
     expect(await exit).toEqual({ code: 0, signal: null });
-    expect(isAlive(bus)).toBe(false);
+    expect(isAlive(natsClient)).toBe(false);
   });
 
   it("ends although a client does not answer", async () => {

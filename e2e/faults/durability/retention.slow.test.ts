@@ -3,17 +3,18 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
 
 const GUEST = { user: "guest", password: "guest" };
 const LIST_REQUEST = /CONSUMER\.(?:LIST|NAMES)\.AMQP .*\r\n\{"offset":(\d+)\}/;
 
-const addDurable = (bus: Bus, name: string) =>
-  bus.manager.consumers.add("AMQP", {
+const addDurable = (natsClient: NatsClient, name: string) =>
+  natsClient.manager.consumers.add("AMQP", {
     durable_name: name,
     ack_policy: "explicit",
     filter_subject: `amqp.native.${name}`,
@@ -23,13 +24,13 @@ const addDurable = (bus: Bus, name: string) =>
 /** A gateway on which the first consumer of every list is deleted just before the page that starts near `seam` is read. */
 async function startWithChurn(seam: number) {
   const nats = await startNats();
-  const bus = await openBus(nats.url);
+  const natsClient = await openNats(nats.url);
   const churn = { deletions: 0 };
   async function* intercept(chunks: AsyncIterable<Buffer>) {
     for await (const chunk of chunks) {
       const offset = Number(LIST_REQUEST.exec(chunk.toString("latin1"))?.[1]);
-      if (offset === 0) await addDurable(bus, "a-churn");
-      if (offset > seam - 100 && (await bus.manager.consumers.delete("AMQP", "a-churn").catch(() => false)))
+      if (offset === 0) await addDurable(natsClient, "a-churn");
+      if (offset > seam - 100 && (await natsClient.manager.consumers.delete("AMQP", "a-churn").catch(() => false)))
         churn.deletions++;
       yield chunk;
     }
@@ -44,9 +45,9 @@ async function startWithChurn(seam: number) {
   onTestFinished(async () => {
     await gateway.stop();
     proxy.close();
-    await bus.close();
+    await natsClient.close();
   });
-  return { gateway, bus, churn };
+  return { gateway, natsClient, churn };
 }
 
 const untilTrimmed = ({ lines }: Pick<Gateway, "lines">, sequence = 1) =>
@@ -70,12 +71,12 @@ it("keeps the backlog of a named virtual host's queue at the seam of two pages",
 });
 
 it("keeps the backlog of a native durable consumer at the seam of two pages of names", async () => {
-  const { gateway, bus, churn } = await startWithChurn(1_024);
-  for (const name of numbered(1_100)) await addDurable(bus, name);
-  await Promise.all(["nobody", "q1023"].map((name) => bus.nats.request(`amqp.native.${name}`, "")));
+  const { gateway, natsClient, churn } = await startWithChurn(1_024);
+  for (const name of numbered(1_100)) await addDurable(natsClient, name);
+  await Promise.all(["nobody", "q1023"].map((name) => natsClient.nats.request(`amqp.native.${name}`, "")));
   await untilTrimmed(gateway);
   expect(churn.deletions).toBeGreaterThan(0);
-  expect(await bus.manager.consumers.info("AMQP", "q1023")).toMatchObject({ num_pending: 1 });
+  expect(await natsClient.manager.consumers.info("AMQP", "q1023")).toMatchObject({ num_pending: 1 });
 });
 
 it("keeps the backlog of a closed virtual host's queue that has lost its consumer, and warns", async () => {
@@ -89,9 +90,9 @@ it("keeps the backlog of a closed virtual host's queue that has lost its consume
   await shop.assertQueue("orders");
   await publish(shop, "", "orders", "backlog");
   await first.stop();
-  const bus = await openBus(nats.url);
-  onTestFinished(() => bus.close());
-  await bus.manager.consumers.delete("AMQP", "shop@orders");
+  const natsClient = await openNats(nats.url);
+  onTestFinished(() => natsClient.close());
+  await natsClient.manager.consumers.delete("AMQP", "shop@orders");
 
   const { port, lines } = await startGateway({ env });
   expect(await drain(await channelOf(await login(port, GUEST)), "head")).toEqual(["consumed"]);
@@ -110,13 +111,13 @@ it("keeps a consumer with messages whose queue's record was lost, and warns", as
     await publish(channel, "", queue, "backlog");
   }
   await first.stop();
-  const bus = await openBus(nats.url);
-  onTestFinished(() => bus.close());
-  await bus.manager.streams.purge("KV_amqp", { filter: "$KV.amqp.q.lost" });
-  await (await bus.bucket()).delete("q.deleted");
+  const natsClient = await openNats(nats.url);
+  onTestFinished(() => natsClient.close());
+  await natsClient.manager.streams.purge("KV_amqp", { filter: "$KV.amqp.q.lost" });
+  await (await natsClient.bucket()).delete("q.deleted");
 
   const { lines } = await startGateway({ env });
-  await expect.poll(() => bus.consumers(), { timeout: 60_000 }).not.toContain("deleted");
+  await expect.poll(() => natsClient.consumers(), { timeout: 60_000 }).not.toContain("deleted");
   await expect.poll(() => lines).toContainEqual(expect.objectContaining({ queue: "lost", messages: 1 }));
-  expect(await bus.manager.consumers.info("AMQP", "lost")).toMatchObject({ num_pending: 1 });
+  expect(await natsClient.manager.consumers.info("AMQP", "lost")).toMatchObject({ num_pending: 1 });
 });

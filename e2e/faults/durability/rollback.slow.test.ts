@@ -5,14 +5,15 @@ import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from
 import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
+import { app, DocumentedNats } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { damageStore, snapshotStore } from "../../harness/storage-faults.ts";
-import { app, DocumentedBus } from "../../security/documented-bus.ts";
 
 type Moment = "before the gateway starts" | "under a running gateway";
 type Namespace = "/" | "shop" | "a NATS account";
@@ -20,7 +21,7 @@ type Namespace = "/" | "shop" | "a NATS account";
 const retried = <T>(action: () => Promise<T>) => vi.waitFor(action, { timeout: PATIENCE, interval: 200 });
 
 async function startSite(moment: Moment, namespace: Namespace = "/", more: Record<string, string> = {}) {
-  const accounts = namespace === "a NATS account" ? await DocumentedBus.start() : undefined;
+  const accounts = namespace === "a NATS account" ? await DocumentedNats.start() : undefined;
   const nats = accounts?.server ?? (await startNats());
   const env = accounts?.env ?? { NATS_URL: nats.url, AMQP_VHOSTS: "*", ...more };
   const user = accounts === undefined ? { user: "guest", password: "guest", vhost: namespace } : app;

@@ -2,10 +2,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { channelOf, drain, login } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
@@ -15,14 +16,14 @@ it("groups the publishes of workers in their order, those of Service Bus too", a
   const env = { AMQP_SYNC: "always", AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }]) };
   const gateway = await startGateway({ env, args: ["--workers", "2"] });
   expect(readFileSync(join(gateway.dataDir, "nats-server.conf"), "utf8")).toContain('sync_interval: "always"');
-  const bus = await openBus(gateway.natsUrl);
+  const natsClient = await openNats(gateway.natsUrl);
   const batched = new Set<string | undefined>();
   for (const subject of ["amqp.>", "amqp-sb.jobs.>"]) {
-    bus.nats.subscribe(subject, {
+    natsClient.nats.subscribe(subject, {
       callback: (_, { headers }) => void (headers?.has("Nats-Batch-Id") && batched.add(subject)),
     });
   }
-  await bus.nats.flush();
+  await natsClient.nats.flush();
 
   const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
   await channel.assertQueue("orders");
@@ -37,7 +38,7 @@ it("groups the publishes of workers in their order, those of Service Bus too", a
   expect((await client.createReceiver("jobs").peekMessages(250)).map(({ body }) => body)).toEqual(["first", ...TEXTS]);
   await expect.poll(() => batched.size).toBe(2);
   await client.close();
-  await bus.close();
+  await natsClient.close();
   await gateway.stop();
 });
 

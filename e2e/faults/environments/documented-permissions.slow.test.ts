@@ -1,22 +1,22 @@
 // AMQP_AUTH=nats with the nats.conf of docs/operators/security.md, and Service Bus with the gateway user of docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { createNamespace } from "../../random/torture/namespaces.ts";
-import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
 import { runScenario } from "./scenario.ts";
 
 afterEach(releaseAll);
 
 /** The queues `invoices` and `wait` send their dead letters to `dead`. */
 async function start(edit = (configuration: string) => configuration) {
-  const bus = await DocumentedBus.start();
-  bus.edit(edit);
-  const gateway = await startGateway({ env: bus.env });
+  const natsServer = await DocumentedNats.start();
+  natsServer.edit(edit);
+  const gateway = await startGateway({ env: natsServer.env });
   const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
   const admin = await open(app);
   await admin.assertExchange("orders", "fanout");
@@ -27,7 +27,7 @@ async function start(edit = (configuration: string) => configuration) {
   await admin.bindQueue("invoices", "orders", "");
   await admin.assertQueue("wait", { deadLetterExchange: "dlx", messageTtl: 50 });
   const nextDeadLetter = async () => `${(await until(() => admin.get("dead", { noAck: true }))).content}`;
-  return { bus, gateway, open, admin, nextDeadLetter };
+  return { natsServer, gateway, open, admin, nextDeadLetter };
 }
 
 it("runs the scenario, and dead-letters what a user without publish permissions rejects", async () => {
@@ -49,13 +49,13 @@ it("runs the scenario of all three protocols as the documented gateway user", as
 });
 
 it("keeps a dead letter that the gateway's login may not publish, and disconnects nobody", async () => {
-  const { bus, gateway, admin, nextDeadLetter } = await start((text) => text.replace(/^ *"amqp\.>"$/m, ""));
+  const { natsServer, gateway, admin, nextDeadLetter } = await start((text) => text.replace(/^ *"amqp\.>"$/m, ""));
   await publish(admin, "", "wait", "expired");
   await until(() => JSON.stringify(gateway.lines).includes("permit the gateway's NATS login to publish to amqp.>"));
   await publish(admin, "orders", "", "rejected");
   admin.reject(await until(() => admin.get("invoices")), false);
   expect((await admin.checkQueue("dead")).messageCount).toBe(0);
-  bus.edit((text) => text);
+  natsServer.edit((text) => text);
   expect([await nextDeadLetter(), await nextDeadLetter()].sort()).toEqual(["expired", "rejected"]);
 });
 

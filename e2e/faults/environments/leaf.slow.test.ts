@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
 import { freePort } from "../../harness/free-ports.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
@@ -62,10 +62,10 @@ it.each([1, 3])("keeps the link to a hub of %i while large messages wait", async
   await burst(channel, "first", 1, 1);
   await burst(channel, "waiting", 1, LARGE_BYTES);
   await consume(channel, "first", 1);
-  const bus = await openBus(hubUrl);
+  const natsClient = await openNats(hubUrl);
   // The trim has to find the waiting message.
-  await expect.poll(bus.messages).toBe(1);
-  await bus.close();
+  await expect.poll(natsClient.messages).toBe(1);
+  await natsClient.close();
   const sender = connect(connectionString(booted.port)).createSender("jobs");
   const sequences = await sender.scheduleMessages(
     { body: Buffer.alloc(LARGE_BYTES) },

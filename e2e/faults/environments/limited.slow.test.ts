@@ -3,13 +3,13 @@
 import { expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { refusalToBoot } from "../../harness/booted.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { app, DocumentedNats } from "../../harness/documented-nats.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { start } from "../../operations/cli/run.ts";
-import { app, DocumentedBus } from "../../security/documented-bus.ts";
 import { runScenario } from "./scenario.ts";
 import { account, burst, channelOn, consume, GUEST, gateway, logOf, server } from "./site.ts";
 
@@ -54,9 +54,13 @@ it("keeps to the pull limits that an operator sets on a queue's consumer", async
   const booted = await gateway({});
   const channel = await channelOn(booted);
   await channel.assertQueue("work");
-  const bus = await openBus(booted.natsUrl);
-  await bus.manager.consumers.update("AMQP", "work", { max_batch: 5, max_bytes: 2_000, max_expires: 500_000_000 });
-  await bus.close();
+  const natsServer = await openNats(booted.natsUrl);
+  await natsServer.manager.consumers.update("AMQP", "work", {
+    max_batch: 5,
+    max_bytes: 2_000,
+    max_expires: 500_000_000,
+  });
+  await natsServer.close();
   for (const bytes of [10, 5_000, 500]) await burst(channel, "work", 20, bytes);
   await consume(channel, "work", 60);
 });
@@ -158,11 +162,11 @@ it("carries the longest names of stream, bucket, virtual host, exchange, queue a
 it("removes a stream's consumer limits, by which NATS would delete idle queues", async () => {
   const { url } = await server("");
   await (await gateway({ NATS_URL: url })).stop();
-  const bus = await openBus(url);
-  await bus.manager.streams.update("AMQP", { consumer_limits: { inactive_threshold: 5_000_000_000 } });
+  const natsServer = await openNats(url);
+  await natsServer.manager.streams.update("AMQP", { consumer_limits: { inactive_threshold: 5_000_000_000 } });
   await (await channelOn(await gateway({ NATS_URL: url }))).assertQueue("work");
-  expect((await bus.manager.consumers.info("AMQP", "work")).config.inactive_threshold).toBeUndefined();
-  await bus.close();
+  expect((await natsServer.manager.consumers.info("AMQP", "work")).config.inactive_threshold).toBeUndefined();
+  await natsServer.close();
 });
 
 it.each([
@@ -185,10 +189,10 @@ it("says in check and in the log what to set where the capacity is unknown", asy
 });
 
 it("acknowledges with the documented permissions where the server has v2 ack subjects", async () => {
-  const bus = await DocumentedBus.start();
-  bus.edit((text) => V2_ACKS + text);
-  await bus.server.restart();
-  const { port } = await gateway({ ...bus.env, AMQP_SERVICEBUS_CONFIG: undefined });
+  const natsServer = await DocumentedNats.start();
+  natsServer.edit((text) => V2_ACKS + text);
+  await natsServer.server.restart();
+  const { port } = await gateway({ ...natsServer.env, AMQP_SERVICEBUS_CONFIG: undefined });
   const channel = await channelOf(await login(port, app));
   await channel.assertQueue("work");
   await burst(channel, "work", 2, 1);
@@ -198,10 +202,10 @@ it("acknowledges with the documented permissions where the server has v2 ack sub
 });
 
 it("runs check and topology with the gateway's AMQP_AUTH=nats settings", async () => {
-  const bus = await DocumentedBus.start();
-  const { port } = await gateway({ ...bus.env, AMQP_SERVICEBUS_CONFIG: undefined });
+  const natsServer = await DocumentedNats.start();
+  const { port } = await gateway({ ...natsServer.env, AMQP_SERVICEBUS_CONFIG: undefined });
   await (await channelOf(await login(port, app))).assertQueue("invoices");
-  const run = (...args: string[]) => start(args, bus.env).end;
+  const run = (...args: string[]) => start(args, natsServer.env).end;
   expect(await run("check")).toMatchObject({
     code: 0,
     out: expect.stringMatching(/ACME: gateways.*UMBRELLA: gateways/s),
@@ -210,7 +214,7 @@ it("runs check and topology with the gateway's AMQP_AUTH=nats settings", async (
   expect((await run("status")).out).toMatch(/account ACME.*logins-refused.*account UMBRELLA/s);
   expect(await run("topology", "--vhost", "ACME")).toMatchObject({ code: 0, out: expect.stringContaining("invoices") });
   expect(await run("topology")).toMatchObject({ code: 1, err: expect.stringContaining("--vhost to one of ACME") });
-  bus.replace('"$JS.FC.>", ', "");
+  natsServer.replace('"$JS.FC.>", ', "");
   await expect
     .poll(() => run("check"))
     .toMatchObject({ code: 1, out: expect.stringMatching(/failed +ACME: permissions.*\$JS\.FC/) });

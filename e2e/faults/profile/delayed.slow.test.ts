@@ -3,7 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { channelOf, drain, login } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { declareDelayed, publishDelayed, retryAt, transactor } from "../../harness/delays.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
@@ -15,9 +16,9 @@ const GUEST = { user: "guest", password: "guest" };
 
 it("gives a queue a dead letter once while its delayed copy is refused", async () => {
   const nats = await startNats();
-  const bus = await connect({ servers: nats.url });
-  onTestFinished(() => bus.close());
-  const { streams } = await jetstreamManager(bus);
+  const natsClient = await connect({ servers: nats.url });
+  onTestFinished(() => natsClient.close());
+  const { streams } = await jetstreamManager(natsClient);
   const { port, lines } = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
   const channel = await channelOf(await login(port, GUEST));
   await channel.assertExchange("fork", "fanout");

@@ -1,6 +1,7 @@
 // Names of 255 bytes, whose escaped form is too long for a consumer or stream of NATS.
 import { afterEach, expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";

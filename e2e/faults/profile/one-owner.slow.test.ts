@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel, Message } from "amqplib";
 import { expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";

@@ -1,19 +1,19 @@
 import { expect, it } from "vitest";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
 
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };
 const PROFILE = { AMQP_PROFILE: "rabbitmq" };
 const GUEST = { user: "guest", password: "guest" };
 
 it("needs only the queue's NATS permissions, and grants no others", async () => {
-  const bus = await DocumentedBus.start();
-  const { port } = await startGateway({ env: { ...bus.env, ...PROFILE } });
+  const natsServer = await DocumentedNats.start();
+  const { port } = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
   const admin = await channelOf(await login(port, app));
   await admin.assertExchange("orders", "fanout");
   await admin.assertQueue("invoices", QUORUM);
@@ -42,7 +42,7 @@ it("needs only the queue's NATS permissions, and grants no others", async () => 
   const received = await consume(await channelOf(connection), "invoices", 2);
   await expect.poll(() => texts(received)).toBe("8 7 6 5 none 1");
   const closed = closing(connection);
-  bus.edit((text) => text.replaceAll("AMQP.invoices", "AMQP.other"));
+  natsServer.edit((text) => text.replaceAll("AMQP.invoices", "AMQP.other"));
   expect((await closed).message).toContain("does not permit");
 });
 

@@ -1,6 +1,7 @@
 import type { GetMessage } from "amqplib";
 import { expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 

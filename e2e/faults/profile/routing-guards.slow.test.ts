@@ -1,12 +1,13 @@
 // Routed bindings while the topology changes on another gateway, under NATS permissions, and without the profile.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { app, DocumentedNats } from "../../harness/documented-nats.ts";
 import { failToStart, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { app, DocumentedBus } from "../../security/documented-bus.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 
 /** A correct change waits for the other gateway; a faulty one gets this long to overtake it. */
@@ -63,7 +64,7 @@ it("gives a queue each message once while another gateway changes its bindings",
 });
 
 it("lets a NATS login reach only what it may publish to", async () => {
-  const bus = await DocumentedBus.start();
+  const natsServer = await DocumentedNats.start();
   const allow = [
     "amqp.front.ok",
     "amqp.front.secret",
@@ -72,8 +73,10 @@ it("lets a NATS login reach only what it may publish to", async () => {
     "$KV.amqp.x.own",
     "$SYS.REQ.USER.INFO",
   ];
-  bus.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${JSON.stringify(allow)} } } }\n`);
-  const gateway = await startGateway({ env: { ...bus.env, ...PROFILE } });
+  natsServer.addUser(
+    `{ user: narrow, password: narrow, permissions { publish { allow: ${JSON.stringify(allow)} } } }\n`,
+  );
+  const gateway = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
   const admin = await open(gateway, app);
   const narrow = () => open(gateway, { user: "narrow", password: "narrow" });
   for (const exchange of ["front", "back"]) await admin.assertExchange(exchange, "topic");
@@ -113,10 +116,10 @@ it("lets a NATS login reach only what it may publish to", async () => {
 });
 
 it("refuses a forbidden alternate exchange without the profile too", async () => {
-  const bus = await DocumentedBus.start();
+  const natsServer = await DocumentedNats.start();
   const allow = JSON.stringify(["$KV.amqp.x.own", "$KV.amqp.x.spare", "$SYS.REQ.USER.INFO"]);
-  bus.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
-  const gateway = await startGateway({ env: bus.env });
+  natsServer.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
+  const gateway = await startGateway({ env: natsServer.env });
   const declare = async (alternateExchange: string) => {
     const channel = await open(gateway, { user: "narrow", password: "narrow" });
     return await channel.assertExchange("own", "fanout", { alternateExchange });

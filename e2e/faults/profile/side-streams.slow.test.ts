@@ -5,11 +5,11 @@ import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
 import { perVhost, workIn } from "../../security/tenants/site.ts";
 import { account, burst, channelOn, consume, logOf, MIB, server } from "../environments/site.ts";
 
@@ -120,11 +120,11 @@ it("restores a setting that would drop messages, and streams that were deleted",
 });
 
 it("needs the documented permissions: the gateway's for the streams, and a client's for exchange and queue", async () => {
-  const bus = await DocumentedBus.start();
-  bus.edit((text) =>
+  const natsServer = await DocumentedNats.start();
+  natsServer.edit((text) =>
     text.includes("amqp-q.>") ? text : text.replace(/^ *"amqp\.>"$/m, '"amqp.>", "amqp-q.>", "amqp-d.>"'),
   );
-  const gateway = await startGateway({ env: { ...bus.env, ...PROFILE } });
+  const gateway = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
   const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
   const admin = await open(app);
   for (const queue of ["invoices", "secret"]) await admin.assertQueue(queue, STREAM);

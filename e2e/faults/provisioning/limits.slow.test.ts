@@ -2,11 +2,12 @@
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it } from "vitest";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { app, DocumentedNats } from "../../harness/documented-nats.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";
-import { app, DocumentedBus } from "../../security/documented-bus.ts";
 import { openSite, orders, untilLogged } from "./site.ts";
 
 const serviceBus = (): Record<string, string> => ({
@@ -25,7 +26,7 @@ it.each([
   const site = await openSite();
   const bootTwo = async () => [await site.boot(serviceBus()), await site.boot(serviceBus())] as const;
   let gateways = await bootTwo();
-  await site.bus.manager.streams.update("AMQP_SB", limit);
+  await site.natsClient.manager.streams.update("AMQP_SB", limit);
   if (when === "before the start") {
     for (const gateway of gateways) await gateway.stop();
     gateways = await bootTwo();
@@ -65,7 +66,7 @@ it.each([
 it("detects Service Bus duplicates in a limited stream", async () => {
   const site = await openSite();
   const gateway = await site.boot(serviceBus());
-  await site.bus.manager.streams.update("AMQP_SB", { max_bytes: 1_048_576 });
+  await site.natsClient.manager.streams.update("AMQP_SB", { max_bytes: 1_048_576 });
   await untilLogged(gateway, /AMQP_SB.*max_bytes/);
   const client = connect(connectionString(gateway.port));
   const sender = client.createSender("once");
@@ -79,9 +80,9 @@ it("restores settings that would drop messages while it runs", async () => {
   const channel = await orders(gateway, ["a"]);
   const before = await site.configs();
   const max_age = 3_600_000_000_000;
-  await site.bus.manager.streams.update("AMQP", { max_age, max_msgs_per_subject: 2, discard: "old" });
-  await site.bus.manager.streams.update("AMQP_SB", { max_age, max_msgs_per_subject: 2 });
-  await site.bus.manager.streams.update("KV_amqp", { max_age });
+  await site.natsClient.manager.streams.update("AMQP", { max_age, max_msgs_per_subject: 2, discard: "old" });
+  await site.natsClient.manager.streams.update("AMQP_SB", { max_age, max_msgs_per_subject: 2 });
+  await site.natsClient.manager.streams.update("KV_amqp", { max_age });
   await expect.poll(site.configs).toEqual(before);
   await untilLogged(gateway, /stream AMQP: max_age.*publishes are refused.*stream AMQP: publishes are accepted again/s);
   for (const text of ["b", "c"]) await publish(channel, "", "orders", text);
@@ -89,18 +90,18 @@ it("restores settings that would drop messages while it runs", async () => {
 });
 
 it("refuses the publishes of a NATS account's logins while it may not restore a setting", async () => {
-  const bus = await DocumentedBus.start();
-  const gateway = await bootGateway({ env: bus.env });
+  const natsServer = await DocumentedNats.start();
+  const gateway = await bootGateway({ env: natsServer.env });
   const channel = await channelOf(await login(gateway.port, app));
   await channel.assertQueue("orders");
   await publish(channel, "", "orders", "a");
   // One edit adds the operator, and takes updates from the gateway's login.
-  bus.edit((text) =>
+  natsServer.edit((text) =>
     text
       .replace("publish {", 'publish {\ndeny: ["$JS.API.STREAM.UPDATE.*"]')
       .replace("users: [", "users: [ { user: operator, password: p }"),
   );
-  const dial = () => bus.dial({ user: "operator", pass: "p" });
+  const dial = () => natsServer.dial({ user: "operator", pass: "p" });
   await expect.poll(async () => (await dial()).close()).toBeUndefined();
   const operator = await dial();
   const { streams } = await jetstreamManager(operator);
@@ -122,14 +123,14 @@ it.each(["new", "old"] as const)(
     const first = await site.boot();
     await orders(first, LARGE);
     await first.stop();
-    await site.bus.manager.streams.update("AMQP", { discard });
+    await site.natsClient.manager.streams.update("AMQP", { discard });
     const gateway = await site.boot({ AMQP_STREAM_MAX_BYTES: "100000" });
-    expect(await site.bus.messages()).toBe(LARGE.length);
+    expect(await site.natsClient.messages()).toBe(LARGE.length);
     const channel = await orders(gateway);
     await expect(publish(channel, "", "orders", "more")).rejects.toThrow("nacked");
     expect(await drain(await orders(gateway), "orders")).toEqual(LARGE);
     await untilLogged(gateway, /the stream has room again/);
-    await expect.poll(site.bus.streamConfig).toMatchObject({ max_bytes: 100_000 });
+    await expect.poll(site.natsClient.streamConfig).toMatchObject({ max_bytes: 100_000 });
     await publish(channel, "", "orders", "more");
   },
 );
@@ -141,7 +142,7 @@ it.each([
 ])("reports %s with %s and its remedy, in the log and in check", async (stream, setting, code) => {
   const site = await openSite();
   const gateway = await site.boot(serviceBus());
-  await site.bus.manager.streams.update(stream, { [setting]: true });
+  await site.natsClient.manager.streams.update(stream, { [setting]: true });
   const line = new RegExp(`stream ${stream}\\b.*restore it with ${setting}: false`);
   expect(await start(["check"], site.env).end).toMatchObject({ code, out: expect.stringMatching(line) });
   await untilLogged(gateway, line);

@@ -1,7 +1,7 @@
 // An account has one deployment: another one is refused before it changes anything, also on streams of earlier releases.
 import { Kvm } from "@nats-io/kv";
 import { describe, expect, it } from "vitest";
-import { drain } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../../operations/cli/run.ts";
 import { openSite, orders } from "./site.ts";
@@ -44,15 +44,18 @@ it.each(["/", "shop"])(
     await first.stop();
     await site.disown();
     const key = vhost === "/" ? "q.orders" : "o.shop.q.orders";
-    const record = (await (await site.bus.bucket()).get(key))?.json<object>();
-    const staging = await new Kvm(site.bus.nats).create("staging");
+    const record = (await (await site.natsClient.bucket()).get(key))?.json<object>();
+    const staging = await new Kvm(site.natsClient.nats).create("staging");
     await staging.put(key, JSON.stringify({ ...record, id: 7 }));
     await staging.put("fleet", '{"clean":true}');
 
     expect(await site.refusal({ ...env, ...STAGING })).toMatch(/its queue \S*orders.*AMQP_BUCKET=amqp/);
     expect(await drain(await orders(await site.boot(env), [], vhost), "orders")).toEqual(["a"]);
     for (const name of ["AMQP", "AMQP_SB", "KV_amqp"]) {
-      expect((await site.bus.manager.streams.info(name)).config.metadata).toMatchObject({ ...OWNER, team: "shop" });
+      expect((await site.natsClient.manager.streams.info(name)).config.metadata).toMatchObject({
+        ...OWNER,
+        team: "shop",
+      });
     }
   },
 );
@@ -69,10 +72,10 @@ it.each(["no stream", "a stream made by hand"])(
   async (found) => {
     const site = await openSite();
     if (found !== "no stream")
-      await site.bus.manager.streams.add({ name: "AMQP", subjects: ["amqp.>"], discard: "new" });
+      await site.natsClient.manager.streams.add({ name: "AMQP", subjects: ["amqp.>"], discard: "new" });
     const buckets = ["amqp", "staging", "amqp", "staging"];
     const results = await Promise.allSettled(buckets.map((AMQP_BUCKET) => site.boot({ AMQP_BUCKET })));
-    const winner = (await site.bus.streamConfig()).metadata?.["amqp-bucket"];
+    const winner = (await site.natsClient.streamConfig()).metadata?.["amqp-bucket"];
     expect(buckets.filter((_, i) => results[i]?.status === "fulfilled")).toEqual([winner, winner]);
     expect((await site.configs()).map(({ name }) => name)).toEqual(["AMQP", `KV_${winner}`]);
   },
@@ -80,7 +83,7 @@ it.each(["no stream", "a stream made by hand"])(
 
 it("creates nothing if only the Service Bus stream is taken", async () => {
   const site = await openSite();
-  await site.bus.manager.streams.add({ name: "OLD_SB", subjects: ["amqp-sb.>"] });
+  await site.natsClient.manager.streams.add({ name: "OLD_SB", subjects: ["amqp-sb.>"] });
   expect(await site.refusal({ AMQP_SERVICEBUS_CONFIG: entityFile([]) })).toContain("OLD_SB");
   expect(await site.configs()).toHaveLength(1);
 });

@@ -1,6 +1,6 @@
 // AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none.
 import { expect, it, onTestFinished } from "vitest";
-import { drain } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { orders } from "./site.ts";

@@ -5,13 +5,13 @@ import type { ConfirmChannel } from "amqplib";
 import { expect, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 
 type Env = Readonly<Record<string, string>>;
 
 export interface Site {
-  readonly bus: Bus;
+  readonly natsClient: NatsClient;
   readonly env: Env;
   boot(env?: Env): Promise<BootedGateway>;
   refusal(env: Env): Promise<string>;
@@ -31,18 +31,18 @@ export async function openSite(limits: string = "enabled"): Promise<Site> {
   const server = await startNats({
     conf: `accounts { A { jetstream: ${limits}, users: [${users}] } }\nno_auth_user: operator`,
   });
-  const bus = await openBus(server.url);
+  const natsClient = await openNats(server.url);
   const env = { NATS_URL: server.url, NATS_USER: "gateway", NATS_PASSWORD: "p" };
   const gateways: BootedGateway[] = [];
   onTestFinished(async () => {
     await Promise.all(gateways.map((gateway) => gateway.stop()));
-    await bus.close();
+    await natsClient.close();
     await server.stop();
   });
   const configs = async (): Promise<StreamConfig[]> =>
-    (await bus.manager.streams.list().next()).map(({ config }) => config);
+    (await natsClient.manager.streams.list().next()).map(({ config }) => config);
   return {
-    bus,
+    natsClient,
     env,
     configs,
     boot: async (more) => {
@@ -52,7 +52,8 @@ export async function openSite(limits: string = "enabled"): Promise<Site> {
     },
     refusal: (more) => refusalToBoot({ env: { ...env, ...more } }),
     disown: async () => {
-      for (const { name } of await configs()) await bus.manager.streams.update(name, { metadata: { team: "shop" } });
+      for (const { name } of await configs())
+        await natsClient.manager.streams.update(name, { metadata: { team: "shop" } });
     },
   };
 }

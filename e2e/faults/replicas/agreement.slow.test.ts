@@ -1,10 +1,11 @@
-// What one replica has answered is so on every other: three gateway processes on one bus, real clients.
+// What one replica has answered is so on every other: three gateway processes on one NATS server, real clients.
 // HIP §6 as decided.
 import type { Channel, ChannelModel, ConsumeMessage } from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { failToStart } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { codeOf, drain, Fleet, publish, Taker, timeUntilGranted } from "./fleet.ts";
+import { codeOf, Fleet, publish, Taker, timeUntilGranted } from "./fleet.ts";
 
 let fleet: Fleet;
 beforeAll(async () => {

@@ -2,9 +2,10 @@
 // theirs alone ends, and one that wakes up again harms nobody.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { codeOf, drain, Fleet, publish, Taker, timeUntilGranted } from "./fleet.ts";
+import { codeOf, Fleet, publish, Taker, timeUntilGranted } from "./fleet.ts";
 
 afterAll(releaseAll);
 

@@ -133,15 +133,6 @@ export function publish(channel: ConfirmChannel, exchange: string, key: string, 
 }
 
 /** Takes and acknowledges all that is ready. */
-export async function drain(channel: Channel, queue: string): Promise<string[]> {
-  const texts: string[] = [];
-  for (;;) {
-    const message = await channel.get(queue, { noAck: true });
-    if (message === false) return texts;
-    texts.push(message.content.toString());
-  }
-}
-
 /** Milliseconds until the operation is no longer refused. */
 export async function timeUntilGranted(operation: () => Promise<unknown>): Promise<number> {
   const since = ownTime();

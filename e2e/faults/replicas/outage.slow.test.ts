@@ -1,12 +1,13 @@
-// The bus goes away under two replicas and comes back: both go on, nothing confirmed is missing, and where it stays away
+// NATS goes away under two replicas and comes back: both go on, nothing confirmed is missing, and where it stays away
 // the clients are told and the ports closed. HIP §7.
 import { connect as connectTcp } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { drain, Fleet, publish, Taker } from "./fleet.ts";
+import { Fleet, publish, Taker } from "./fleet.ts";
 
 afterEach(releaseAll);
 
@@ -109,7 +110,7 @@ describe("a nats-server killed again while the replicas take new leases", () => 
   });
 });
 
-describe("a channel and a connection that are closed while the bus is away", () => {
+describe("a channel and a connection that are closed while NATS is away", () => {
   it.each(["when it is back", "though it stays away"])(
     "are answered %s, and what they held is ready then",
     async (when) => {
@@ -186,7 +187,7 @@ describe("a nats-server that stands still for longer than the replicas' leases",
   });
 });
 
-describe("a bus that stays away for longer than AMQP_NATS_TIMEOUT", () => {
+describe("a NATS server that stays away for longer than AMQP_NATS_TIMEOUT", () => {
   it("has the connections closed with 320 and the ports closed, until it is back", async () => {
     const fleet = await Fleet.start(2, { AMQP_NATS_TIMEOUT: "2" });
     const ports = fleet.replicas.map(({ port }) => port);
@@ -204,7 +205,7 @@ describe("a bus that stays away for longer than AMQP_NATS_TIMEOUT", () => {
     await fleet.nats.kill();
     await expect.poll(() => reasons).toHaveLength(2);
     expect(performance.now() - since).toBeGreaterThan(1900);
-    expect(ownTime() - own).toBeLessThan(30_000); // the time that a bus has where nobody sets another
+    expect(ownTime() - own).toBeLessThan(30_000); // the time that a NATS server has where nobody sets another
     for (const reason of reasons) expect(reason).toMatch(/320.*JetStream is unavailable for too long/);
     expect(await Promise.all(ports.map(accepts))).toEqual([false, false]);
     await fleet.nats.restart();

@@ -1,9 +1,10 @@
 // Two workers of one gateway: clients connect to one port and meet one broker, whichever process serves them.
 import { type ChannelModel, connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { drain, publish, Taker } from "./fleet.ts";
+import { publish, Taker } from "./fleet.ts";
 
 afterAll(releaseAll);
 

@@ -3,7 +3,7 @@
 import { encodeValue, typed } from "@amqp/codec10";
 import { afterAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import {
@@ -54,9 +54,12 @@ it("does not deliver again what another gateway has completed in a transaction, 
   await client.createSender("orders").sendMessages({ body: "completed" });
   const [message] = await receiver.peekMessages(1);
   // What the other gateway had stored; the server has forgotten that it delivered the message.
-  const bus = await openBus(nats.url);
-  await bus.stream.publish(`amqp-sb.orders.r.${message?.sequenceNumber}`, encodeValue([MOVED, typed("map", []), 0]));
-  await bus.close();
+  const natsClient = await openNats(nats.url);
+  await natsClient.stream.publish(
+    `amqp-sb.orders.r.${message?.sequenceNumber}`,
+    encodeValue([MOVED, typed("map", []), 0]),
+  );
+  await natsClient.close();
   await nats.restart();
   const again = connect(connectionString(port), { retryOptions: { maxRetries: 20, retryDelayInMs: 100 } });
   await again.createSender("orders").sendMessages({ body: "next" });

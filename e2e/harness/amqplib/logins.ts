@@ -33,16 +33,6 @@ export function closing(connection: ChannelModel): Promise<{ readonly code?: num
   return new Promise((resolve) => connection.once("close", resolve));
 }
 
-/** Gets and acknowledges all that is ready, as texts. */
-export async function drain(channel: ConfirmChannel, queue: string): Promise<string[]> {
-  const texts: string[] = [];
-  for (;;) {
-    const message = await channel.get(queue, { noAck: true });
-    if (message === false) return texts;
-    texts.push(message.content.toString());
-  }
-}
-
 /** Publishes and waits for the confirms. */
 export async function publish(channel: ConfirmChannel, exchange: string, key: string, text: string): Promise<void> {
   channel.publish(exchange, key, Buffer.from(text), { persistent: true });

@@ -1,6 +1,6 @@
 // Messages whose bodies state their priorities.
 import type { ConfirmChannel, Message } from "amqplib";
-import { drain } from "./logins.ts";
+import { drain } from "./drain.ts";
 
 /** Each word is a body. A leading number is its priority. */
 export async function publish(channel: ConfirmChannel, key: string, words: string, exchange = ""): Promise<void> {

@@ -93,16 +93,6 @@ export async function get(channel: Channel, queue: string): Promise<Message> {
   return message;
 }
 
-/** Gets and acknowledges all that is ready, as texts. */
-export async function drain(channel: Channel, queue: string): Promise<string[]> {
-  const texts: string[] = [];
-  for (;;) {
-    const message = await channel.get(queue, { noAck: true });
-    if (message === false) return texts;
-    texts.push(message.content.toString());
-  }
-}
-
 /** Long enough for what must not come. */
 export async function pause(milliseconds = 150): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, milliseconds));

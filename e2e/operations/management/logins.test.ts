@@ -3,10 +3,10 @@ import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { app, consumer, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { app, consumer, DocumentedBus, umbrella } from "../../security/documented-bus.ts";
 
 const args = ["--management-port", "0"];
 
@@ -20,7 +20,7 @@ describe("users of NATS", () => {
     (await http.get("queues?columns=name")).map(({ name }: { readonly name: string }) => name);
 
   beforeAll(async () => {
-    const { env } = await DocumentedBus.start();
+    const { env } = await DocumentedNats.start();
     const gateway = await bootGateway({ env, args });
     port = gateway.port;
     url = managementUrl(gateway);

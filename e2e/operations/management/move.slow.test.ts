@@ -1,7 +1,9 @@
 // Browsing and moving the messages of AMQP queues, through the API and `queue move`.
+
 import { once } from "node:events";
 import rhea from "rhea";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { type Ran, start } from "../cli/run.ts";
 import { declareWork, poison, reject, type Site, startSite } from "./incident.ts";
@@ -21,17 +23,6 @@ const move = (queue: string, body: object): ReturnType<Site["http"]["ask"]> =>
 const peek = async (queue: string, query = ""): Promise<string[]> =>
   (await site.http.get(`queues/%2F/${queue}/peek?${query}`)).map(({ payload }: { payload: string }) => payload);
 
-async function drain(queue: string): Promise<string[]> {
-  const bodies: string[] = [];
-  for (
-    let got = await site.channel.get(queue, { noAck: true });
-    got;
-    got = await site.channel.get(queue, { noAck: true })
-  )
-    bodies.push(String(got.content));
-  return bodies;
-}
-
 it("sends a dead letter back to its queue alone, with its exchange, key, properties and history", async () => {
   const { channel } = site;
   await declareWork(channel, "whole", "whole-dead");
@@ -44,7 +35,7 @@ it("sends a dead letter back to its queue alone, with its exchange, key, propert
   const message = await channel.get("whole");
   expect(message).toMatchObject({ fields: { exchange: "orders", routingKey: "whole.eu" }, properties });
   expect(message).toHaveProperty("content", Buffer.from([0, 0xfe]));
-  expect([await drain("bystander"), await drain("whole-dead")]).toEqual([[], []]);
+  expect([await drain(site.channel, "bystander"), await drain(site.channel, "whole-dead")]).toEqual([[], []]);
   if (message) channel.reject(message, false);
   await expect
     .poll(() => site.http.get("queues/%2F/whole-dead/peek"))
@@ -93,7 +84,7 @@ it("groups dead letters, moves a selection, and leaves the others in order", asy
     code: 0,
     out: "moved 2 of 2 messages\n",
   });
-  expect([await drain("b"), await peek("mixed")]).toEqual([
+  expect([await drain(site.channel, "b"), await peek("mixed")]).toEqual([
     ["b1", "b2"],
     ["a1", "a2", "a3", "alive"],
   ]);
@@ -104,7 +95,7 @@ it("groups dead letters, moves a selection, and leaves the others in order", asy
     code: 1,
     err: expect.stringContaining("1 not moved: no x-death"),
   });
-  expect([await drain("a"), await drain("mixed")]).toEqual([["a1", "a3"], ["alive"]]);
+  expect([await drain(site.channel, "a"), await drain(site.channel, "mixed")]).toEqual([["a1", "a3"], ["alive"]]);
 });
 
 it("moves to a queue or an exchange, and keeps what the target cannot take", async () => {
@@ -128,11 +119,11 @@ it("moves to a queue or an exchange, and keeps what the target cannot take", asy
   expect((await move("source", { to_queue: "source" })).body.moved).toBe(3);
   await move("source", { to_exchange: "orders", routing_key: "routed.x", count: 1 });
   await reject(channel, "routed", "routed-dead");
-  expect([await drain("small"), await drain("routed-dead"), await drain("source")]).toEqual([
-    ["4", "3"],
-    ["2"],
-    ["1", "0"],
-  ]);
+  expect([
+    await drain(site.channel, "small"),
+    await drain(site.channel, "routed-dead"),
+    await drain(site.channel, "source"),
+  ]).toEqual([["4", "3"], ["2"], ["1", "0"]]);
 });
 
 it("refuses a move that would make its target drop messages", async () => {
@@ -167,7 +158,10 @@ it("checks the length limit of each queue behind an exchange, for the messages t
   }
   expect((await move("mixed", { to_exchange: "by-size" })).body.reason).toMatch(/'size.l' would drop.*would get 3/);
   expect((await move("mixed", { to_exchange: "by-size", count: 4 })).body.moved).toBe(4);
-  expect([await drain("size.s"), await drain("size.l")].map(String)).toEqual(["s,s", "l,l"]);
+  expect([await drain(site.channel, "size.s"), await drain(site.channel, "size.l")].map(String)).toEqual([
+    "s,s",
+    "l,l",
+  ]);
 });
 
 it("lets a moved dead letter pass the queues where it expired, and still ends a cycle", async () => {
@@ -243,7 +237,7 @@ it("moves into a stream queue and through a delayed exchange, but not out of a s
   await move("origin", { to_queue: "log", count: 2 });
   await move("origin", { to_exchange: "later" });
   await expect.poll(() => peek("due")).toEqual(["3"]);
-  expect([await peek("log"), await drain("origin")]).toEqual([["1", "2"], []]);
+  expect([await peek("log"), await drain(site.channel, "origin")]).toEqual([["1", "2"], []]);
   expect((await move("log", { to_queue: "origin" })).body.reason).toContain("is a stream queue");
   await channel.prefetch(10);
   await channel.consume("log", (message) => message && channel.ack(message), {

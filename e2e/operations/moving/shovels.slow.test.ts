@@ -1,7 +1,8 @@
 // Dynamic shovels on two gateways with users. A third gateway, with TLS, is the other broker.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitmq/exact-message.ts";
-import { channelOf, drain, login } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";

@@ -8,13 +8,13 @@ import { afterAll, expect, it } from "vitest";
 import { burst, channelOn, GUEST, gateway, MIB } from "../../faults/environments/site.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { app, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
-import { app, DocumentedBus, umbrella } from "../../security/documented-bus.ts";
 import { start } from "../cli/run.ts";
 import { scrape } from "./ops.ts";
 
@@ -100,7 +100,7 @@ it("fails RabbitMQ's alarm checks while the stream is full, but not the checks t
 });
 
 it("reports a full stream only in its own NATS account", async () => {
-  const { env } = await DocumentedBus.start();
+  const { env } = await DocumentedNats.start();
   const { port, stop, lines } = await bootGateway({ env: { ...env, ...LIMIT, AMQP_MANAGEMENT_PORT: "0" } });
   await fill(await channelOf(await login(port, app)), "work");
   expect((await status(env)).filter(({ kind }) => kind === "storage-full")).toMatchObject([

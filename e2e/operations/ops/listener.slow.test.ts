@@ -4,7 +4,7 @@ import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo as connect10, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
@@ -149,9 +149,9 @@ describe("the ops listener", () => {
     const [message] = await receiver.receiveMessages(1);
     await receiver.deadLetterMessage(message as ServiceBusReceivedMessage);
 
-    const bus = await openBus(gateway.natsUrl);
-    await bus.manager.streams.update("AMQP_SB", { max_bytes: 1_000_000 });
-    await bus.close();
+    const natsClient = await openNats(gateway.natsUrl);
+    await natsClient.manager.streams.update("AMQP_SB", { max_bytes: 1_000_000 });
+    await natsClient.close();
     const samples = await scrape(opsPort(gateway), "/per-object");
     const held = (state: string, entity: string) =>
       samples.get(`amqp_servicebus_${state}_messages{entity="${entity}"}`);

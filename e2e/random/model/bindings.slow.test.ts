@@ -12,7 +12,7 @@ const SEEDS = only === undefined ? Array.from({ length: count }, (_, seed) => se
 describe("a broker against the model of AMQP", () => {
   it.concurrent.each(SEEDS)("seed %i", PATIENT, expectNoDifference);
 
-  it("has nothing left on the bus once every queue was read to its end", async () => {
+  it("has nothing left on NATS once every queue was read to its end", async () => {
     const { natsUrl } = target();
     if (natsUrl !== undefined) await untilStreamEmpty(natsUrl);
   });

@@ -13,7 +13,7 @@ ownTarget();
 describe("a broker against the model of AMQP", () => {
   it("seed 1", PATIENT, () => expectNoDifference(1));
 
-  it("has nothing left on the bus once every queue was read to its end", async () => {
+  it("has nothing left on NATS once every queue was read to its end", async () => {
     const { natsUrl } = target();
     if (natsUrl !== undefined) await untilStreamEmpty(natsUrl);
   });

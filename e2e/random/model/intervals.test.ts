@@ -1,8 +1,8 @@
 // The laws of bindings, one by one, where bindings.test.ts tries them all at once: a binding takes what is published
 // while it stands, and nothing that happens to it later changes what a queue holds. Each also holds on RabbitMQ.
 import { afterAll, describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import {
-  drain,
   exchangeName,
   get,
   newExchange,

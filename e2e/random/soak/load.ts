@@ -10,7 +10,7 @@ export interface Site {
   readonly gateways: number;
   portOf(gateway: number): number | undefined;
   readonly stopping: AbortSignal;
-  /** What the bus has of a queue, in words, for a trouble's text. */
+  /** What NATS has of a queue, in words, for a trouble's text. */
   look?(queue: string): Promise<string>;
 }
 

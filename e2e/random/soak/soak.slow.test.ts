@@ -23,7 +23,11 @@ it(
 
 describe("the judge of the soak", () => {
   const counts: Counts = { messages: 0, consumers: ["q"], keys: ["q.q"], leases: 2, connections: 4, subscriptions: 40 };
-  const memory = Array.from({ length: 30 }, (_, n) => ({ at: n * 10_000, gateways: [100 << 20], bus: 50 << 20 }));
+  const memory = Array.from({ length: 30 }, (_, n) => ({
+    at: n * 10_000,
+    gateways: [100 << 20],
+    natsClient: 50 << 20,
+  }));
   const right: SoakResult = {
     work: {
       published: 1,
@@ -54,7 +58,7 @@ describe("the judge of the soak", () => {
     ["subscriptions", { after: { ...counts, subscriptions: 41 } }],
     ["connections", { after: { ...counts, connections: 5 } }],
     ["gateway 0", { memory: memory.map((each) => ({ ...each, gateways: [each.at * 100] })) }],
-    ["nats-server", { memory: memory.map((each) => ({ ...each, bus: each.at * 100 })) }],
+    ["nats-server", { memory: memory.map((each) => ({ ...each, natsClient: each.at * 100 })) }],
     ["trouble", { work: { ...right.work, troubles: ["trouble"] } }],
   ] as const)("finds %s", (what, change) => {
     const wrong = judge({ ...right, ...(change as Partial<SoakResult>) }, 0.5);

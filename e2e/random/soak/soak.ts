@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../harness/free-ports.ts";
 import { startNats } from "../../harness/nats-server.ts";
-import { oneServer } from "../torture/faults/bus.ts";
+import { oneServer } from "../torture/faults/nats.ts";
 import { Processes } from "../torture/faults/processes.ts";
 import { randomOf } from "../torture/random.ts";
 import { caller, clear, prepare, RPC, type Site, STEADY, server, steady, subscriber, type Work } from "./load.ts";
@@ -23,7 +23,7 @@ export interface SoakResult {
   readonly before: Counts;
   readonly after: Counts;
   readonly end: Counts;
-  /** What the gateways warned of, or the bus forgot. */
+  /** What the gateways warned of, or NATS forgot. */
   readonly warnings: readonly string[];
 }
 
@@ -125,7 +125,7 @@ export function growths(memory: readonly Memory[]): Readonly<Record<string, numb
   const warm = memory.slice(Math.floor(memory.length / 3));
   const of = (octets: (each: Memory) => number): number =>
     slope(warm.map((each) => ({ at: each.at, octets: octets(each) }))) / 1_048_576;
-  const result: Record<string, number> = { "nats-server": of(({ bus }) => bus) };
+  const result: Record<string, number> = { "nats-server": of(({ natsClient }) => natsClient) };
   for (let n = 0; n < (memory[0]?.gateways.length ?? 0); n++) {
     result[`gateway ${n}`] = of(({ gateways }) => gateways[n] ?? 0);
   }
@@ -160,9 +160,9 @@ async function sample(
   tell: (line: string) => void,
 ): Promise<void> {
   while (!stopping.aborted) {
-    const [bus = 0, ...gateways] = await residentMemory(pids());
-    memory.push({ at: performance.now() - begin, gateways, bus });
-    const sizes = [bus, ...gateways].map((octets) => Math.round(octets / 1_048_576)).join(", ");
+    const [natsClient = 0, ...gateways] = await residentMemory(pids());
+    memory.push({ at: performance.now() - begin, gateways, natsClient });
+    const sizes = [natsClient, ...gateways].map((octets) => Math.round(octets / 1_048_576)).join(", ");
     if (memory.length % 6 === 1) tell(`${Math.round((performance.now() - begin) / 1_000)} s: ${sizes} MiB`);
     await sleep(every, undefined, { signal: stopping }).catch(() => undefined);
   }

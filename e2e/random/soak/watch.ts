@@ -1,8 +1,8 @@
-// What a fleet keeps while clients come and go: memory of its processes, and the bus's connections, subscriptions,
+// What a fleet keeps while clients come and go: memory of its processes, and NATS's connections, subscriptions,
 // consumers, keys and messages.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 
 const run = promisify(execFile);
 const PREFIX = "$KV.amqp.";
@@ -12,7 +12,7 @@ export interface Memory {
   /** Milliseconds since the first one. */
   readonly at: number;
   readonly gateways: readonly number[];
-  readonly bus: number;
+  readonly natsClient: number;
 }
 
 /** Everything countable that could leak. */
@@ -37,54 +37,52 @@ export async function residentMemory(pids: readonly number[]): Promise<readonly 
   return pids.map((pid) => (sizes.get(pid) ?? 0) * 1_024);
 }
 
-/** What the bus keeps; `monitor` is the port of its monitoring. */
+/** What NATS keeps; `monitor` is the port of its monitoring. */
 export async function count(natsUrl: string, monitor: number): Promise<Counts> {
   // Before this process's own connection.
   const { connections, subscriptions } = (await (await fetch(`http://127.0.0.1:${monitor}/varz`)).json()) as {
     readonly connections: number;
     readonly subscriptions: number;
   };
-  const bus = await openBus(natsUrl);
+  const natsClient = await openNats(natsUrl);
   try {
     const there: string[] = [];
     // Not by a watch: its consumer would stay for a while and be counted the next time.
-    const { state } = await bus.manager.streams.info("KV_amqp", { subjects_filter: `${PREFIX}>` });
+    const { state } = await natsClient.manager.streams.info("KV_amqp", { subjects_filter: `${PREFIX}>` });
     for (const subject of Object.keys(state.subjects ?? {})) {
-      const found = await bus.manager.streams.getMessage("KV_amqp", { last_by_subj: subject });
+      const found = await natsClient.manager.streams.getMessage("KV_amqp", { last_by_subj: subject });
       const isMarker = found?.header.has("Nats-Marker-Reason") || found?.header.has("KV-Operation");
       if (found !== null && !isMarker) there.push(subject.slice(PREFIX.length));
     }
     return {
-      messages: await bus.messages(),
-      consumers: await bus.consumers(),
+      messages: await natsClient.messages(),
+      consumers: await natsClient.consumers(),
       keys: there.filter((key) => /^[xqb]\./.test(key)),
       leases: there.filter((key) => key.startsWith("r.")).length,
       connections,
       subscriptions,
     };
   } finally {
-    await bus.close();
+    await natsClient.close();
   }
 }
 
-/** What the bus has of these queues: their cursors' numbers, and the log's end. */
+/** What NATS has of these queues: their cursors' numbers, and the log's end. */
 export async function look(natsUrl: string, queues: readonly string[]): Promise<string> {
-  const bus = await openBus(natsUrl);
+  const natsClient = await openNats(natsUrl);
   try {
     const said = await Promise.all(
       queues.map(async (queue) => {
-        const { num_pending, num_ack_pending, num_waiting, delivered, ack_floor } = await bus.manager.consumers.info(
-          "AMQP",
-          queue,
-        );
+        const { num_pending, num_ack_pending, num_waiting, delivered, ack_floor } =
+          await natsClient.manager.consumers.info("AMQP", queue);
         return `${queue} ${JSON.stringify({ num_pending, num_ack_pending, num_waiting, delivered, ack_floor })}`;
       }),
     );
-    return `${said.join(", ")}, log ${JSON.stringify((await bus.manager.streams.info("AMQP")).state)}`;
+    return `${said.join(", ")}, log ${JSON.stringify((await natsClient.manager.streams.info("AMQP")).state)}`;
   } catch (error) {
     return String(error);
   } finally {
-    await bus.close();
+    await natsClient.close();
   }
 }
 

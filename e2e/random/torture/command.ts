@@ -1,5 +1,5 @@
 // The command line of the Service Bus and profile tortures:
-//   node e2e/random/torture/servicebus/main.ts --seed 1 --seconds 600 --faults gateway,bus [--servers 1|3] [--runs 1]
+//   node e2e/random/torture/servicebus/main.ts --seed 1 --seconds 600 --faults gateway,nats [--servers 1|3] [--runs 1]
 //     [--set NAME=VALUE,...] [--program FILE] [--out FOLDER]
 // Needs the product built. Exit code 1 where a law was broken.
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -30,7 +30,7 @@ export async function runCommand(name: string, torture: (options: RunOptions) =>
     options: {
       seed: { type: "string", default: "1" },
       seconds: { type: "string", default: "60" },
-      faults: { type: "string", default: "gateway,bus" },
+      faults: { type: "string", default: "gateway,nats" },
       servers: { type: "string", default: "1" },
       set: { type: "string" },
       program: { type: "string" },

@@ -2,7 +2,7 @@
 import { openBucket } from "@amqp/topology";
 import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
-import type { Bus } from "../../harness/nats-client.ts";
+import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { type Answer, Peer } from "./actors/peer.ts";
 import type { Processes } from "./faults/processes.ts";
@@ -19,7 +19,7 @@ const BINDING = { queue: UNBOUND, exchange: "amq.direct", routingKey: DELETED };
 export async function deleteAndAge(
   world: World,
   random: Random,
-  bus: Bus,
+  natsClient: NatsClient,
   { running: [gateway] }: Processes,
 ): Promise<void> {
   const peer = await world.connect(random, {});
@@ -38,18 +38,18 @@ export async function deleteAndAge(
   await must(peer.ask(1, "queue.bind", BINDING));
   await manage("PUT", `users/${DELETED}`, { password: DELETED, tags: "administrator" });
   await manage("PUT", `permissions/%2F/${DELETED}`, { configure: ".*", write: ".*", read: ".*" });
-  await rollBlock(bus.nats);
+  await rollBlock(natsClient.nats);
   await must(peer.ask(1, "queue.unbind", BINDING));
   await must(peer.ask(1, "queue.delete", { queue: DELETED }));
   await must(peer.ask(1, "exchange.delete", { exchange: DELETED }));
   await manage("DELETE", `users/${DELETED}`);
   peer.destroy();
-  await rollBlock(bus.nats);
+  await rollBlock(natsClient.nats);
   // As a gateway does every ten minutes.
-  const bucket = await openBucket(bus.nats, { provision: false });
+  const bucket = await openBucket(natsClient.nats, { provision: false });
   await until(() => bucket.sweep?.(0).catch(() => false as const));
-  await outliveMarkers(bus.nats);
-  await rollBlock(bus.nats);
+  await outliveMarkers(natsClient.nats);
+  await rollBlock(natsClient.nats);
 }
 
 /** Asks a gateway that has just read the bucket. A storage fault that loses records can lose deletions too. */

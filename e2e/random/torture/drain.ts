@@ -1,9 +1,9 @@
 // The end of a torture run: empties what is left through an ordinary client, deletes everything, and looks at what the
-// bus still keeps.
+// stream still keeps.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBucket } from "@amqp/topology";
-import type { Bus } from "../../harness/nats-client.ts";
+import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { idOf } from "./actors/publisher.ts";
 import { insistent } from "./actors/reader.ts";
@@ -20,19 +20,19 @@ import { EXCHANGES, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 const HEALED = 20_000;
 const DRAIN_CONCURRENCY = 32;
 
-/** Consumes every queue until the bus says that it is empty, and notes which ones are. */
-export async function drain(world: World, random: Random, bus: Bus): Promise<void> {
+/** Consumes every queue until NATS says that it is empty, and notes which ones are. */
+export async function drain(world: World, random: Random, natsClient: NatsClient): Promise<void> {
   const queues = [...QUEUES, ...world.parked, ...world.late].values();
   const worker = async (): Promise<void> => {
     for (const queue of queues) {
-      await until(() => drainQueue(world, random, bus, queue));
+      await until(() => drainQueue(world, random, natsClient, queue));
     }
   };
   await Promise.all(Array.from({ length: DRAIN_CONCURRENCY }, worker));
 }
 
 /** Resolves to false if the connection was lost, as it can be after the last fault. */
-async function drainQueue(world: World, random: Random, bus: Bus, queue: string): Promise<boolean> {
+async function drainQueue(world: World, random: Random, natsClient: NatsClient, queue: string): Promise<boolean> {
   const { history } = world;
   const consumer = consumerOf(world, queue);
   let began = 0;
@@ -69,7 +69,7 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
     let progress = now();
     while (peer.isOpen) {
       await sleep(100);
-      const info = await insistent(() => backlogOf(bus, consumer, PRIORITY_QUEUES.includes(queue)));
+      const info = await insistent(() => backlogOf(natsClient, consumer, PRIORITY_QUEUES.includes(queue)));
       if (info.num_pending === 0 && info.num_ack_pending === 0) {
         history.drained.set(queue, now());
         break;
@@ -92,23 +92,28 @@ async function drainQueue(world: World, random: Random, bus: Bus, queue: string)
 
 /** Of a queue's consumer and its priority levels, whose names end with the queue's id. */
 async function backlogOf(
-  bus: Bus,
+  natsClient: NatsClient,
   consumer: string,
   hasLevels: boolean,
 ): Promise<{ num_pending: number; num_ack_pending: number }> {
-  const total = await bus.manager.consumers.info(bus.streamName, consumer);
+  const total = await natsClient.manager.consumers.info(natsClient.streamName, consumer);
   const suffix = `=09${total.config.metadata?.["amqp-queue-id"]}`;
-  for (const name of hasLevels ? await bus.consumers() : []) {
+  for (const name of hasLevels ? await natsClient.consumers() : []) {
     if (!name.endsWith(suffix)) continue;
-    const level = await bus.manager.consumers.info(bus.streamName, name);
+    const level = await natsClient.manager.consumers.info(natsClient.streamName, name);
     total.num_pending += level.num_pending;
     total.num_ack_pending += level.num_ack_pending;
   }
   return total;
 }
 
-/** Deletes every queue and exchange, and waits a little until the bus keeps nothing. */
-export async function deleteAll(world: World, random: Random, bus: Bus, processes: Processes): Promise<void> {
+/** Deletes every queue and exchange, and waits a little until NATS keeps nothing. */
+export async function deleteAll(
+  world: World,
+  random: Random,
+  natsClient: NatsClient,
+  processes: Processes,
+): Promise<void> {
   const { live } = processes;
   const peer = await world.connect(random, {});
   if (peer === undefined) return;
@@ -119,8 +124,8 @@ export async function deleteAll(world: World, random: Random, bus: Bus, processe
     await deleteExchange(world, peer, exchange);
   peer.destroy();
   for (let looks = 0; looks < 60; looks++) {
-    if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, bus, processes);
-    world.history.leftovers = await look(bus, live, world.namespace.tenant);
+    if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, natsClient, processes);
+    world.history.leftovers = await look(natsClient, live, world.namespace.tenant);
     const { messages, consumers, keys, leases } = world.history.leftovers;
     if (messages === 0 && consumers.length === 0 && keys.length === 0 && leases === live) break;
     await sleep(500);
@@ -128,26 +133,26 @@ export async function deleteAll(world: World, random: Random, bus: Bus, processe
 }
 
 /** A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log names. */
-async function deleteReported(world: World, bus: Bus, processes: Processes): Promise<void> {
+async function deleteReported(world: World, natsClient: NatsClient, processes: Processes): Promise<void> {
   const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
   const reported = warnings.map(({ text }) => consumerOf(world, JSON.parse(text).queue));
-  for (const name of await bus.consumers())
-    if (reported.includes(name)) await bus.manager.consumers.delete(bus.streamName, name);
+  for (const name of await natsClient.consumers())
+    if (reported.includes(name)) await natsClient.manager.consumers.delete(natsClient.streamName, name);
 }
 
 function consumerOf({ namespace: { tenant, ownStream } }: World, queue: string): string {
   return tenant === undefined || ownStream !== undefined ? queue : `${tenant}@${queue}`;
 }
 
-async function look(bus: Bus, live: number, tenant: string | undefined): Promise<Leftovers> {
+async function look(natsClient: NatsClient, live: number, tenant: string | undefined): Promise<Leftovers> {
   const keys: string[] = [];
   // The client also lists markers, and values that the manifest hides.
-  const bucket = await openBucket(bus.nats, { provision: false });
-  for (const key of await bus.keys(""))
+  const bucket = await openBucket(natsClient.nats, { provision: false });
+  for (const key of await natsClient.keys(""))
     if ((await insistent(() => bucket.read(key))).value !== undefined) keys.push(key);
   return {
-    messages: await bus.messages(),
-    consumers: await bus.consumers(),
+    messages: await natsClient.messages(),
+    consumers: await natsClient.consumers(),
     keys: keys
       .map((key) => key.replace(`o.${tenant}.`, ""))
       .filter(

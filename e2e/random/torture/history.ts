@@ -129,11 +129,11 @@ export interface Fault {
     | "gateway-kill"
     | "gateway-stop"
     | "gateway-restart"
-    | "bus-kill"
+    | "nats-kill"
     | "server-kill"
     | "storage-full"
     | "lease-lapsed";
-  /** The gateway's number; -1 for the bus, also where it is one of three servers that died or was cut off (`server-kill`). */
+  /** The gateway's number; -1 for NATS, also where it is one of three servers that died or was cut off (`server-kill`). */
   readonly target: number;
   readonly from: number;
   /** When the process was back and served; of three servers, when each had every copy again. */

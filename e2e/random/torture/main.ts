@@ -1,5 +1,5 @@
 // The torture by hand, as long as one likes:
-//   node e2e/random/torture/main.ts --seed 1 --seconds 600 --faults gateway,bus [--gateways 3] [--servers 1|3]
+//   node e2e/random/torture/main.ts --seed 1 --seconds 600 --faults gateway,nats [--gateways 3] [--servers 1|3]
 //     [--rate 200] [--runs 1] [--out FOLDER] [--set NAME=VALUE,...] [--program FILE]
 // Each further run takes the next seed. Needs the product built (it is run as `npm start` runs it).
 // Exit code 1 where a law was broken. `--out` keeps the history and the gateways' logs of each run.
@@ -15,7 +15,7 @@ const { values } = parseArgs({
   options: {
     seed: { type: "string", default: "1" },
     seconds: { type: "string", default: "60" },
-    faults: { type: "string", default: "gateway,bus" },
+    faults: { type: "string", default: "gateway,nats" },
     gateways: { type: "string", default: "3" },
     servers: { type: "string", default: "1" },
     rate: { type: "string", default: "200" },

@@ -1,7 +1,7 @@
 // One torture run from beginning to end: processes, actors, faults, drain, verdict.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { consumer10, publisher10 } from "./actors/actors10.ts";
 import { bulkClient } from "./actors/bulk-client.ts";
 import { consumer } from "./actors/consumer.ts";
@@ -18,7 +18,7 @@ import { UnconfirmedPublisher } from "./actors/unconfirmed.ts";
 import { missingWork } from "./coverage.ts";
 import { deleteAndAge, nothingDeletedReturns } from "./deletions.ts";
 import { deleteAll, drain } from "./drain.ts";
-import { startBus } from "./faults/bus.ts";
+import { startNatsProcesses } from "./faults/nats.ts";
 import { Processes } from "./faults/processes.ts";
 import { argumentsOf, playSchedule, type RunOptions } from "./faults/schedule.ts";
 import { createStorage } from "./faults/storage.ts";
@@ -68,14 +68,14 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const patience = servers === 3 ? PATIENCE_OF_THREE : PATIENCE;
   const world: World = new World(setup, namespace, gateways, patience, (gateway) => processes.portOf(gateway));
   const { history } = world;
-  const bus = await startBus(servers, setup, namespace, storage);
+  const natsServer = await startNatsProcesses(servers, setup, namespace, storage);
   const env = {
     ...namespace.env,
     ...(setup.profile !== "hip" && { AMQP_PROFILE: setup.profile }),
     ...(setup.storedUsers && { AMQP_USER: "guest:guest", AMQP_MANAGEMENT_PORT: "0" }),
   };
-  const processes = await Processes.start(gateways, bus, history.faults, env, program);
-  const observer = await openBus(bus.urls, namespace.nats?.login, namespace.ownStream);
+  const processes = await Processes.start(gateways, natsServer, history.faults, env, program);
+  const observer = await openNats(natsServer.urls, namespace.nats?.login, namespace.ownStream);
   const unconfirmed = new UnconfirmedPublisher(world, random("unconfirmed"));
   const observed: Violation[] = [];
   let reader: Reader | undefined;

@@ -57,7 +57,7 @@ export const SERVICE_BUS_DIMENSIONS = {
 } as const;
 
 export const PROFILE_DIMENSIONS = {
-  /** What a `bus` fault does on one server. `power-cut` runs one gateway with two workers on the embedded server. */
+  /** What a `nats` fault does on one server. `power-cut` runs one gateway with two workers on the embedded server. */
   singleServerFault: ["kill", "kill", "power-cut", "full"],
   ...STORAGE_DIMENSIONS,
 } as const;

@@ -1,4 +1,4 @@
-// Peers that do not read, hardly write, or ask for far too much: what waits for them stays on the bus or in their own
+// Peers that do not read, hardly write, or ask for far too much: what waits for them stays on NATS or in their own
 // socket, the gateway's memory stays flat, and other connections do not notice. AMQP_HOSTILE_MIB makes it as large as one
 // likes.
 import { connect, type Socket } from "node:net";
@@ -87,7 +87,7 @@ describe("a reader that does not read", () => {
     ["with acks and no prefetch", false, "0-9-1"],
     ["with credit for all in AMQP 1.0", false, "1.0"],
   ])(
-    `with ${MIB} MiB behind it, %s, leaves memory flat and the rest of them on the bus`,
+    `with ${MIB} MiB behind it, %s, leaves memory flat and the rest of them on NATS`,
     async (_, noAck, protocol) => {
       const queue = `deaf-${noAck}`;
       const publisher = await fill(queue);

@@ -1,7 +1,8 @@
 // Tenants' streams on a cluster: their placement, and the loss of the server that stores one.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { burst } from "../../faults/environments/site.ts";
-import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { publish } from "../../harness/amqplib/logins.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";

@@ -7,7 +7,8 @@ import { connect as connectNats, type NatsConnection } from "@nats-io/transport-
 import { describe, expect, it, onTestFinished } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
 import { account, burst, consume, gateway, logOf, MIB, server } from "../../faults/environments/site.ts";
-import { channelOf, drain, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { temporaryFolder } from "../../harness/owned.ts";

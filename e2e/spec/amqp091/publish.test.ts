@@ -2,10 +2,10 @@
 import type { Message, Options } from "amqplib";
 import { describe, expect, it } from "vitest";
 import { consume } from "../../harness/amqplib/consumer.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { channelRefusal, refusalOf } from "../../harness/amqplib/refusal.ts";
 import {
   connect,
-  drain,
   exchangeName,
   get,
   newExchange,

@@ -1,7 +1,8 @@
 // tx.select, tx.commit and tx.rollback, with a client library that has them.
 import { Connection } from "rabbitmq-client";
 import { expect, it, onTestFinished } from "vitest";
-import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 

@@ -13,6 +13,7 @@ import {
 } from "../../../packages/broker/test/auth/issuer.ts";
 import { login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -20,7 +21,6 @@ import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { Authority, missingOpenssl } from "../../security/authority.ts";
-import { app, consumer, DocumentedBus, publisher } from "../../security/documented-bus.ts";
 
 let nats: NatsServer;
 let key: Signing;
@@ -143,10 +143,10 @@ describe("where the users are those of NATS", () => {
   let port: number;
 
   beforeAll(async () => {
-    const bus = await DocumentedBus.start();
-    const { env } = bus;
+    const natsServer = await DocumentedNats.start();
+    const { env } = natsServer;
     // Without this permission the consumer cannot commit.
-    bus.replace('"amqp.$txn.invoices.>", ', "");
+    natsServer.replace('"amqp.$txn.invoices.>", ', "");
     port = (await bootGateway({ env })).port;
     const channel = await (await login(port, app)).createChannel();
     await channel.assertQueue("invoices");

@@ -1,9 +1,9 @@
 // queue.bind and queue.unbind: what each kind of exchange matches, what is made and undone, and what is refused.
 // That a binding is an interval of time, whatever happens to it later, is model/intervals.test.ts's.
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { channelRefusal, refusalOf } from "../../harness/amqplib/refusal.ts";
 import {
-  drain,
   exchangeName,
   newExchange,
   newQueue,

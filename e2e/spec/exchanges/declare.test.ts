@@ -1,8 +1,8 @@
 // exchange.*: kinds, flags, passive, equivalence, deletion, the default exchange; in RabbitMQ's words.
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { channelRefusal, refusalOf } from "../../harness/amqplib/refusal.ts";
 import {
-  drain,
   exchangeName,
   get,
   newExchange,

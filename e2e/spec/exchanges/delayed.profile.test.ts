@@ -1,6 +1,6 @@
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
-import { drain } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { declareDelayed, publishDelayed, retryAt, transactor } from "../../harness/delays.ts";

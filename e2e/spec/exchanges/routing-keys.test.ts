@@ -1,6 +1,7 @@
 // A message with several routing keys: the headers CC and BCC, which RabbitMQ calls sender-selected distribution.
 import { expect, it } from "vitest";
-import { drain, exchangeName, get, newExchange, newQueue, openConfirmChannel } from "../../harness/amqplib/session.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { exchangeName, get, newExchange, newQueue, openConfirmChannel } from "../../harness/amqplib/session.ts";
 
 it("reaches each queue once that any of its keys reaches, with its own key", async () => {
   const channel = await openConfirmChannel();

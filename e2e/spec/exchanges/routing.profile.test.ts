@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { drain, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";

@@ -1,9 +1,9 @@
-// What AMQP's declarations become on the bus, read back from the bus itself: stream, consumers, filters, keys. HIP §1,
+// What AMQP's declarations become on NATS, read back from NATS itself: stream, consumers, filters, keys. HIP §1,
 // §2, §2.1. A second program, or a second replica, relies on exactly this.
 import { AckPolicy, DeliverPolicy, DiscardPolicy, RetentionPolicy, StorageType } from "@nats-io/jetstream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import {
-  drain,
   exchangeName,
   newExchange,
   newQueue,
@@ -13,19 +13,19 @@ import {
   queueName,
   until,
 } from "../../harness/amqplib/session.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { target } from "../../harness/target.ts";
 
-let bus: Bus;
+let natsClient: NatsClient;
 
 beforeAll(async () => {
-  bus = await openBus(target().natsUrl ?? "");
+  natsClient = await openNats(target().natsUrl ?? "");
 });
-afterAll(async () => await bus?.close());
+afterAll(async () => await natsClient?.close());
 
 describe("the stream", () => {
   it("is called AMQP, holds amqp.> on file, and drops nothing by itself", async () => {
-    const config = await bus.streamConfig();
+    const config = await natsClient.streamConfig();
     expect(config).toMatchObject({
       name: "AMQP",
       subjects: ["amqp.>"],
@@ -45,7 +45,7 @@ describe("a queue", () => {
   it("is a durable pull consumer of its name, explicit acks, five minutes, deliver new, no bound of its own", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
-    const config = await bus.consumer(queue);
+    const config = await natsClient.consumer(queue);
     expect(config).toMatchObject({
       durable_name: queue,
       ack_policy: AckPolicy.Explicit,
@@ -63,17 +63,17 @@ describe("a queue", () => {
     const channel = await openChannel();
     const { queue } = await channel.assertQueue("", { exclusive: true });
     expect(queue).toMatch(/^amq-gen-[A-Za-z0-9_-]+$/);
-    expect(await bus.filters(queue)).toEqual([`amqp._.${queue}`]);
+    expect(await natsClient.filters(queue)).toEqual([`amqp._.${queue}`]);
   });
 
   it("leaves no consumer behind when it is deleted", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
-    expect(await bus.consumers()).toContain(queue);
+    expect(await natsClient.consumers()).toContain(queue);
     await channel.deleteQueue(queue);
-    expect(await bus.keys(queue)).toEqual([]);
+    expect(await natsClient.keys(queue)).toEqual([]);
     // The client does not wait for its consumer's end, which nobody sees by AMQP.
-    await expect.poll(() => bus.consumers()).not.toContain(queue);
+    await expect.poll(() => natsClient.consumers()).not.toContain(queue);
   });
 });
 
@@ -98,7 +98,7 @@ describe("a binding", () => {
     const queue = await newQueue(channel);
     await channel.bindQueue(queue, exchange, key);
     const expected = [`amqp._.${queue}`, ...endings.map((ending) => `amqp.${exchange}${ending}`)];
-    expect(await bus.filters(queue)).toEqual(expected.sort(ascending));
+    expect(await natsClient.filters(queue)).toEqual(expected.sort(ascending));
   });
 
   it("covered by a wider one adds no filter, and has its own again when the wider one went", async () => {
@@ -108,14 +108,16 @@ describe("a binding", () => {
     const own = `amqp._.${queue}`;
     await channel.bindQueue(queue, exchange, "a.b");
     await channel.bindQueue(queue, exchange, "a.#");
-    expect(await bus.filters(queue)).toEqual([own, `amqp.${exchange}.a`, `amqp.${exchange}.a.>`].sort(ascending));
+    expect(await natsClient.filters(queue)).toEqual(
+      [own, `amqp.${exchange}.a`, `amqp.${exchange}.a.>`].sort(ascending),
+    );
     await channel.unbindQueue(queue, exchange, "a.#");
     await publish(channel, exchange, "a.b", "1");
     await publish(channel, exchange, "a.c", "for nobody");
     expect(await drain(channel, queue)).toEqual(["1"]);
     // The filter may linger while something might still be queued over it; here nothing is.
     const narrow = [own, `amqp.${exchange}.a.b`].sort(ascending);
-    await until(async () => JSON.stringify(await bus.filters(queue)) === JSON.stringify(narrow));
+    await until(async () => JSON.stringify(await natsClient.filters(queue)) === JSON.stringify(narrow));
   });
 });
 
@@ -126,10 +128,10 @@ describe("the bucket", () => {
     await channel.assertExchange(exchange, "topic");
     await channel.assertQueue(queue);
     for (const key of ["", "a.#", "é.*"]) await channel.bindQueue(queue, exchange, key);
-    expect(await bus.keys(exchange)).toEqual(
+    expect(await natsClient.keys(exchange)).toEqual(
       [`x.${exchange}`, ...["", "a.#", "é.*"].map((key) => bindingKey(queue, exchange, key))].sort(ascending),
     );
-    expect(await bus.keys(`q.${queue}`)).toEqual([`q.${queue}`]);
+    expect(await natsClient.keys(`q.${queue}`)).toEqual([`q.${queue}`]);
   });
 
   it("tells bindings apart by their arguments", async () => {
@@ -138,7 +140,7 @@ describe("the bucket", () => {
     const queue = await newQueue(channel);
     await channel.bindQueue(queue, exchange, "k");
     await channel.bindQueue(queue, exchange, "k", { note: "second" });
-    const keys = await bus.keys(`b.${queue}.`);
+    const keys = await natsClient.keys(`b.${queue}.`);
     expect(keys).toHaveLength(2);
     expect(keys[0]).toBe(bindingKey(queue, exchange, "k"));
     expect(keys[1]).toMatch(new RegExp(`^${bindingKey(queue, exchange, "k")}\\.[A-Za-z0-9_-]+$`));
@@ -150,8 +152,8 @@ describe("the bucket", () => {
   it("holds neither the default exchange nor any queue's binding to it", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
-    expect(await bus.keys(queue)).toEqual([`q.${queue}`]);
-    expect((await bus.keys("x.")).filter((key) => key === "x." || key === "x._")).toEqual([]);
+    expect(await natsClient.keys(queue)).toEqual([`q.${queue}`]);
+    expect((await natsClient.keys("x.")).filter((key) => key === "x." || key === "x._")).toEqual([]);
   });
 
   it("forgets what is deleted", async () => {
@@ -161,14 +163,14 @@ describe("the bucket", () => {
     await channel.assertQueue(queue);
     await channel.bindQueue(queue, exchange, "");
     await channel.deleteExchange(exchange);
-    expect(await bus.keys(`x.${exchange}`)).toEqual([]);
+    expect(await natsClient.keys(`x.${exchange}`)).toEqual([]);
     await channel.deleteQueue(queue);
-    expect(await bus.keys(queue)).toEqual([]);
+    expect(await natsClient.keys(queue)).toEqual([]);
   });
 
   it("shows that somebody serves: a presence lease", async () => {
     // Where the gateway was held up it has a new one, and its former one expires.
-    const leases = async () => (await bus.keys("r.")).filter((key) => key.startsWith("r."));
+    const leases = async () => (await natsClient.keys("r.")).filter((key) => key.startsWith("r."));
     await expect.poll(leases).toHaveLength(1);
   });
 });

@@ -1,47 +1,40 @@
-// Two programs on one bus, of which one knows AMQP and the other only NATS (HIP §2.2): the native reader gets the body a
+// Two programs on one NATS server, of which one knows AMQP and the other only NATS (HIP §2.2): the native reader gets the body a
 // publisher sent, on the subject its exchange and key say; the native publisher reaches the queue; and what other
-// adaptors put on the bus never comes near an AMQP queue.
+// adaptors put on NATS never comes near an AMQP queue.
 import { decodeProperties, encodeProperties, toPlain } from "@amqp/codec";
 import { Message } from "@amqp/codec10";
 import { headers, type Msg } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { message as amqp10 } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import {
-  drain,
-  exchangeName,
-  get,
-  newExchange,
-  newQueue,
-  openConfirmChannel,
-  until,
-} from "../../harness/amqplib/session.ts";
-import { type Bus, openBus } from "../../harness/nats-client.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { exchangeName, get, newExchange, newQueue, openConfirmChannel, until } from "../../harness/amqplib/session.ts";
+import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { connect10, openSender, send } from "../../harness/rhea/session.ts";
 import { target } from "../../harness/target.ts";
 
-let bus: Bus;
+let natsClient: NatsClient;
 let endings: (() => Promise<void>)[] = [];
 
 beforeAll(async () => {
-  bus = await openBus(target().natsUrl ?? "");
+  natsClient = await openNats(target().natsUrl ?? "");
 });
 afterEach(async () => {
   for (const end of endings) await end();
   endings = [];
 });
-afterAll(async () => await bus?.close());
+afterAll(async () => await natsClient?.close());
 
 /** A native subscriber and what it has read. */
 async function listen(subject: string): Promise<readonly Msg[]> {
   const messages: Msg[] = [];
-  const subscription = bus.nats.subscribe(subject, { callback: (_, message) => void messages.push(message) });
-  await bus.nats.flush();
+  const subscription = natsClient.nats.subscribe(subject, { callback: (_, message) => void messages.push(message) });
+  await natsClient.nats.flush();
   endings.push(async () => await subscription.drain());
   return messages;
 }
 
-/** Publishes and waits for the confirm: the bus has it. */
+/** Publishes and waits for the confirm: NATS has it. */
 async function publish(
   channel: ConfirmChannel,
   exchange: string,
@@ -176,10 +169,10 @@ describe("a native publisher", () => {
     const exchange = await newExchange(channel, "topic");
     const queue = await newQueue(channel);
     await channel.bindQueue(queue, exchange, "a.#");
-    await bus.stream.publish(`amqp.${exchange}.a.b`, "from JetStream");
-    bus.nats.publish(`amqp.${exchange}.a`, "from NATS");
-    await bus.nats.flush();
-    await bus.stream.publish(`amqp._.${queue}`, "over the default exchange");
+    await natsClient.stream.publish(`amqp.${exchange}.a.b`, "from JetStream");
+    natsClient.nats.publish(`amqp.${exchange}.a`, "from NATS");
+    await natsClient.nats.flush();
+    await natsClient.stream.publish(`amqp._.${queue}`, "over the default exchange");
     const [first, second, third] = [await get(channel, queue), await get(channel, queue), await get(channel, queue)];
     expect([first, second, third].map(({ content }) => content.toString())).toEqual([
       "from JetStream",
@@ -199,7 +192,7 @@ describe("a native publisher", () => {
     const octets = encodeProperties({ contentType: "text/html", deliveryMode: 2, correlationId: "7" });
     const properties = headers();
     properties.set("Amqp-Props", octets.toString("base64"));
-    await bus.stream.publish(`amqp._.${queue}`, "with properties", { headers: properties });
+    await natsClient.stream.publish(`amqp._.${queue}`, "with properties", { headers: properties });
     const message = await get(channel, queue);
     expect(message.content.toString()).toBe("with properties");
     expect(message.properties).toMatchObject({ contentType: "text/html", deliveryMode: 2, correlationId: "7" });
@@ -212,9 +205,9 @@ describe("a native publisher", () => {
     for (const nonsense of ["not base64 at all!", "/////w==", "AAAA", ""]) {
       const properties = headers();
       properties.set("Amqp-Props", nonsense);
-      await bus.stream.publish(`amqp._.${queue}`, "odd", { headers: properties });
+      await natsClient.stream.publish(`amqp._.${queue}`, "odd", { headers: properties });
     }
-    await bus.stream.publish(`amqp._.${queue}`, "well-formed");
+    await natsClient.stream.publish(`amqp._.${queue}`, "well-formed");
     const bodies = await drain(channel, queue);
     expect(bodies.at(-1)).toBe("well-formed");
     expect(bodies.slice(0, -1).every((body) => body === "odd")).toBe(true);
@@ -226,14 +219,14 @@ describe("a native publisher", () => {
     const own = headers();
     own.set("Content-Type", "text/plain");
     own.set("Amqp-Props", encodeProperties({ type: "t" }).toString("base64"));
-    await bus.stream.publish(`amqp._.${queue}`, "traced", { headers: own });
+    await natsClient.stream.publish(`amqp._.${queue}`, "traced", { headers: own });
     const message = await get(channel, queue);
     expect(Object.values(message.properties).filter((value) => value !== undefined)).toEqual(["t"]);
     channel.ack(message);
   });
 });
 
-describe("other subtrees of the bus", () => {
+describe("other subtrees of NATS", () => {
   it("never arrive, however widely a queue is bound", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "topic");
@@ -241,15 +234,15 @@ describe("other subtrees of the bus", () => {
     await channel.bindQueue(queue, exchange, "#");
     const neighbour = exchangeName();
     for (const subject of ["kafka-orders-0.data", "amqpx.a", "amqp", `amqpx.${exchange}.a`, `amqp.${neighbour}.a`]) {
-      bus.nats.publish(subject, "foreign");
+      natsClient.nats.publish(subject, "foreign");
     }
-    await bus.nats.flush();
+    await natsClient.nats.flush();
     await publish(channel, exchange, "a", Buffer.from("ours"));
     expect((await channel.checkQueue(queue)).messageCount).toBe(1);
     expect(await drain(channel, queue)).toEqual(["ours"]);
   });
 
   it("are not in the stream's subjects", async () => {
-    expect((await bus.streamConfig()).subjects).toEqual(["amqp.>"]);
+    expect((await natsClient.streamConfig()).subjects).toEqual(["amqp.>"]);
   });
 });

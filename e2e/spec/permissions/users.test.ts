@@ -1,7 +1,8 @@
 // The permissions and tags of the embedded server's users.
 import type { ConfirmChannel } from "amqplib";
 import { beforeAll, describe, expect, it } from "vitest";
-import { channelOf, closing, drain, type Login, login, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, closing, type Login, login, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { connectTo } from "../../harness/rhea/links.ts";

@@ -1,6 +1,7 @@
 // Live policies and virtual hosts, over HTTP, the command line and definitions.
 import { expect, it } from "vitest";
-import { closing, drain, publish } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { closing, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";

@@ -1,8 +1,8 @@
 // What queues give up: expired, rejected and too often returned messages, dead-letter exchanges, x-death.
 import type { ConfirmChannel, Message, Options } from "amqplib";
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import {
-  drain,
   exchangeName,
   get,
   newExchange,

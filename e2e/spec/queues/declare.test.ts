@@ -1,10 +1,10 @@
 // queue.declare, delete and purge: names, flags, passive, equivalence, counts; in RabbitMQ's words.
 import { describe, expect, it } from "vitest";
 import { consume } from "../../harness/amqplib/consumer.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { channelRefusal, refusalOf } from "../../harness/amqplib/refusal.ts";
 import {
   connect,
-  drain,
   get,
   newQueue,
   openChannel,

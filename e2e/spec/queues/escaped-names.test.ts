@@ -1,9 +1,9 @@
 // AMQP_NAMES=escaped: names and routing keys of every kind, as RabbitMQ takes them.
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { refusalOf } from "../../harness/amqplib/refusal.ts";
 import {
-  drain,
   exchangeName,
   get,
   openChannel,

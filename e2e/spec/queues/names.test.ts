@@ -1,15 +1,9 @@
-// Names and published keys that cannot be a subject on the bus: 406 on the channel, with the rule (HIP §2).
+// Names and published keys that cannot be a subject on NATS: 406 on the channel, with the rule (HIP §2).
 import type { Channel } from "amqplib";
 import { describe, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
 import { refusalOf } from "../../harness/amqplib/refusal.ts";
-import {
-  drain,
-  newExchange,
-  newQueue,
-  openChannel,
-  openConfirmChannel,
-  publish,
-} from "../../harness/amqplib/session.ts";
+import { newExchange, newQueue, openChannel, openConfirmChannel, publish } from "../../harness/amqplib/session.ts";
 import { differs } from "../differences.ts";
 
 const unique = `${process.pid}-${Date.now()}`;
@@ -43,7 +37,7 @@ describe("names", () => {
     expect(refusal.text).toMatch(/^PRECONDITION_FAILED - .*128/);
   });
 
-  it("an exchange _ is the default exchange's word on the bus", async () => {
+  it("an exchange _ is the default exchange's word on NATS", async () => {
     const channel = await openChannel();
     const declare = () => channel.assertExchange("_", "direct", { durable: false, autoDelete: true });
     if (!differs("names")) {

@@ -280,7 +280,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "name-clash": "a file system that ignores case: e2e/faults/durability/case.slow.test.ts",
   "too-much-unacked": "e2e/faults/environments/overload.slow.test.ts",
   "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
-  "not-permitted": "a login whose rights the bus decides: e2e/security/modes-nats.test.ts",
+  "not-permitted": "a login whose rights NATS decides: e2e/security/modes-nats.test.ts",
   "rights-unenforced": "stored users on an external server: e2e/security/users-cluster.slow.test.ts",
   "invalid-setting": "the management API: e2e/spec/policies/policies.profile.test.ts",
   "invalid-binding": "the RabbitMQ profile: e2e/spec/exchanges/routing.profile.test.ts",
@@ -300,7 +300,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "queue-limit": "the RabbitMQ profile: e2e/spec/policies/surroundings.profile.test.ts",
   "too-many-channels": "the RabbitMQ profile: e2e/spec/policies/surroundings.profile.test.ts",
   "recover-in-place": "the RabbitMQ profile: e2e/spec/policies/surroundings.profile.test.ts",
-  "jetstream-silent": "a bus that is there and does not answer: packages/broker",
+  "jetstream-silent": "a NATS server that is there and does not answer: packages/broker",
   "login-expired": "takes a token: e2e/security/modes.test.ts",
   "secret-refused": "takes a token: e2e/security/modes.test.ts",
 };

@@ -2,7 +2,7 @@
 import { AdministrationError, type ServiceBusAdministration } from "@amqp/broker/internal";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { connect, ruleNames } from "../../harness/servicebus/namespace.ts";
 import { openReplica, type Replica } from "../../harness/servicebus/replica.ts";
@@ -98,10 +98,10 @@ describe("an entity", () => {
     await administration.delete("Deleted");
     await expect(receiver.receiveMessages(1)).rejects.toMatchObject({ code: "MessagingEntityNotFound" });
     await expect(sender.sendMessages({ body: 4 })).rejects.toMatchObject({ code: "MessagingEntityNotFound" });
-    const bus = await openBus(nats.url);
-    const info = await bus.manager.streams.info("AMQP_SB", { subjects_filter: "amqp-sb.deleted.>" });
+    const natsClient = await openNats(nats.url);
+    const info = await natsClient.manager.streams.info("AMQP_SB", { subjects_filter: "amqp-sb.deleted.>" });
     expect(info.state.subjects ?? {}).toEqual({});
-    await bus.close();
+    await natsClient.close();
 
     await administration.create("queue", "deleted", {});
     expect(await administration.counts("deleted")).toMatchObject({ active: 0, deadLetter: 0, scheduled: 0, size: 0 });

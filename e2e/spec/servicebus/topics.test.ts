@@ -7,7 +7,7 @@ import {
 } from "@azure/service-bus";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
-import { openBus } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, ruleNames, startNamespace } from "../../harness/servicebus/namespace.ts";
 
@@ -78,9 +78,9 @@ async function drain(...entity: [string] | [string, string]): Promise<ServiceBus
 
 describe("a topic", () => {
   it("gives its subscriptions what a NATS client publishes", async () => {
-    const bus = await openBus(natsUrl);
-    await bus.stream.publish("amqp-sb.managed.m.due", "plain");
-    await bus.close();
+    const natsClient = await openNats(natsUrl);
+    await natsClient.stream.publish("amqp-sb.managed.m.due", "plain");
+    await natsClient.close();
     client = connect(connectionString(port));
     const receiver = client.createReceiver("managed", "one");
     const [message] = await receiver.receiveMessages(1, WAIT);
@@ -193,9 +193,9 @@ describe("a topic", () => {
   });
 
   it("tries more and more seldom what it can never give to its subscriptions", async () => {
-    const bus = await openBus(natsUrl);
-    await bus.stream.publish("amqp-sb.later.m.due", Buffer.alloc(8 * 1024 * 1024 - 10));
-    await bus.close();
+    const natsClient = await openNats(natsUrl);
+    await natsClient.stream.publish("amqp-sb.later.m.due", Buffer.alloc(8 * 1024 * 1024 - 10));
+    await natsClient.close();
     const tries = (): readonly number[] =>
       lines.filter(({ msg }) => msg === "a message that is due is sent on later").map(({ time }) => Number(time));
     await until(() => tries().length === 3);

@@ -2,10 +2,10 @@ import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { until } from "../../../e2e/harness/patience.ts";
 import type { Bucket, Watch } from "../src/bucket.ts";
 import { openBucket } from "../src/nats.ts";
-import { NatsServer } from "./nats-server.ts";
 
 const octets = (text: string): Uint8Array => Buffer.from(text);
 
@@ -18,7 +18,7 @@ describe("the bucket on JetStream", () => {
   const watches: Watch[] = [];
 
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
     connection = await server.connect();
   });
   afterEach(async () => {

@@ -1,8 +1,8 @@
-/** A write of a record leaves for the bus while it is permitted, or not at all. */
+/** A write of a record leaves for NATS while it is permitted, or not at all. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 import { queueRecord } from "./records.ts";
 
 const lost = (error: Error): void => {
@@ -13,7 +13,7 @@ describe("the lease check", () => {
   let server: NatsServer;
 
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterAll(() => server.stop());
 

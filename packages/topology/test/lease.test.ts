@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { until } from "../../../e2e/harness/patience.ts";
 import type { Bucket } from "../src/bucket.ts";
 import { Lease } from "../src/lease.ts";
 import { openBucket } from "../src/nats.ts";
 import { encodeRecord } from "../src/records.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 
 const sleep = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -23,7 +23,7 @@ describe.concurrent("Lease", () => {
   const seenOf = (id: string) => seen.filter((event) => event.startsWith(`${id} `));
 
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
     bucket = await openBucket(await server.connect());
     const lost = (error: Error): void => {
       throw error;
@@ -144,7 +144,7 @@ describe.concurrent("Lease", () => {
     expect((await bucket.read("r.i")).value).toBeUndefined();
   });
 
-  it("takes no time to live that the bus cannot keep", async () => {
+  it("takes no time to live that NATS cannot keep", async () => {
     const lapsed = (): void => {};
     await expect(Lease.take(bucket, "r.g", {}, { ttl: 900, lapsed })).rejects.toThrow(RangeError);
     await expect(Lease.take(bucket, "r.g", {}, { ttl: 5_001, lapsed })).rejects.toThrow(RangeError);

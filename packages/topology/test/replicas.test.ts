@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { ExchangeRecord, QueueRecord } from "../src/entities.ts";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 import { exchangeRecord, queueRecord } from "./records.ts";
 
 /** A small linear congruential generator: the same seed, the same run. */
@@ -30,7 +30,7 @@ function dump(topology: Topology): Map<string, object> {
 describe("two replicas", () => {
   let server: NatsServer;
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterAll(() => server.stop());
 

@@ -1,15 +1,15 @@
 // The fence of the topology under a flood of writes, for minutes on a slow machine.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { openBucket } from "../src/nats.ts";
 import { encodeRecord } from "../src/records.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 import { queueRecord } from "./records.ts";
 
 describe("a fence of the topology", () => {
   let server: NatsServer;
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterAll(() => server.stop());
 

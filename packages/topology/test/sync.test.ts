@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { openBucket } from "../src/nats.ts";
 import { Sync } from "../src/sync.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 import { queueRecord } from "./records.ts";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -57,7 +57,7 @@ describe("Fence", () => {
 describe("a fence of the topology", () => {
   let server: NatsServer;
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterAll(() => server.stop());
 

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { Bucket } from "../src/bucket.ts";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";
-import { NatsServer } from "./nats-server.ts";
 import { exchangeRecord, queueRecord } from "./records.ts";
 
 const root = "amqp";
@@ -23,7 +23,7 @@ describe("Topology", () => {
   const opened: Topology[] = [];
 
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterEach(async () => {
     await Promise.all(opened.splice(0).map((topology) => topology.close()));

@@ -1,6 +1,6 @@
 // An actor that consumes: on one queue for a while, with some prefetch, settling each delivery after a time and in a
 // way that its seed decides, then leaving in one of four ways. After settling it asks a question that waits for
-// settlements, so that the laws know which ones the bus has surely processed.
+// settlements, so that the laws know which ones NATS has surely processed.
 
 import { now, type Settlement } from "../history.ts";
 import type { Random } from "../random.ts";

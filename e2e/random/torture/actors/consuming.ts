@@ -99,7 +99,7 @@ export class Consuming implements PeerListener {
     if (how !== "requeue") this.#unsure.push(delivery);
   }
 
-  /** A declare waits until the bus has processed what this channel settled. False: the channel is no more. */
+  /** A declare waits until NATS has processed what this channel settled. False: the channel is no more. */
   async makeSure(): Promise<boolean> {
     const peer = this.#peer;
     if (peer === undefined) return false;

@@ -8,7 +8,7 @@ import { Consuming, WAYS, WAYS_IN_ORDER } from "./consuming.ts";
 import type { Peer } from "./peer.ts";
 import { idOf } from "./publisher.ts";
 
-/** How often it is made sure of that the bus knows what was sent, milliseconds. */
+/** How often it is made sure of that NATS knows what was sent, milliseconds. */
 const SYNC = 300;
 
 export async function noAckConsumer(world: World, random: Random, name: string): Promise<void> {

@@ -2,7 +2,7 @@
 // sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something that was wanted.
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
-import type { Bus } from "../../../harness/nats-client.ts";
+import type { NatsClient } from "../../../harness/nats-client.ts";
 import type { Reading } from "../history.ts";
 import type { Random } from "../random.ts";
 
@@ -13,7 +13,7 @@ const BEHIND = 4_000;
 const PATIENCE = 60_000;
 
 export class Reader {
-  readonly #bus: Bus;
+  readonly #nats: NatsClient;
   readonly #random: Random;
   readonly #seen: Set<number> = new Set();
   /** The first sequence that the reader must receive. */
@@ -23,17 +23,17 @@ export class Reader {
   #isStopping: boolean = false;
   #reading: Promise<void> = Promise.resolve();
 
-  private constructor(bus: Bus, random: Random) {
-    this.#bus = bus;
+  private constructor(natsClient: NatsClient, random: Random) {
+    this.#nats = natsClient;
     this.#random = random;
   }
 
   /** Reads the messages that are published from now on. */
-  static async start(bus: Bus, random: Random): Promise<Reader> {
-    const reader = new Reader(bus, random);
+  static async start(natsClient: NatsClient, random: Random): Promise<Reader> {
+    const reader = new Reader(natsClient, random);
     const config = { durable_name: NAME, ack_policy: AckPolicy.Explicit, headers_only: true, max_ack_pending: -1 };
     const { delivered } = await insistent(() =>
-      bus.manager.consumers.add(bus.streamName, {
+      natsClient.manager.consumers.add(natsClient.streamName, {
         ...config,
         deliver_policy: DeliverPolicy.New,
         ack_wait: 10_000_000_000,
@@ -49,8 +49,8 @@ export class Reader {
   async stop(): Promise<Reading> {
     this.#isStopping = true;
     await this.#reading;
-    const { manager } = this.#bus;
-    await insistent(() => manager.consumers.delete(this.#bus.streamName, NAME));
+    const { manager } = this.#nats;
+    await insistent(() => manager.consumers.delete(this.#nats.streamName, NAME));
     const missing: number[] = [];
     const last = [...this.#seen].reduce((most, each) => Math.max(most, each), 0);
     for (let sequence = this.#start; sequence < last; sequence++) if (!this.#seen.has(sequence)) missing.push(sequence);
@@ -63,26 +63,26 @@ export class Reader {
       for (const { seq } of messages ?? []) this.#seen.add(seq);
       if (!this.#isStopping) await sleep(this.#random.integer(0, BEHIND));
       for (const message of messages ?? []) message.ack();
-      const { first_seq } = (await insistent(() => this.#bus.manager.streams.info(this.#bus.streamName))).state;
+      const { first_seq } = (await insistent(() => this.#nats.manager.streams.info(this.#nats.streamName))).state;
       if (first_seq > this.#first) this.#trims++;
       this.#first = first_seq;
       if (!this.#isStopping || (messages !== undefined && messages.length > 0)) continue;
       const { num_pending, num_ack_pending } = await insistent(() =>
-        this.#bus.manager.consumers.info(this.#bus.streamName, NAME),
+        this.#nats.manager.consumers.info(this.#nats.streamName, NAME),
       );
       if (num_pending + num_ack_pending === 0) return;
     }
   }
 
   async #pull(): Promise<readonly JsMsg[]> {
-    const consumer = await this.#bus.stream.consumers.get(this.#bus.streamName, NAME);
+    const consumer = await this.#nats.stream.consumers.get(this.#nats.streamName, NAME);
     const messages: JsMsg[] = [];
     for await (const message of await consumer.fetch({ max_messages: BATCH, expires: 1_000 })) messages.push(message);
     return messages;
   }
 }
 
-/** The bus is killed now and then. */
+/** NATS is killed now and then. */
 export async function insistent<T>(ask: () => Promise<T>): Promise<T> {
   for (const end = performance.now() + PATIENCE; ; await sleep(250)) {
     try {

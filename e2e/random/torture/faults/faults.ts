@@ -5,15 +5,15 @@ import type { World } from "../world.ts";
 import type { Processes } from "./processes.ts";
 
 /** What may be done. */
-export type FaultKind = "kill" | "stop" | "restart" | "bus";
+export type FaultKind = "kill" | "stop" | "restart" | "nats";
 
-/** `--faults`: `gateway` is its three, `bus` the bus's one; each may also be named alone. */
+/** `--faults`: `gateway` is its three, `nats` NATS's one; each may also be named alone. */
 export function parseFaults(text: string): FaultKind[] {
   const kinds = new Set<FaultKind>();
   for (const word of text.split(",").filter((each) => each !== "" && each !== "none")) {
     if (word === "gateway") for (const kind of ["kill", "stop", "restart"] as const) kinds.add(kind);
-    else if (word === "kill" || word === "stop" || word === "restart" || word === "bus") kinds.add(word);
-    else throw new Error(`${word} is no fault: use gateway, bus, kill, stop, restart or none`);
+    else if (word === "kill" || word === "stop" || word === "restart" || word === "nats") kinds.add(word);
+    else throw new Error(`${word} is no fault: use gateway, nats, kill, stop, restart or none`);
   }
   return [...kinds];
 }
@@ -21,7 +21,7 @@ export function parseFaults(text: string): FaultKind[] {
 /** A cluster takes long to be whole again: gateways are struck meanwhile too. */
 export function dealers(servers: 1 | 3, faults: readonly FaultKind[]): readonly (readonly FaultKind[])[] {
   if (servers === 1) return [faults];
-  return [faults.filter((kind) => kind !== "bus"), faults.filter((kind) => kind === "bus")];
+  return [faults.filter((kind) => kind !== "nats"), faults.filter((kind) => kind === "nats")];
 }
 
 /** Deals one blow after another until told to stop; resolves when every process is back. */
@@ -44,8 +44,8 @@ export async function dealFaults(
     await Promise.all(blows.filter(({ what }) => !struck.has(what) && struck.add(what)).map(({ deal }) => deal()));
   }
 
-  function strikeBus(away: number): Promise<void> {
-    return processes.strikeBus(away, random.next());
+  function strikeNats(away: number): Promise<void> {
+    return processes.strikeNats(away, random.next());
   }
 
   function blow(kind: FaultKind, gateway: number): { readonly what: string; readonly deal: () => Promise<void> } {
@@ -58,8 +58,8 @@ export async function dealFaults(
         return { what: `gateway ${gateway}`, deal: () => processes.freeze(gateway, long) };
       case "restart":
         return { what: `gateway ${gateway}`, deal: () => processes.restart(gateway) };
-      case "bus":
-        return { what: "bus", deal: () => strikeBus(random.chance(0.5) ? short : long / 2) };
+      case "nats":
+        return { what: "nats", deal: () => strikeNats(random.chance(0.5) ? short : long / 2) };
     }
   }
 }

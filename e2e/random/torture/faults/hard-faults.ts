@@ -4,7 +4,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { startNats } from "../../../harness/nats-server.ts";
 import { mountDisk } from "../../../harness/power-cut.ts";
-import type { BusProcesses } from "./bus.ts";
+import type { NatsProcesses } from "./nats.ts";
 
 const ACCOUNT_BYTES = 32 * 1024 ** 2;
 /** Enough for the leases, and too little for the gateway to admit a message. */
@@ -15,13 +15,13 @@ const FILLER_MESSAGE_BYTES = 1_000_000;
 const MIN_FULL_MS = 2_500;
 
 /** One gateway with two workers and default settings. */
-export async function embeddedOnDisk(): Promise<BusProcesses> {
+export async function embeddedOnDisk(): Promise<NatsProcesses> {
   const disk = await mountDisk(["noauto_da_alloc"]);
   return {
     urls: "",
     dataDir: disk.path,
     env: { AMQP_WORKERS: "2" },
-    faultKind: "bus-kill",
+    faultKind: "nats-kill",
     strike: async (_away, draw) => {
       if (draw < 0.5) await disk.commitJournal();
       await disk.cutPower();
@@ -31,7 +31,7 @@ export async function embeddedOnDisk(): Promise<BusProcesses> {
 }
 
 /** Another application's stream takes nearly all of the account's storage for a while. */
-export async function fillingAccount(): Promise<BusProcesses> {
+export async function fillingAccount(): Promise<NatsProcesses> {
   const account = `accounts { APP { jetstream: { max_file: ${ACCOUNT_BYTES} }, users: [{ user: app, password: app }] } }`;
   const nats = await startNats({ conf: `${account}\nno_auth_user: app` });
   const connection = await connect({ servers: nats.url });

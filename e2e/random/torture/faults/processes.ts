@@ -1,8 +1,8 @@
-// The processes of a torture run: some gateways on one bus, and what may be done to them.
+// The processes of a torture run: some gateways on one NATS server, and what may be done to them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { BIN, type Gateway, startGateway } from "../../../harness/gateway.ts";
 import { type Fault, now } from "../history.ts";
-import type { BusProcesses } from "./bus.ts";
+import type { NatsProcesses } from "./nats.ts";
 
 const LAPSED = "the replica lease lapsed";
 /** Until then it may lapse again, and say no more of it. */
@@ -10,9 +10,9 @@ const REGAINED = "this replica has a lease again";
 /** Of the logs, where a gateway does not come to serve. */
 const LAST_LINES = 60;
 
-/** Gateways by number, on one bus. */
+/** Gateways by number, on one NATS server. */
 export class Processes {
-  readonly #bus: BusProcesses;
+  readonly #nats: NatsProcesses;
   readonly #gateways: (Gateway | undefined)[] = [];
   readonly #faults: Fault[];
   readonly #env: Readonly<Record<string, string>>;
@@ -20,22 +20,27 @@ export class Processes {
   readonly #logs: { readonly gateway: number; readonly at: number; readonly text: string }[] = [];
   readonly #read: WeakMap<Gateway, number> = new WeakMap<Gateway, number>();
 
-  private constructor(bus: BusProcesses, faults: Fault[], env: Readonly<Record<string, string>>, program: string) {
+  private constructor(
+    natsServer: NatsProcesses,
+    faults: Fault[],
+    env: Readonly<Record<string, string>>,
+    program: string,
+  ) {
     this.#program = program;
-    this.#bus = bus;
+    this.#nats = natsServer;
     this.#faults = faults;
-    this.#env = { ...bus.env, ...env };
+    this.#env = { ...natsServer.env, ...env };
   }
 
-  /** `env`: added to the gateways' environment. The bus is stopped with them. */
+  /** `env`: added to the gateways' environment. NATS is stopped with them. */
   static async start(
     count: number,
-    bus: BusProcesses,
+    natsServer: NatsProcesses,
     faults: Fault[],
     env: Readonly<Record<string, string>> = {},
     program: string = BIN,
   ): Promise<Processes> {
-    const processes = new Processes(bus, faults, env, program);
+    const processes = new Processes(natsServer, faults, env, program);
     for (let gateway = 0; gateway < count; gateway++) await processes.#start(gateway);
     return processes;
   }
@@ -90,18 +95,18 @@ export class Processes {
     fault.until = now();
   }
 
-  /** SIGKILL for the bus, or for one of its servers, and started again after a while. */
-  async strikeBus(away: number, draw: number): Promise<void> {
-    if (this.#bus.dataDir !== undefined) return await this.#cutPower(draw);
-    const fault = this.#begin(this.#bus.faultKind, -1);
-    await this.#bus.strike(away, draw);
+  /** SIGKILL for NATS, or for one of its servers, and started again after a while. */
+  async strikeNats(away: number, draw: number): Promise<void> {
+    if (this.#nats.dataDir !== undefined) return await this.#cutPower(draw);
+    const fault = this.#begin(this.#nats.faultKind, -1);
+    await this.#nats.strike(away, draw);
     fault.until = now();
   }
 
   async #cutPower(draw: number): Promise<void> {
-    const faults = [this.#begin("bus-kill", -1), this.#begin("gateway-kill", 0)];
+    const faults = [this.#begin("nats-kill", -1), this.#begin("gateway-kill", 0)];
     await this.#take(0)?.crash();
-    await this.#bus.strike(0, draw);
+    await this.#nats.strike(0, draw);
     await this.#start(0);
     for (const fault of faults) fault.until = now();
   }
@@ -109,8 +114,11 @@ export class Processes {
   /** Kills nats-server, and all gateways too if `killsGateways`. Starts them again after `whileDead`. */
   async outage(killsGateways: boolean, whileDead: () => Promise<void>): Promise<void> {
     const numbers = killsGateways ? [...this.#gateways.keys()] : [];
-    const faults = [this.#begin(this.#bus.faultKind, -1), ...numbers.map((each) => this.#begin("gateway-kill", each))];
-    await Promise.all([...numbers.map((each) => this.#take(each)?.kill("SIGKILL")), this.#bus.strike(0, 0, whileDead)]);
+    const faults = [this.#begin(this.#nats.faultKind, -1), ...numbers.map((each) => this.#begin("gateway-kill", each))];
+    await Promise.all([
+      ...numbers.map((each) => this.#take(each)?.kill("SIGKILL")),
+      this.#nats.strike(0, 0, whileDead),
+    ]);
     await Promise.all(numbers.map((each) => this.#start(each)));
     for (const fault of faults) fault.until = now();
   }
@@ -126,7 +134,7 @@ export class Processes {
   async stop(): Promise<void> {
     this.logs();
     await Promise.all(this.#gateways.map((gateway) => gateway?.stop()));
-    await this.#bus.stop();
+    await this.#nats.stop();
   }
 
   #begin(kind: Fault["kind"], target: number): Fault {
@@ -155,19 +163,19 @@ export class Processes {
     const env = {
       LOG_LEVEL: process.env.LOG_LEVEL === "debug" ? "debug" : "info",
       ...this.#env,
-      NATS_URL: this.#bus.dataDir === undefined ? this.#bus.urls : undefined,
+      NATS_URL: this.#nats.dataDir === undefined ? this.#nats.urls : undefined,
     };
     for (let tries = 1; ; tries++) {
       try {
         this.#gateways[number] = await startGateway({
           env,
-          ...(this.#bus.dataDir !== undefined && { dataDir: this.#bus.dataDir }),
+          ...(this.#nats.dataDir !== undefined && { dataDir: this.#nats.dataDir }),
           program: [process.execPath, this.#program],
           timeout: 40_000,
         });
         return;
       } catch (error) {
-        // The bus may be away just then: a boot that fails closed is right (HIP §5), and an orchestrator tries again.
+        // NATS may be away just then: a boot that fails closed is right (HIP §5), and an orchestrator tries again.
         if (tries === 5) {
           // Why it did not may stand in another's log.
           for (const { gateway, text } of this.logs().slice(-LAST_LINES)) console.error(`gateway ${gateway}: ${text}`);

@@ -4,30 +4,30 @@ import type { Delivery, Fault, History, Life, Publish } from "../history.ts";
 
 /** How long a gateway that is not disturbed takes to notice and put back, milliseconds. */
 export const NOTICED = 1_000;
-/** What was in nobody's hands is ready again within this, whatever happens to gateways and bus meanwhile. */
+/** What was in nobody's hands is ready again within this, whatever happens to gateways and NATS meanwhile. */
 export const HEALED = 30_000;
 /** A lease that is said to have lapsed lapsed some time before. */
 export const LEASE = 6_000;
 /** A fault so long before a life's end may still be at work on what that life held. */
 const BEFORE = 10_000;
 
-/** The bus writes a consumer's state every tenth of a second: what it was told earlier than this before a kill, it knows. */
+/** NATS writes a consumer's state every tenth of a second: what it was told earlier than this before a kill, it knows. */
 const FLUSHED = 1_000;
 /** How long after it is back until gateways have told it again what it forgot. */
 const RECOVERED = 5_000;
 
-/** Whether it is one of the bus. */
-export function isOfBus({ kind }: Fault): boolean {
-  return kind === "bus-kill" || kind === "server-kill";
+/** Whether it is one of NATS. */
+export function isOfNats({ kind }: Fault): boolean {
+  return kind === "nats-kill" || kind === "server-kill";
 }
 
 /**
- * The bus was killed so soon that it may have forgotten what it was told between these times: until when the gateway that told it
+ * NATS was killed so soon that it may have forgotten what it was told between these times: until when the gateway that told it
  * has to live to repeat that.
  */
 export function forgottenUntil(from: number, until: number, faults: readonly Fault[]): number | undefined {
   const kills = faults.filter(
-    (fault) => isOfBus(fault) && fault.from <= until + FLUSHED && fault.until + FLUSHED >= from,
+    (fault) => isOfNats(fault) && fault.from <= until + FLUSHED && fault.until + FLUSHED >= from,
   );
   return kills.length === 0 ? undefined : Math.max(...kills.map((kill) => kill.until + RECOVERED));
 }
@@ -52,7 +52,7 @@ export function goneBy({ ended, inOrder, gateway }: Life, faults: readonly Fault
   if (ended === undefined) return Number.POSITIVE_INFINITY;
   const isShaken = faults.some(
     (fault) =>
-      (fault.target === gateway || isOfBus(fault)) && fault.from <= ended + NOTICED && fault.until >= ended - BEFORE,
+      (fault.target === gateway || isOfNats(fault)) && fault.from <= ended + NOTICED && fault.until >= ended - BEFORE,
   );
   return ended + (inOrder && !isShaken ? NOTICED : HEALED);
 }
@@ -75,7 +75,7 @@ export function losesUntil({ noAck, ended, inOrder, gateway }: Life, faults: rea
 export function heldUntil(delivery: Delivery, life: Life | undefined, faults: readonly Fault[]): number {
   const { at, settledAt, gateway } = delivery;
   const shaken = faults
-    .filter((fault) => (fault.target === gateway || isOfBus(fault)) && fault.until >= at)
+    .filter((fault) => (fault.target === gateway || isOfNats(fault)) && fault.until >= at)
     .map(({ kind, from }) => Math.max(at, kind === "lease-lapsed" ? from - LEASE : from));
   return Math.min(settledAt ?? life?.leaving ?? Number.POSITIVE_INFINITY, ...shaken);
 }
@@ -102,7 +102,7 @@ export class Losses {
 
   /**
    * Whether a confirmed message that never came may have gone so. Not with a consumer that was given younger messages for
-   * so long that it would have been given this one: the bus gives what was put back first.
+   * so long that it would have been given this one: NATS gives what was put back first.
    */
   mayExplain(queue: string, { sent, answered }: Publish): boolean {
     const lossy = (this.#lossy.get(queue) ?? []).filter(({ until }) => sent <= until);

@@ -60,7 +60,7 @@ describe("what was sent without acknowledgement", () => {
   const law = "settled is not delivered again";
   const again = delivery({ at: 5_000, redelivered: true, settledAt: 5_010 });
 
-  it("is settled once the bus has surely processed that", () => {
+  it("is settled once NATS has surely processed that", () => {
     expect(wrong((history) => history.deliveries.splice(0, 1, sent(), again))).toEqual([law]);
   });
 

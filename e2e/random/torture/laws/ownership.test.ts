@@ -52,7 +52,7 @@ describe("while the owner's connection lives", () => {
     // Not for what befell others.
     for (const other of [
       fault("gateway-stop", 0, 5_500, 5_600),
-      fault("bus-kill", -1, 5_500, 5_600),
+      fault("nats-kill", -1, 5_500, 5_600),
       fault("server-kill", -1, 5_500, 5_600),
     ])
       expect(judged([asked(6_000, unfound)], other)).toContain(OWNERS);
@@ -66,11 +66,11 @@ describe("when the owner's connection has ended", () => {
     expect(judged([asked(21_011, unfound)])).toEqual([]);
   });
 
-  it("it is gone within 15 s where a gateway died, later only by what the bus was away", () => {
+  it("it is gone within 15 s where a gateway died, later only by what NATS was away", () => {
     const died = fault("gateway-kill", 1, 20_000, 22_000);
     expect(judged([asked(35_009, locked)], died)).toEqual([]);
     expect(judged([asked(35_011, locked)], died)).toEqual([GOES]);
-    const away = fault("bus-kill", -1, 25_000, 30_000);
+    const away = fault("nats-kill", -1, 25_000, 30_000);
     expect(judged([asked(44_999, locked)], died, away)).toEqual([]);
     expect(judged([asked(45_001, locked)], died, away)).toEqual([GOES]);
   });

@@ -1,9 +1,9 @@
 // The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any replica; and it goes
 // with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later only
-// by what the bus was away. A replica that lost its lease (killed, stopped, or the bus away) may lose what its
+// by what NATS was away. A replica that lost its lease (killed, stopped, or NATS away) may lose what its
 // connections own; even then nobody else may use it, but declare it anew.
 import type { Fault, History, Operation, Ownership } from "../history.ts";
-import { isOfBus, LEASE } from "./lives.ts";
+import { isOfNats, LEASE } from "./lives.ts";
 import type { Violation } from "./violation.ts";
 
 /** After the end of a socket in quiet times, milliseconds. */
@@ -31,9 +31,9 @@ function goneFrom({ ended }: Ownership, faults: readonly Fault[]): number {
   const isCalm = !faults.some(({ from, until }) => from <= ended + AT_ONCE && until + AFTERMATH >= ended);
   if (isCalm) return ended + AT_ONCE;
   let end = ended + IN_TROUBLE;
-  // The time counts from when the bus is there.
+  // The time counts from when NATS is there.
   for (const fault of [...faults].sort((a, b) => a.from - b.from)) {
-    if (isOfBus(fault) && fault.from <= end && fault.until >= ended) end = Math.max(end, fault.until + IN_TROUBLE);
+    if (isOfNats(fault) && fault.from <= end && fault.until >= ended) end = Math.max(end, fault.until + IN_TROUBLE);
   }
   return end;
 }

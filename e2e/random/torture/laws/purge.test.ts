@@ -46,15 +46,15 @@ describe("purged does not come", () => {
       (history: History) => history.deliveries.splice(0, 1, { ...late, at: 5_050 }),
     ],
     [
-      "was taken, and the bus was killed before it had written that",
-      (history: History) => history.faults.push(fault("bus-kill", -1, 6_000, 7_000)),
+      "was taken, and NATS was killed before it had written that",
+      (history: History) => history.faults.push(fault("nats-kill", -1, 6_000, 7_000)),
     ],
   ] as const)("is not broken by what %s", (_, change: (history: History) => unknown) => {
     expect(wrong(came(change)).filter((each) => each === law)).toEqual([]);
   });
 
-  it("is not broken where the bus had restarted and what was held may not be ready yet, unless nobody ever had it", () => {
-    const restarted = fault("bus-kill", -1, 2_500, 3_000);
+  it("is not broken where NATS had restarted and what was held may not be ready yet, unless nobody ever had it", () => {
+    const restarted = fault("nats-kill", -1, 2_500, 3_000);
     expect(wrong(came((history) => history.faults.push(restarted)))).toEqual([law]);
     expect(
       wrong(

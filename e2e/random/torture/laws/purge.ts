@@ -1,11 +1,11 @@
 // The laws of queue.purge: it takes what is ready and was confirmed before it began; it spares what clients hold, what is
 // published after it, and says how many it took. What was published meanwhile may go either way.
 import type { History, Operation, Publish } from "../history.ts";
-import { goneBy, HEALED, isOfBus, NOTICED } from "./lives.ts";
+import { goneBy, HEALED, isOfNats, NOTICED } from "./lives.ts";
 import { LATE } from "./spans.ts";
 import type { Missing, Violation } from "./violation.ts";
 
-/** The bus writes what it was told every tenth of a second. */
+/** NATS writes what it was told every tenth of a second. */
 const FLUSHED = 1_000;
 
 /** Somebody who may have a message between these two: a consumer, or another purge. */
@@ -57,7 +57,7 @@ export class Purges {
 
   /**
    * Confirmed before the purge was asked for, and certainly ready: in no hands, not on the way to any or back. Where the
-   * message may ever have been in somebody's, the bus must have been there for long; and for a moment after the answer
+   * message may ever have been in somebody's, NATS must have been there for long; and for a moment after the answer
    * always, since a crash takes what it was told last.
    */
   mustTake(purge: Operation, { sent, answered, outcome }: Publish): boolean {
@@ -72,7 +72,7 @@ export class Purges {
     }
     const calmFrom = purge.sent - (isTouched ? HEALED : 0);
     return !this.#history.faults.some(
-      (fault) => isOfBus(fault) && fault.from <= end + FLUSHED && fault.until >= calmFrom,
+      (fault) => isOfNats(fault) && fault.from <= end + FLUSHED && fault.until >= calmFrom,
     );
   }
 

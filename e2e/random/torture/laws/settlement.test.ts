@@ -7,7 +7,7 @@ describe("settled is not delivered again", () => {
   const law = "settled is not delivered again";
   const again = delivery({ at: 5_000, redelivered: true, settledAt: 5_010, syncedAt: 5_020 });
 
-  it("is broken by a delivery after the bus has surely processed an ack or a discard", () => {
+  it("is broken by a delivery after NATS has surely processed an ack or a discard", () => {
     expect(wrong((history) => history.deliveries.push(again))).toEqual([law]);
     expect(wrong((history) => history.deliveries.splice(0, 1, delivery({ settlement: "discard" }), again))).toEqual([
       law,
@@ -18,9 +18,9 @@ describe("settled is not delivered again", () => {
     ["it was requeued", (history: History) => history.deliveries.splice(0, 1, delivery({ settlement: "requeue" }))],
     ["nobody made sure", (history: History) => history.deliveries.splice(0, 1, { ...delivery(), syncedAt: Infinity })],
     [
-      "the bus was killed within a second, and its gateway before it could repeat that",
+      "NATS was killed within a second, and its gateway before it could repeat that",
       (history: History) =>
-        history.faults.push(fault("bus-kill", -1, 1_900, 2_500), fault("gateway-kill", 1, 2_600, 3_000)),
+        history.faults.push(fault("nats-kill", -1, 1_900, 2_500), fault("gateway-kill", 1, 2_600, 3_000)),
     ],
     [
       "its gateway was stopped meanwhile",
@@ -41,8 +41,8 @@ describe("settled is not delivered again", () => {
     ).toEqual([]);
   });
 
-  it("is broken where the fault was another gateway's, or only the bus was killed", () => {
-    for (const other of [fault("gateway-stop", 0, 1_021, 1_025), fault("bus-kill", -1, 1_900, 2_500)]) {
+  it("is broken where the fault was another gateway's, or only NATS was killed", () => {
+    for (const other of [fault("gateway-stop", 0, 1_021, 1_025), fault("nats-kill", -1, 1_900, 2_500)]) {
       expect(
         wrong((history) => {
           history.faults.push(other);

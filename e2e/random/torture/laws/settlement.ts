@@ -31,7 +31,7 @@ export function settledIsSettled(history: History): Violation[] {
 
 /**
  * It was settled for good; the gateway answered a later question that waits for settlements; it lived and held its lease all the
- * while, and until it could repeat what a bus that was killed had forgotten; and nobody else was given the message meanwhile.
+ * while, and until it could repeat what a NATS server that was killed had forgotten; and nobody else was given the message meanwhile.
  */
 function isSurelySettled(settled: Delivery, all: readonly Delivery[], faults: readonly Fault[]): boolean {
   const { settlement, settledAt, syncedAt, at, gateway } = settled;
@@ -100,7 +100,7 @@ function mayBeStoredLate(
   );
 }
 
-/** Everything drained and deleted: the bus keeps nothing. */
+/** Everything drained and deleted: NATS keeps nothing. */
 export function nothingIsLeft({ leftovers }: History): Violation[] {
   if (leftovers === undefined) return [];
   const { messages, consumers, keys, leases, live } = leftovers;

@@ -8,7 +8,7 @@ export interface Span {
   readonly until: number;
 }
 
-/** How long an operation whose connection was lost may still take effect: a broker looks for its leader, a bus restarts. */
+/** How long an operation whose connection was lost may still take effect: a broker looks for its leader, a NATS server restarts. */
 export const LATE = 60_000;
 
 /** What an operation makes, or takes away: its effect lies between `sent` and `end`. */

@@ -22,7 +22,7 @@ it.for([
     nothingStalls([line(100, raised), line(101, cleared, "other"), line(clearedAt, cleared)], faults).length;
   expect(breaches(105)).toBe(1);
   expect(breaches(105, fault("gateway-kill", 1, 80, 90))).toBe(1);
-  expect(breaches(105, fault("bus-kill", -1, 80, 90))).toBe(0);
+  expect(breaches(105, fault("nats-kill", -1, 80, 90))).toBe(0);
   expect(breaches(121, fault("storage-full", -1, 80, 90))).toBe(1);
   expect(breaches(121, fault("server-kill", -1, 80, 90), fault("gateway-kill", 0, 110, 112))).toBe(0);
 });

@@ -61,20 +61,20 @@ describe("all or nothing", () => {
     expect(wrong(afterEnd("committed", comes("t1"), comes("t2"), again()))).toContain(law);
   });
 
-  it("is kept by what comes again because both the bus and the gateway were killed just after the commit", () => {
-    const kills = { "bus-kill": -1, "gateway-kill": 1 } as const;
+  it("is kept by what comes again because both NATS and the gateway were killed just after the commit", () => {
+    const kills = { "nats-kill": -1, "gateway-kill": 1 } as const;
     const change = (kinds: readonly (keyof typeof kills)[]) => (history: History) => {
       afterEnd("committed", comes("t1"), comes("t2"), again())(history);
       for (const kind of kinds) history.faults.push(fault(kind, kills[kind], 1_035, 2_500));
     };
-    expect(wrong(change(["bus-kill", "gateway-kill"]))).toEqual([]);
-    expect(wrong(change(["bus-kill"]))).toContain(law);
+    expect(wrong(change(["nats-kill", "gateway-kill"]))).toEqual([]);
+    expect(wrong(change(["nats-kill"]))).toContain(law);
     expect(wrong(change(["gateway-kill"]))).toEqual([law]);
   });
 
-  it("is broken by two that acknowledge the same message, also where the bus was killed", () => {
+  it("is broken by two that acknowledge the same message, also where NATS was killed", () => {
     const change = (history: History): void => {
-      history.faults.push(fault("bus-kill", -1, 1_035, 2_500));
+      history.faults.push(fault("nats-kill", -1, 1_035, 2_500));
       afterEnd("committed", comes("t1"), comes("t2"))(history);
       const other = publish({ id: "t3", channel: "m/1", exchange: "", routingKey: "q" });
       const taken = again({ at: 1_022, consumer: "m/1", settledAt: 1_030 });

@@ -10,7 +10,7 @@ import type { Violation } from "./violation.ts";
 const UNDER_WAY = 1_000;
 
 /**
- * Judged where all its queues were drained: what is to come has come then. A bus that is killed around the commit, and
+ * Judged where all its queues were drained: what is to come has come then. A NATS server that is killed around the commit, and
  * the gateway with it, may forget that it has delivered what was acknowledged, and deliver it again; but no other transaction can
  * acknowledge it.
  */
@@ -69,7 +69,7 @@ export function allOrNothing(history: History): Violation[] {
   return violations;
 }
 
-/** The bus may have forgotten that it delivered this one, and nobody could tell it. */
+/** NATS may have forgotten that it delivered this one, and nobody could tell it. */
 function isForgotten({ at, settledAt = 0, gateway }: Delivery, storedBy: number, { faults }: History): boolean {
   const repeatedBy = forgottenUntil(settledAt, storedBy, faults);
   return repeatedBy !== undefined && isDisturbed(gateway, at, repeatedBy, faults, true);

@@ -1,8 +1,8 @@
 // One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are killed.
 
 import type { Verdict } from "../command.ts";
-import { startBus } from "../faults/bus.ts";
 import { embeddedOnDisk, fillingAccount } from "../faults/hard-faults.ts";
+import { startNatsProcesses } from "../faults/nats.ts";
 import { Processes } from "../faults/processes.ts";
 import { playSchedule, type RunOptions } from "../faults/schedule.ts";
 import { type Fault, now } from "../history.ts";
@@ -38,12 +38,12 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
   const start = {
     "power-cut": embeddedOnDisk,
     full: fillingAccount,
-    kill: async () => startBus(servers, setup, await createNamespace("root"), undefined),
+    kill: async () => startNatsProcesses(servers, setup, await createNamespace("root"), undefined),
   };
-  const bus = await start[fault]();
-  const isEmbedded = bus.dataDir !== undefined;
+  const natsClient = await start[fault]();
+  const isEmbedded = natsClient.dataDir !== undefined;
   const faults: Fault[] = [];
-  const processes = await Processes.start(isEmbedded ? 1 : GATEWAYS, bus, faults, ENV, program);
+  const processes = await Processes.start(isEmbedded ? 1 : GATEWAYS, natsClient, faults, ENV, program);
   const rounds: Round[] = [];
   const violations: string[] = [];
   let isOver = false;
@@ -62,7 +62,7 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
   const noStorageFault = { failed: () => undefined, restarted: async () => undefined };
   // The only gateway of an embedded server dies with each power cut.
   const schedule = playSchedule(
-    isEmbedded ? { ...options, faults: ["bus"] } : options,
+    isEmbedded ? { ...options, faults: ["nats"] } : options,
     processes,
     undefined,
     noStorageFault,
@@ -99,6 +99,6 @@ async function play(processes: Processes, seed: number, name: string, scenario: 
 
 function disturbanceOf({ from, until, errors }: Round, faults: readonly Fault[]): Disturbance {
   const kinds = new Set(faults.filter((fault) => fault.from <= until && fault.until >= from).map(({ kind }) => kind));
-  if (kinds.has("bus-kill") && kinds.size > 1) return "deliveries forgotten";
+  if (kinds.has("nats-kill") && kinds.size > 1) return "deliveries forgotten";
   return kinds.size > 0 || errors.length > 0 ? "fault" : "none";
 }

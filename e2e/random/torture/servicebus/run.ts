@@ -5,7 +5,7 @@ import { ServiceBusClient } from "@azure/service-bus";
 import { PATIENCE, until } from "../../../harness/patience.ts";
 import { connectionString, entityFile } from "../../../harness/servicebus/entity-file.ts";
 import type { Verdict } from "../command.ts";
-import { startBus } from "../faults/bus.ts";
+import { startNatsProcesses } from "../faults/nats.ts";
 import { Processes } from "../faults/processes.ts";
 import { playSchedule, type RunOptions } from "../faults/schedule.ts";
 import { createStorage } from "../faults/storage.ts";
@@ -50,7 +50,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     dealt.some(({ kind, target, until }) => {
       if (until <= given) return false;
       return (
-        kind === "bus-kill" ||
+        kind === "nats-kill" ||
         (target === gateway && (kind === "gateway-restart" || (kind === "gateway-stop" && isSession)))
       );
     });
@@ -60,7 +60,7 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     ...[QUEUE, TRANSACTED, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
     { Name: SESSIONS, Properties: { ...Properties, RequiresSession: true } },
   ];
-  const bus = await startBus(servers, setup, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
+  const bus = await startNatsProcesses(servers, setup, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
   const env = { ...namespace.env, AMQP_SERVICEBUS_CONFIG: entityFile(entities) };
   const processes = await Processes.start(GATEWAYS, bus, dealt, env, program);
   const stopping = new AbortController();

@@ -229,7 +229,7 @@ describe("any octets", () => {
 });
 
 describe("limits", () => {
-  it("refuses a body above the bus's limit, skips its frames, and goes on on another channel", async () => {
+  it("refuses a body above NATS's limit, skips its frames, and goes on on another channel", async () => {
     const header = Buffer.alloc(14);
     header.writeUInt16BE(60, 0);
     const frames = Array.from({ length: 20 }, () => frame(FrameType.BODY, 1, Buffer.alloc(100_000)));

@@ -1,5 +1,5 @@
 // A connection without a socket: a transport that keeps what is written, and verbs that find nothing.
-// For what a connection does with a peer's octets. What queues do is tested on a real bus.
+// For what a connection does with a peer's octets. What queues do is tested on a real NATS server.
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
 import { amqp091, type Connection } from "../../src/amqp091/connection.ts";
 import { AnonymousAuthenticator, type FindVirtualHost } from "../../src/auth/anonymous.ts";

@@ -2,8 +2,8 @@ import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { ownTime } from "../../../../e2e/harness/own-time.ts";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
 import { Health, JetStreamListeners } from "../../src/core/host/health.ts";
 import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
 import type { JetStream } from "../../src/core/ports/jetstream.ts";
@@ -20,18 +20,18 @@ const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
 let server: NatsServer;
 let connections: NatsConnection[];
-let bus: JetStream & { close(): Promise<void> };
+let js: JetStream & { close(): Promise<void> };
 let listeners: JetStreamListeners;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
   connections = [await server.connect(), await server.connect()];
   const [publishing, delivering] = connections as [NatsConnection, NatsConnection];
   listeners = new JetStreamListeners();
-  bus = await openJetStream({ publishing, delivering, stream: "AMQP", root: "amqp", listener: listeners, log });
+  js = await openJetStream({ publishing, delivering, stream: "AMQP", root: "amqp", listener: listeners, log });
 });
 afterAll(async () => {
-  await bus.close();
+  await js.close();
   await server.stop();
 });
 
@@ -52,7 +52,7 @@ async function open(org?: string): Promise<LocalVirtualHost> {
     return LocalVirtualHost.open({
       ...common,
       root: "amqp",
-      jetstream: bus,
+      jetstream: js,
       bucket,
       rpc: new NatsRpc(publishing, "amqp"),
       replies: new NatsReplies(publishing, "amqp"),
@@ -62,7 +62,7 @@ async function open(org?: string): Promise<LocalVirtualHost> {
   return LocalVirtualHost.open({
     ...common,
     root: namespace.root,
-    jetstream: new NamespacedJetStream(bus, namespace),
+    jetstream: new NamespacedJetStream(js, namespace),
     bucket: bucket.within(namespace.keyPrefix),
     rpc: new NatsRpc(publishing, "amqp", `@${org}.`),
     replies: new NatsReplies(publishing, "amqp", `@${org}.`),
@@ -137,7 +137,7 @@ describe("brokers side by side on one stream and bucket", () => {
     await publish(acme, "", "kept", "1");
     for (const org of [undefined, "a", "b"]) await (await open(org)).close();
     await acme.close();
-    expect((await bus.queueConsumers()).map(({ queue }) => queue)).toContain("acme@kept");
+    expect((await js.queueConsumers()).map(({ queue }) => queue)).toContain("acme@kept");
     await (await open()).close();
     const again = await open("acme");
     expect(await drain(again, again.openClient(), "kept")).toEqual(["1"]);
@@ -164,7 +164,7 @@ describe("brokers side by side on one stream and bucket", () => {
     const namespace = namespaceOf("broken");
     const publishing = connections[0] as NatsConnection;
     const bucket = (await openBucket(publishing, { name: "amqp" })).within(namespace.keyPrefix);
-    const broken = new NamespacedJetStream(bus, namespace);
+    const broken = new NamespacedJetStream(js, namespace);
     broken.queueConsumers = () => Promise.reject(new Error("no list"));
     broken.lastSequence = () => Promise.reject(new Error("no sequence"));
     const health = new Health(log, 30_000);

@@ -7,25 +7,25 @@ import { ConsumerLag } from "../../src/core/storage/consumer-lag.ts";
 import { anyWithin, type Segment } from "../../src/core/storage/stream-search.ts";
 
 /** A log that ends at `last`, and whose every look is written down. */
-function log(last: number): { readonly bus: JetStream; readonly looks: (number | undefined)[] } {
-  return { bus: { lastSequence: async () => last } as Partial<JetStream> as JetStream, looks: [] };
+function log(last: number): { readonly js: JetStream; readonly looks: (number | undefined)[] } {
+  return { js: { lastSequence: async () => last } as Partial<JetStream> as JetStream, looks: [] };
 }
 
 describe("a cursor's lag", () => {
   it("is over when the log has nothing that the cursor has not", async () => {
-    const { bus } = log(7);
-    expect(await new ConsumerLag(bus).isBehind(async () => false)).toBe(false);
+    const { js } = log(7);
+    expect(await new ConsumerLag(js).isBehind(async () => false)).toBe(false);
   });
 
   it("that never ends is an error for get, browse and count", async () => {
-    const lag = new ConsumerLag(log(7).bus, undefined, 0);
+    const lag = new ConsumerLag(log(7).js, undefined, 0);
     expect(await lag.isBehindOrFail("q", async () => false)).toBe(false);
     await expect(lag.isBehindOrFail("q", async () => true)).rejects.toThrow("queue 'q' cannot be read");
   });
 
   it("is waited for far beyond the milliseconds of one server: an election of a cluster's takes seconds", async () => {
-    const { bus } = log(7);
-    const lag = new ConsumerLag(bus);
+    const { js } = log(7);
+    const lag = new ConsumerLag(js);
     const caughtUp = performance.now() + 1_000;
     let rounds = 0;
     while (await lag.isBehind(async () => performance.now() < caughtUp)) rounds++;
@@ -35,8 +35,8 @@ describe("a cursor's lag", () => {
   });
 
   it("does not count what is published after the first look", async () => {
-    const { bus, looks } = log(7);
-    const lag = new ConsumerLag(bus);
+    const { js, looks } = log(7);
+    const lag = new ConsumerLag(js);
     const look = async (until: number | undefined): Promise<boolean> => {
       looks.push(until);
       return true;
@@ -47,8 +47,8 @@ describe("a cursor's lag", () => {
   });
 
   it("looks no further than the end it was given", async () => {
-    const { bus, looks } = log(7);
-    await new ConsumerLag(bus, 5).isBehind(async (until) => {
+    const { js, looks } = log(7);
+    await new ConsumerLag(js, 5).isBehind(async (until) => {
       looks.push(until);
       return true;
     });
@@ -56,8 +56,8 @@ describe("a cursor's lag", () => {
   });
 
   it("is waited for anew where nobody led the cursor in between", async () => {
-    const { bus } = log(7);
-    const lag = new ConsumerLag(bus, undefined, 1_200);
+    const { js } = log(7);
+    const lag = new ConsumerLag(js, undefined, 1_200);
     expect(await lag.isBehind(async () => true)).toBe(true);
     // As long as its state was not to be had, longer than it is waited for: an election.
     await sleep(1_500);
@@ -69,8 +69,8 @@ describe("a cursor's lag", () => {
   });
 
   it("ends where a cursor never hears of what the log has", async () => {
-    const { bus } = log(7);
-    const lag = new ConsumerLag(bus, undefined, 300);
+    const { js } = log(7);
+    const lag = new ConsumerLag(js, undefined, 300);
     const began = performance.now();
     while (await lag.isBehind(async () => true));
     expect(performance.now() - began).toBeGreaterThanOrEqual(300);
@@ -79,10 +79,10 @@ describe("a cursor's lag", () => {
 
 describe("a look into the log", () => {
   /** A log of subjects by sequence, one subject a filter, that counts what it is asked. */
-  function lookedInto(subjects: ReadonlyMap<number, string>): { readonly bus: JetStream; asked: number } {
+  function lookedInto(subjects: ReadonlyMap<number, string>): { readonly js: JetStream; asked: number } {
     const log = {
       asked: 0,
-      bus: {
+      js: {
         lastSequence: async () => Math.max(0, ...subjects.keys()),
         nextAbove: async (filter: string, above: number) => {
           log.asked++;
@@ -117,7 +117,7 @@ describe("a look into the log", () => {
               sequence > above && sequence <= Math.min(until, end) && filters.includes(subject),
           ),
         );
-        expect(await anyWithin(lookedInto(subjects).bus, segments, end)).toBe(holds);
+        expect(await anyWithin(lookedInto(subjects).js, segments, end)).toBe(holds);
       }),
     );
   });
@@ -129,7 +129,7 @@ describe("a look into the log", () => {
       filters: at % 2 === 0 ? ["a"] : ["a", "b"],
     }));
     const log = lookedInto(new Map([[2_000, "c"]]));
-    expect(await anyWithin(log.bus, segments)).toBe(false);
+    expect(await anyWithin(log.js, segments)).toBe(false);
     expect(log.asked).toBe(2);
   });
 });

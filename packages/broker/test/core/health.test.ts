@@ -24,7 +24,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-describe("a bus that is away", () => {
+describe("a NATS server that is away", () => {
   test("for a moment blocks publishers, no more", async () => {
     health.disconnected();
     health.reconnected(true);
@@ -57,14 +57,14 @@ describe("a bus that is away", () => {
 });
 
 describe("a presence that cannot be kept", () => {
-  test("for too long closes the doors, although the bus is there", async () => {
+  test("for too long closes the doors, although NATS is there", async () => {
     health.leaseLost();
     await pass(TIMEOUT * 2);
     health.leaseHeld();
     expect(told).toEqual(["closing: this replica cannot renew its lease in JetStream; connect again", "serving"]);
   });
 
-  test("counts from the trouble's beginning: a bus that is back first starts no new time", async () => {
+  test("counts from the trouble's beginning: a NATS server that is back first starts no new time", async () => {
     health.disconnected();
     health.leaseLost();
     await pass(TIMEOUT * 0.6);

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
 import type { Client } from "../../src/core/ports/virtual-host.ts";
 import { stored } from "../nats/stored.ts";
@@ -11,7 +11,7 @@ let broker: LocalVirtualHost;
 let session: Client;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
@@ -29,7 +29,7 @@ afterEach(async () => {
 const soon = async (check: () => unknown): Promise<void> => {
   await expect.poll(check, { interval: 20 }).toBeTruthy();
 };
-const kept = (): Promise<number> => stored(rig.bus);
+const kept = (): Promise<number> => stored(rig.js);
 
 describe("queues", () => {
   test("a declared queue takes what is published to its name, in order", async () => {
@@ -173,7 +173,7 @@ describe("bindings are intervals", () => {
     await unbind("a");
     broker.requeue(taker.deliveries);
     expect(await drain(broker, session, "q")).toEqual(["1", "2"]);
-    await soon(async () => (await rig.bus.consumerState("q"))?.filters.join() === "amqp._.q");
+    await soon(async () => (await rig.js.consumerState("q"))?.filters.join() === "amqp._.q");
     await publish(broker, "x", "a", "nobody's");
     await soon(async () => (await kept()) === 0);
   });
@@ -221,7 +221,7 @@ describe("bindings are intervals", () => {
     expect(await broker.deleteExchange("y", { ifUnused: true })).toBeUndefined();
   });
 
-  test("refusals come in RabbitMQ's order: default exchange, exchange, queue, then what the bus cannot do", async () => {
+  test("refusals come in RabbitMQ's order: default exchange, exchange, queue, then what NATS cannot do", async () => {
     expect((await bind("k", "nobody", "")).refusal).toMatchObject({ code: 403 });
     expect((await bind("k", "nobody", "nowhere")).refusal).toMatchObject({
       text: "no exchange 'nowhere' in vhost '/'",
@@ -240,7 +240,7 @@ describe("a bind that its exchange is deleted under", () => {
     let deleting: Promise<unknown> = Promise.resolve();
     let isArmed = false;
     // The bind has its filters and not yet its record when the deletion looks for the bindings to close.
-    const bus = <T extends object>(port: T): T =>
+    const js = <T extends object>(port: T): T =>
       new Proxy(port, {
         get: (target, name) => {
           const member: unknown = Reflect.get(target, name, target);
@@ -256,7 +256,7 @@ describe("a bind that its exchange is deleted under", () => {
           };
         },
       });
-    const other: Rig = await openRig(server.url, { bus });
+    const other: Rig = await openRig(server.url, { js });
     await rig.close();
     await soon(async () => (await other.broker.declareExchange(exchangeSpec("x", "direct"))) === undefined);
     const asker = other.broker.openClient();

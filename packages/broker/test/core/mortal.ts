@@ -1,12 +1,12 @@
 /**
- * A replica that dies after its n-th write reached the bus: what it asks after that is never answered; or one that is
+ * A replica that dies after its n-th write reached NATS: what it asks after that is never answered; or one that is
  * cut off there for a while, and then hears every answer at once.
  */
 import type { Bucket } from "@amqp/topology";
 import type { JetStream } from "../../src/core/ports/jetstream.ts";
 import type { Between } from "./rig.ts";
 
-/** What changes something on the bus; leases are refreshed apart from it. */
+/** What changes something on NATS; leases are refreshed apart from it. */
 const WRITES: ReadonlySet<string> = new Set([
   "create",
   "update",
@@ -46,8 +46,8 @@ export class Mortality implements Between {
     this.#revive();
   }
 
-  bus(bus: JetStream): JetStream {
-    return this.#wrap(bus);
+  js(js: JetStream): JetStream {
+    return this.#wrap(js);
   }
 
   bucket(bucket: Bucket): Bucket {

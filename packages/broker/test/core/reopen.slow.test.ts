@@ -2,7 +2,7 @@
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../src/core/host/health.ts";
 import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
@@ -15,7 +15,7 @@ const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 let server: NatsServer;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
@@ -23,7 +23,7 @@ test("a lease that lapsed in an attempt that failed does not close the doors of 
   const [publishing, delivering] = [await connect({ servers: server.url }), await connect({ servers: server.url })];
   const health = new Health(log, 300);
   const told: string[] = [];
-  const bus = await openJetStream({ publishing, delivering, stream: "AMQP", root: "amqp", listener: health, log });
+  const js = await openJetStream({ publishing, delivering, stream: "AMQP", root: "amqp", listener: health, log });
   const bucket = await openBucket(publishing, { name: "amqp" });
   let fails = true;
   const silent = new Proxy(bucket, {
@@ -41,7 +41,7 @@ test("a lease that lapsed in an attempt that failed does not close the doors of 
   const peers = new NatsRpc(publishing, "amqp");
   const options = {
     root: "amqp",
-    jetstream: bus,
+    jetstream: js,
     bucket: silent,
     rpc: peers,
     replies: new NatsReplies(publishing, "amqp"),
@@ -51,7 +51,7 @@ test("a lease that lapsed in an attempt that failed does not close the doors of 
     codec: silentCodec,
   };
   await expect(LocalVirtualHost.open(options)).rejects.toThrow(BucketSilent);
-  // A bus on which nobody acts is asked for nobody's sake.
+  // A NATS server on which nobody acts is asked for nobody's sake.
   expect(health.mayWrite()).toBe(true);
   fails = false;
   const broker = await LocalVirtualHost.open(options);
@@ -60,6 +60,6 @@ test("a lease that lapsed in an attempt that failed does not close the doors of 
   expect(told).toEqual([]);
   expect(broker.holdsLease).toBe(true);
   await broker.close();
-  await bus.close();
+  await js.close();
   await Promise.all([publishing.close(), delivering.close()]);
 });

@@ -1,6 +1,6 @@
 /** JetStream restarts and forgets what it delivered last: a client may hold it all the same, or have seen it. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
 import type { Delivery } from "../../src/core/ports/message.ts";
 import type { Client } from "../../src/core/ports/virtual-host.ts";
@@ -13,10 +13,10 @@ let server: NatsServer;
 let rigs: Rig[];
 
 beforeEach(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
   // The leader takes its time to learn who was given what.
   const slow = await openRig(server.url, {
-    bus: (bus) => before(bus, "consumerState", () => new Promise((resolve) => setTimeout(resolve, 700))),
+    js: (js) => before(js, "consumerState", () => new Promise((resolve) => setTimeout(resolve, 700))),
   });
   rigs = [slow, await openRig(server.url), await openRig(server.url)];
 });

@@ -1,4 +1,4 @@
-/** A real bus and a broker on it, for tests of the verbs; several brokers in turn on one bus. */
+/** A real NATS server and a broker on it, for tests of the verbs; several brokers in turn on one NATS server. */
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { Health } from "../../src/core/host/health.ts";
@@ -24,18 +24,18 @@ const NO_PROPERTIES = new Uint8Array(2);
 
 export interface Rig {
   readonly broker: LocalVirtualHost;
-  readonly bus: JetStream;
+  readonly js: JetStream;
   /** As a clean stop. */
   close(): Promise<void>;
   /** As kill -9 does: the connections go and nothing is said. */
   drop(): Promise<void>;
 }
 
-/** What stands between a broker and its bus, for tests that delay it or end it. */
+/** What stands between a broker and its NATS server, for tests that delay it or end it. */
 export interface Between {
   /** `amqp` unless said: a namespace's own. */
   readonly root?: string;
-  bus?(bus: JetStream): JetStream;
+  js?(js: JetStream): JetStream;
   trims?(stream: TrimmedStream): TrimmedStream;
   readonly keep?: Keep;
   bucket?(bucket: Bucket): Bucket;
@@ -49,7 +49,7 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
   const [publishing, delivering] = connections as [NatsConnection, NatsConnection];
   const health = new Health(silent, 30_000);
   const { root = "amqp" } = between;
-  const bus = await openJetStream({
+  const js = await openJetStream({
     publishing,
     delivering,
     stream: "AMQP",
@@ -61,8 +61,8 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
   const rpc = new NatsRpc(publishing, "amqp");
   const broker = await LocalVirtualHost.open({
     root,
-    jetstream: between.bus?.(bus) ?? bus,
-    trim: root === "amqp" ? { stream: between.trims?.(bus) ?? bus, keep: between.keep } : undefined,
+    jetstream: between.js?.(js) ?? js,
+    trim: root === "amqp" ? { stream: between.trims?.(js) ?? js, keep: between.keep } : undefined,
     bucket: between.bucket?.(bucket) ?? bucket,
     rpc: between.rpc?.(rpc) ?? rpc,
     replies: new NatsReplies(publishing, "amqp"),
@@ -72,12 +72,12 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
     codec: silentCodec,
   });
   const end = async (): Promise<void> => {
-    await bus.close();
+    await js.close();
     await Promise.all(connections.map((connection) => connection.close()));
   };
   return {
     broker,
-    bus,
+    js,
     close: async () => {
       await broker.close();
       await end();
@@ -108,7 +108,7 @@ export const exchangeSpec = (name: string, kind: string, more: Partial<ExchangeS
   ...more,
 });
 
-/** Publishes and waits for the bus's answer. */
+/** Publishes and waits for NATS's answer. */
 export async function publish(broker: LocalVirtualHost, exchange: string, key: string, text: string): Promise<void> {
   const route = broker.route(exchange, key);
   if (isRefusal(route)) throw new Error(route.text);

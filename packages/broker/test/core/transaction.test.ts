@@ -1,6 +1,6 @@
-/** Transactions on a real bus: all or nothing, also where the acknowledgements are lost with the replica. */
+/** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the replica. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../../src/core/ports/jetstream.ts";
 import type { Delivery } from "../../src/core/ports/message.ts";
 import type { RoutedMessage, Settlement } from "../../src/core/ports/virtual-host.ts";
@@ -11,21 +11,21 @@ vi.setConfig({ testTimeout: 60_000 });
 
 let server: NatsServer;
 let rig: Rig;
-/** Acknowledgements do not reach the bus. */
+/** Acknowledgements do not reach NATS. */
 let isMute = false;
 
 beforeEach(async () => {
   isMute = false;
-  server = await NatsServer.start();
-  rig = await openRig(server.url, { bus: muted });
+  server = await startNats();
+  rig = await openRig(server.url, { js: muted });
   const client = rig.broker.openClient();
   for (const name of ["from", "to"]) await rig.broker.declareQueue(client, queueSpec(name));
   for (const text of ["0", "1", "2", "3"]) await publish(rig.broker, "", "from", text);
 });
 afterEach(() => server.stop());
 
-function muted(bus: JetStream): JetStream {
-  return new Proxy(bus, {
+function muted(js: JetStream): JetStream {
+  return new Proxy(js, {
     get: (target, name) => {
       const member: unknown = Reflect.get(target, name, target);
       if (typeof member !== "function") return member;
@@ -60,7 +60,7 @@ describe("a transaction", () => {
     await rig.close();
   });
 
-  it("holds where its replica dies before the bus has the acknowledgements", async () => {
+  it("holds where its replica dies before NATS has the acknowledgements", async () => {
     const other = await openRig(server.url);
     isMute = true;
     await moveTwo();
@@ -103,7 +103,7 @@ describe("a transaction", () => {
   });
 
   it("is refused at once where a message is too large with the headers of a transaction", async () => {
-    const text = "x".repeat(rig.bus.maxPayload - 10);
+    const text = "x".repeat(rig.js.maxPayload - 10);
     expect(await rig.broker.commit([message("to", "a"), message("to", text)], [])).toBe("refused");
     expect(await drain(rig.broker, rig.broker.openClient(), "to")).toEqual([]);
     await rig.close();

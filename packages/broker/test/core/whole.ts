@@ -1,4 +1,4 @@
-/** What must hold of the bus whatever happened: no record is half done, and every cursor is what the records say. */
+/** What must hold of NATS whatever happened: no record is half done, and every cursor is what the records say. */
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import type { ExpectStatic } from "vitest";
@@ -38,7 +38,7 @@ export async function whole(url: string, rig: Rig, expect: ExpectStatic): Promis
       closing,
       voided,
       standing,
-      cursors: (await rig.bus.queueConsumers()).map(spell).sort(),
+      cursors: (await rig.js.queueConsumers()).map(spell).sort(),
       records: queues
         .map(({ name, id }) => spell({ queue: name, queueId: id, filters: topology.filters(name) }))
         .sort(),

@@ -1,11 +1,12 @@
 import { expect, it, onTestFinished } from "vitest";
+import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { Delivery } from "../../src/core/ports/message.ts";
 import { commit } from "../../src/core/storage/transaction.ts";
 import { Code } from "../../src/nats/api/api.ts";
-import { NatsServer, NONE, open } from "./harness.ts";
+import { NONE, open } from "./harness.ts";
 
 async function start() {
-  const server = await NatsServer.start();
+  const server = await startNats(LARGE_PAYLOADS);
   const opened = await open(server);
   onTestFinished(async () => {
     await opened.close();
@@ -18,20 +19,20 @@ it.for([
   ["a deposed leader reports a pending write", Code.wrongSequenceNow, "wrong last sequence"],
   ["the server stopped while it wrote", Code.storeFailed, "store is closed"],
 ] as const)("a batch is asked for again if %s", async ([, code, description]) => {
-  const { bus, delivering } = await start();
+  const { js, delivering } = await start();
   const errors = [{ err_code: code, description }, { err_code: Code.batchDuplicate }];
   delivering.subscribe("mock", {
     callback: (_, request) => void request.respond(JSON.stringify({ error: errors.shift() })),
   });
   await delivering.flush();
-  expect(await bus.publishAll([{ subject: "mock", properties: NONE, body: [], first: true }])).toBe("stored");
+  expect(await js.publishAll([{ subject: "mock", properties: NONE, body: [], first: true }])).toBe("stored");
 });
 
 it("a transaction that accepts one delivery twice is committed", async () => {
-  const { bus } = await start();
+  const { js } = await start();
   const delivery = { queue: "q", sequence: 1, isPending: true, settle: () => undefined } as unknown as Delivery;
   const accepted = { delivery, outcome: "complete" } as const;
-  expect(await commit({ jetstream: bus, root: "amqp", holdsLease: () => true }, [], [accepted, accepted])).toBe(
+  expect(await commit({ jetstream: js, root: "amqp", holdsLease: () => true }, [], [accepted, accepted])).toBe(
     "stored",
   );
 });

@@ -1,18 +1,19 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { BootError } from "../../src/nats/api/api.ts";
-import { NatsServer, open } from "./harness.ts";
+import { open } from "./harness.ts";
 
 const MIB = 1024 * 1024;
 
-describe("opening the bus", () => {
+describe("opening NATS", () => {
   const servers: NatsServer[] = [];
 
   afterEach(async () => {
     for (const server of servers.splice(0)) await server.stop();
   });
 
-  async function start(extra = "", domain: string | null = ""): Promise<NatsServer> {
-    const server = await NatsServer.start(extra, domain);
+  async function start(conf = "", hasJetStream = true): Promise<NatsServer> {
+    const server = await startNats({ conf, hasJetStream });
     servers.push(server);
     return server;
   }
@@ -55,7 +56,7 @@ describe("opening the bus", () => {
   });
 
   it("names what is missing: JetStream, or a permission", async () => {
-    const off = await start("", null);
+    const off = await start("", false);
     await expect(open(off)).rejects.toThrow(/JetStream is off.*-js/);
     const closed = await start(
       'authorization { users: [ { user: a, password: b, permissions: { publish: ["x"], subscribe: ["_INBOX.>"] } } ] }\nno_auth_user: a',

@@ -2,7 +2,8 @@
 import { createRequire } from "node:module";
 import { PermissionViolationError } from "@nats-io/nats-core";
 import { expect, it, onTestFinished } from "vitest";
-import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { bytes, NONE, Outcomes, open, until } from "./harness.ts";
 
 function loadSecondCopy(): typeof import("@nats-io/transport-node") {
   const require = createRequire(import.meta.url);
@@ -17,15 +18,15 @@ it("recognises a forbidden publish on a connection of another copy", async () =>
   const client = loadSecondCopy();
   expect(client.PermissionViolationError).not.toBe(PermissionViolationError);
   const user = '{ user: app, password: app, permissions: { publish: { deny: "amqp._.secret" } } }';
-  const server = await NatsServer.start(`authorization { users: [${user}] }\nno_auth_user: app`);
+  const server = await startNats({ conf: `authorization { users: [${user}] }\nno_auth_user: app` });
   const [publishing, delivering] = await Promise.all([1, 2].map(() => client.connect({ servers: server.url })));
-  const { bus, close } = await open(server, { ...(publishing && delivering && { publishing, delivering }) });
+  const { js, close } = await open(server, { ...(publishing && delivering && { publishing, delivering }) });
   onTestFinished(async () => {
     await close();
     await Promise.all([publishing?.close(), delivering?.close()]);
     await server.stop();
   });
   const outcomes = new Outcomes();
-  bus.publish("amqp._.secret", NONE, [bytes("x")], outcomes, 0);
+  js.publish("amqp._.secret", NONE, [bytes("x")], outcomes, 0);
   expect(await until(() => outcomes.of.get(0) ?? false)).toBe("denied");
 });

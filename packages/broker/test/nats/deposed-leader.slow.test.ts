@@ -52,13 +52,13 @@ function misleadTrim(stream: TrimmedStream): TrimmedStream {
   });
 }
 
-function misleadQueues(bus: JetStream): JetStream {
-  return override(bus, {
-    lastSequence: () => prefer(() => bus.lastSequence(), isOutdated),
-    nextAbove: (filter, above) => prefer(() => bus.nextAbove(filter, above), isMissing),
+function misleadQueues(js: JetStream): JetStream {
+  return override(js, {
+    lastSequence: () => prefer(() => js.lastSequence(), isOutdated),
+    nextAbove: (filter, above) => prefer(() => js.nextAbove(filter, above), isMissing),
     consumerState: (queue) =>
       prefer(
-        () => bus.consumerState(queue),
+        () => js.consumerState(queue),
         (state) => state?.pending === 0,
       ),
   });
@@ -125,9 +125,9 @@ async function openWatch(bucket: Bucket): Promise<(revision: number) => Promise<
 
 test("a deposed leader's reads delete no confirmed message and report no rollback", async () => {
   const { cluster, outsider, client } = await startCluster();
-  const rig = await openRig(outsider.url, { trims: misleadTrim, bus: misleadQueues });
+  const rig = await openRig(outsider.url, { trims: misleadTrim, js: misleadQueues });
   onTestFinished(() => rig.close());
-  const { broker, bus } = rig;
+  const { broker, js } = rig;
   const session = broker.openClient();
   const binding = { queue: "unbound", exchange: "amq.direct", key: "key", arguments: "" };
   for (const name of ["unread", "unbound", "deleted"]) await broker.declareQueue(session, queueSpec(name));
@@ -165,7 +165,7 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   const checked = guard.check(connection);
   const delivered = Promise.all(watches.map((catchUp) => catchUp(revision)));
   const [end, lastRevision] = await Promise.all([
-    prefer(() => bus.lastSequence(), isOutdated),
+    prefer(() => js.lastSequence(), isOutdated),
     prefer(
       () => until(() => bucket.lastRevision().catch(() => false as const)),
       (last) => last < revision,
@@ -183,5 +183,5 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   expect.soft(await deletion, "the deletion if empty").toMatchObject({ name: "queue-not-empty" });
   for (const queue of ["unread", "unbound", "deleted"])
     expect.soft(await drain(broker, session, queue), queue).toEqual(["kept"]);
-  await expect.poll(async () => (await bus.streamState()).messages).toBe(0);
+  await expect.poll(async () => (await js.streamState()).messages).toBe(0);
 });

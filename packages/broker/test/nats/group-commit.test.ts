@@ -1,6 +1,8 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it, onTestFinished } from "vitest";
-import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { needs } from "../../../../e2e/harness/platform.ts";
+import { bytes, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";
 
@@ -9,8 +11,8 @@ function range(from: number, to: number): number[] {
 }
 
 async function start(configuration: string = "") {
-  const server = await NatsServer.start(configuration);
-  const { bus, told, delivering, close } = await open(server, { groupCommit: true });
+  const server = await startNats({ conf: `max_payload: 8MB\n${configuration}` });
+  const { js, told, delivering, close } = await open(server, { groupCommit: true });
   onTestFinished(async () => {
     await close();
     await server.stop();
@@ -18,7 +20,7 @@ async function start(configuration: string = "") {
   const { streams } = await jetstreamManager(delivering);
   const outcomes = new Outcomes();
   const publish = (numbers: readonly number[], subject: string = SUBJECT): void => {
-    for (const number of numbers) bus.publish(subject, NONE, [bytes(`${number}`)], outcomes, number);
+    for (const number of numbers) js.publish(subject, NONE, [bytes(`${number}`)], outcomes, number);
   };
   /** The stream's content, once so many publishes are answered. */
   const stored = async (answers: number): Promise<{ numbers: number[]; batches: number }> => {
@@ -29,15 +31,13 @@ async function start(configuration: string = "") {
     const batches = messages.filter((message) => message?.header.has("Nats-Batch-Commit")).length;
     return { numbers: messages.map((message) => Number(message?.string())), batches };
   };
-  return { server, bus, told, streams, outcomes, publish, stored };
+  return { server, js, told, streams, outcomes, publish, stored };
 }
 
 it("stores many publishes as batches and few singly, in order with a transaction between them", async () => {
-  const { bus, publish, stored, outcomes } = await start();
+  const { js, publish, stored, outcomes } = await start();
   publish(range(0, 600));
-  const committed = bus.publishAll([
-    { subject: SUBJECT, properties: NONE, format: "amqp-0-9-1", body: [bytes("600")] },
-  ]);
+  const committed = js.publishAll([{ subject: SUBJECT, properties: NONE, format: "amqp-0-9-1", body: [bytes("600")] }]);
   publish(range(601, 605));
   expect(await committed).toBe("stored");
   expect(await stored(604)).toEqual({ numbers: range(0, 605), batches: 3 });
@@ -45,9 +45,9 @@ it("stores many publishes as batches and few singly, in order with a transaction
 });
 
 it("sends a message singly that has no room for the headers of a batch", async () => {
-  const { bus, publish, outcomes } = await start("max_payload: 4096");
+  const { js, publish, outcomes } = await start("max_payload: 4096");
   publish(range(0, 20));
-  bus.publish(SUBJECT, NONE, [new Uint8Array(bus.maxPayload - bus.encodedSize(NONE.length))], outcomes, 20);
+  js.publish(SUBJECT, NONE, [new Uint8Array(js.maxPayload - js.encodedSize(NONE.length))], outcomes, 20);
   await until(() => outcomes.of.size === 21);
   expect([...outcomes.of]).toEqual(range(0, 21).map((number) => [number, "stored"]));
 });
@@ -78,13 +78,14 @@ it("keeps the order while the stream has no leader", async () => {
 });
 
 it("repeats the batch that a killed server had, and stores the waiting publishes afterwards", async () => {
-  const { server, bus, publish, stored, outcomes } = await start();
+  const { server, js, publish, stored, outcomes } = await start();
+  needs("POSIX signals");
   server.freeze();
   publish(range(0, 550));
   await new Promise(setImmediate);
   await server.kill();
-  await server.run();
-  await until(() => bus.isConnected);
+  await server.restart();
+  await until(() => js.isConnected);
   expect((await stored(550)).numbers).toEqual(range(0, 550));
   expect(outcomes.count("stored")).toBe(550);
 });

@@ -1,13 +1,6 @@
-/** A real nats-server and a bus on it, for the tests of this folder. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { connect } from "@nats-io/transport-node";
-import { freePort } from "../../../../e2e/harness/free-ports.ts";
+import type { NatsServer } from "../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
-import { needs } from "../../../../e2e/harness/platform.ts";
 import type {
   JetStreamListener,
   PublishOutcome,
@@ -20,107 +13,7 @@ import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../
 
 export { until };
 
-const BINARY = process.env.NATS_SERVER_BIN ?? "nats-server";
-const MIB = 1024 * 1024;
-
-/** None outlives its test, whatever became of it. */
-const running: Set<ChildProcess> = new Set();
-process.once("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-
-export class NatsServer {
-  readonly #directory: string;
-  readonly #config: string;
-  #process: ChildProcess | undefined;
-  port = 0;
-
-  private constructor(directory: string, config: string) {
-    this.#directory = directory;
-    this.#config = config;
-  }
-
-  /** JetStream is off where `domain` is null; the empty one is none. */
-  static async start(extra = "", domain: string | null = "", limits = ""): Promise<NatsServer> {
-    const directory = await mkdtemp(join(tmpdir(), "bus-"));
-    const named = domain === "" ? "" : `domain: ${domain}`;
-    const jetstream =
-      domain === null ? "" : `jetstream { store_dir: ${JSON.stringify(join(directory, "js"))}\n${named}\n${limits} }`;
-    const server = new NatsServer(directory, `max_payload: ${8 * MIB}\n${jetstream}\n${extra}\n`);
-    server.port = await freePort();
-    await server.run();
-    return server;
-  }
-
-  get url(): string {
-    return `nats://127.0.0.1:${this.port}`;
-  }
-
-  /** Starts (again) on the same port and store. */
-  async run(): Promise<void> {
-    const config = join(this.#directory, "nats.conf");
-    const ports = await mkdtemp(join(this.#directory, "ports-"));
-    await writeFile(
-      config,
-      `${this.#config}\nport: ${this.port}\nhost: "127.0.0.1"\nports_file_dir: ${JSON.stringify(ports)}\n`,
-    );
-    const child = spawn(BINARY, ["-c", config], { stdio: ["ignore", "ignore", "pipe"] });
-    this.#process = child;
-    running.add(child);
-    child.once("exit", () => running.delete(child));
-    let said = "";
-    child.stderr.on("data", (chunk: Buffer) => {
-      said = (said + chunk.toString()).slice(-2_000);
-    });
-    for (let i = 0; i < 400; i++) {
-      const [file] = (await readdir(ports)).filter((name) => name.endsWith(".ports"));
-      if (file !== undefined && (await readFile(join(ports, file), "utf8")).length > 0) return;
-      if (child.exitCode !== null) throw new Error(`nats-server: ${said}`);
-      await sleep(25);
-    }
-    throw new Error(`nats-server did not start: ${said}`);
-  }
-
-  async kill(signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
-    const child = this.#process;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    child.kill(signal);
-    await ended;
-  }
-
-  /** As if it had been killed before it wrote down what that consumer has handed out. */
-  async forget(stream: string, consumer: string): Promise<void> {
-    const folder = join(this.#directory, "js", "jetstream", "$G", "streams", stream, "obs", consumer);
-    await rm(join(folder, "o.dat"));
-  }
-
-  freeze(): void {
-    needs("POSIX signals");
-    this.#process?.kill("SIGSTOP");
-  }
-
-  thaw(): void {
-    this.#process?.kill("SIGCONT");
-  }
-
-  async stop(): Promise<void> {
-    await this.kill();
-    await rm(this.#directory, { recursive: true, force: true });
-  }
-
-  async connect(options: object = {}): Promise<NatsConnection> {
-    return await connect({
-      servers: this.url,
-      maxReconnectAttempts: -1,
-      reconnectTimeWait: 50,
-      reconnectDelayHandler: () => 50,
-      ...options,
-    });
-  }
-}
-
-/** Writes down what the bus says of its health. */
+/** Writes down what NATS says of its health. */
 export class Told implements JetStreamListener {
   readonly events: string[] = [];
   disconnected(): void {
@@ -149,7 +42,7 @@ export class Lines implements Log {
 }
 
 export interface Opened {
-  readonly bus: NatsJetStream;
+  readonly js: NatsJetStream;
   readonly told: Told;
   readonly log: Lines;
   readonly publishing: NatsConnection;
@@ -166,7 +59,7 @@ export async function open(server: NatsServer, options: Partial<JetStreamOptions
     await delivering.close();
   };
   try {
-    const bus = await openJetStream({
+    const js = await openJetStream({
       publishing,
       delivering,
       stream: "AMQP",
@@ -176,13 +69,13 @@ export async function open(server: NatsServer, options: Partial<JetStreamOptions
       ...options,
     });
     return {
-      bus,
+      js,
       told,
       log,
       publishing,
       delivering,
       close: async () => {
-        await bus.close();
+        await js.close();
         await close();
       },
     };
@@ -238,11 +131,11 @@ export function sleep(milliseconds: number): Promise<void> {
 }
 
 /** Publishes so many numbered messages and waits for every answer. */
-export async function fill(bus: NatsJetStream, subject: string, count: number, size = 8): Promise<void> {
+export async function fill(js: NatsJetStream, subject: string, count: number, size = 8): Promise<void> {
   const outcomes = new Outcomes();
   for (let i = 0; i < count; i++) {
-    if (!bus.hasCapacity) await until(() => bus.hasCapacity);
-    bus.publish(subject, NONE, [bytes(String(i).padStart(size, "0"))], outcomes, i);
+    if (!js.hasCapacity) await until(() => js.hasCapacity);
+    js.publish(subject, NONE, [bytes(String(i).padStart(size, "0"))], outcomes, i);
   }
   await until(() => outcomes.of.size === count);
   if (outcomes.count("stored") !== count) throw new Error("not everything was stored");

@@ -1,7 +1,8 @@
-/** A change of a cursor leaves for the bus while it is permitted, or not at all. */
+/** A change of a cursor leaves for NATS while it is permitted, or not at all. */
 import { afterEach, expect, it } from "vitest";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { NatsJetStream } from "../../src/nats/jetstream.ts";
-import { NatsServer, type Opened, open } from "./harness.ts";
+import { type Opened, open } from "./harness.ts";
 
 let server: NatsServer;
 let opened: Opened;
@@ -15,45 +16,45 @@ afterEach(async () => {
 });
 
 async function start(): Promise<NatsJetStream> {
-  server = await NatsServer.start();
+  server = await startNats(LARGE_PAYLOADS);
   opened = await open(server);
-  await opened.bus.createConsumer(SPEC);
-  return opened.bus;
+  await opened.js.createConsumer(SPEC);
+  return opened.js;
 }
 
-const CHANGES: readonly (readonly [string, (bus: NatsJetStream, permit: () => void) => Promise<unknown>])[] = [
-  ["an update", (bus, permit) => bus.updateConsumer(WIDER, permit)],
-  ["a deletion", (bus, permit) => bus.deleteConsumer("q", permit)],
-  ["a trim", (bus, permit) => bus.trim(1, permit)],
-  ["a creation", (bus, permit) => bus.createConsumer({ ...SPEC, queue: "r" }, permit)],
+const CHANGES: readonly (readonly [string, (js: NatsJetStream, permit: () => void) => Promise<unknown>])[] = [
+  ["an update", (js, permit) => js.updateConsumer(WIDER, permit)],
+  ["a deletion", (js, permit) => js.deleteConsumer("q", permit)],
+  ["a trim", (js, permit) => js.trim(1, permit)],
+  ["a creation", (js, permit) => js.createConsumer({ ...SPEC, queue: "r" }, permit)],
 ];
 
-it.each(CHANGES)("%s that waits for the bus is not made when it may not be any more", async (_, change) => {
-  const bus = await start();
+it.each(CHANGES)("%s that waits for NATS is not made when it may not be any more", async (_, change) => {
+  const js = await start();
   let may = true;
   let asked = 0;
   await server.kill();
-  await expect.poll(() => bus.isConnected).toBe(false);
-  const changing = change(bus, () => {
+  await expect.poll(() => js.isConnected).toBe(false);
+  const changing = change(js, () => {
     asked++;
     if (!may) throw new Error("not any more");
   });
   const outcome = expect(changing).rejects.toThrow("not any more");
   await new Promise((resolve) => setTimeout(resolve, 100));
   may = false;
-  await server.run();
+  await server.restart();
   await outcome;
   // Only when it was about to leave.
   expect(asked).toBe(1);
-  expect(await bus.consumerState("q")).toMatchObject({ filters: SPEC.filters });
-  expect(await bus.consumerState("r")).toBeUndefined();
+  expect(await js.consumerState("q")).toMatchObject({ filters: SPEC.filters });
+  expect(await js.consumerState("r")).toBeUndefined();
 });
 
 it.each(CHANGES)("%s leaves in the turn in which it was permitted, before anything else runs", async (_, change) => {
-  const bus = await start();
+  const js = await start();
   const { socket } = (opened.delivering as unknown as { protocol: { transport: { socket: Sent } } }).protocol.transport;
   let written = 0;
-  await change(bus, () => {
+  await change(js, () => {
     const before = socket.bytesWritten;
     queueMicrotask(() => {
       written = socket.bytesWritten - before;

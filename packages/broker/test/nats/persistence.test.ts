@@ -4,16 +4,17 @@ import { encodeMessage, Message } from "@amqp/codec10";
 import { openBucket } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
+import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { toStored } from "../../src/message/stored-message.ts";
 import { isTransient, withSyncedWrites } from "../../src/nats/publish/persistence.ts";
 import { backgroundFailures } from "../../src/util/background.ts";
-import { bytes, NatsServer, NONE, Outcomes, open, until } from "./harness.ts";
+import { bytes, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";
 const PERSISTENT = encodeProperties({ deliveryMode: 2 });
 
 async function start() {
-  const server = await NatsServer.start();
+  const server = await startNats(LARGE_PAYLOADS);
   const syncs: { resolve(): void; reject(error: Error): void }[] = [];
   const syncStream = (): Promise<void> => new Promise((resolve, reject) => syncs.push({ resolve, reject }));
   const opened = await open(server, { syncStream });
@@ -25,10 +26,10 @@ async function start() {
 }
 
 it("answers a persistent message after the sync, and a transient one at once", async () => {
-  const { bus, syncs } = await start();
+  const { js, syncs } = await start();
   const outcomes = new Outcomes();
   for (const [tag, properties] of [PERSISTENT, PERSISTENT, NONE].entries())
-    bus.publish(SUBJECT, properties, [bytes("x")], outcomes, tag);
+    js.publish(SUBJECT, properties, [bytes("x")], outcomes, tag);
   await until(() => outcomes.of.has(2));
   expect([...outcomes.of]).toEqual([[2, "stored"]]);
   syncs[0]?.resolve();
@@ -38,24 +39,24 @@ it("answers a persistent message after the sync, and a transient one at once", a
 });
 
 it("stores no persistent message while syncs fail, and counts the failures", async () => {
-  const { bus, syncs } = await start();
+  const { js, syncs } = await start();
   const outcomes = new Outcomes();
   const failures = backgroundFailures()["disk-sync"] ?? 0;
   for (const [tag, works] of [false, false, true, true].entries()) {
-    bus.publish(SUBJECT, PERSISTENT, [bytes("x")], outcomes, tag);
+    js.publish(SUBJECT, PERSISTENT, [bytes("x")], outcomes, tag);
     const sync = await until(() => syncs[tag] ?? false);
     if (works) sync.resolve();
     else sync.reject(new Error("EIO"));
     await until(() => outcomes.of.has(tag));
   }
   expect([...outcomes.of.values()]).toEqual(["unknown", "refused", "refused", "stored"]);
-  expect(await bus.lastSequence()).toBe(2);
+  expect(await js.lastSequence()).toBe(2);
   expect(backgroundFailures()["disk-sync"]).toBe(failures + 1);
 });
 
 it("does not report a transaction as stored if its sync fails", async () => {
-  const { bus, syncs } = await start();
-  const committed = bus.publishAll([{ subject: SUBJECT, properties: PERSISTENT, body: [bytes("x")] }]);
+  const { js, syncs } = await start();
+  const committed = js.publishAll([{ subject: SUBJECT, properties: PERSISTENT, body: [bytes("x")] }]);
   await until(() => syncs.length === 1);
   syncs[0]?.reject(new Error("EIO"));
   expect(await committed).toBe("unknown");

@@ -1,10 +1,12 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { ownTime } from "../../../../e2e/harness/own-time.ts";
-import { bytes, fill, NatsServer, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";
+import { needs } from "../../../../e2e/harness/platform.ts";
+import { bytes, fill, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";
 import { stored } from "./stored.ts";
 
 const MIB = 1024 * 1024;
-/** Milliseconds. A bus that is told to wait for less must be done long before. */
+/** Milliseconds. A NATS server that is told to wait for less must be done long before. */
 const DEFAULT_BUS_TIMEOUT = 30_000;
 
 describe("publishes", () => {
@@ -19,7 +21,7 @@ describe("publishes", () => {
   });
 
   async function start(options = {}, domain = ""): Promise<{ server: NatsServer; opened: Opened }> {
-    server = await NatsServer.start("", domain);
+    server = await startNats({ conf: `max_payload: 8MB\n${domain && `jetstream { domain: ${domain} }`}` });
     opened = await open(server, options);
     return { server, opened };
   }
@@ -31,9 +33,9 @@ describe("publishes", () => {
 
   async function readAll(name: string, count: number): Promise<number[]> {
     const sink = new Pulled();
-    const bus = opened?.bus;
-    if (bus === undefined) throw new Error("no bus");
-    const line = bus.openPull(name, sink);
+    const js = opened?.js;
+    if (js === undefined) throw new Error("no NATS");
+    const line = js.openPull(name, sink);
     line.request(count, true);
     await until(() => sink.messages.length === count);
     await line.drain();
@@ -41,61 +43,61 @@ describe("publishes", () => {
   }
 
   it("keeps the order of 30,000 handed over at once, each answered once", async () => {
-    const { bus, told } = (await start()).opened;
-    await bus.createConsumer({ queue: "many", filters: ["amqp._.many"], revision: 1, queueId: 1 });
+    const { js, told } = (await start()).opened;
+    await js.createConsumer({ queue: "many", filters: ["amqp._.many"], revision: 1, queueId: 1 });
     const outcomes = new Outcomes();
-    for (let i = 0; i < 30_000; i++) bus.publish("amqp._.many", NONE, [bytes(String(i))], outcomes, i);
-    expect(bus.hasCapacity).toBe(false);
+    for (let i = 0; i < 30_000; i++) js.publish("amqp._.many", NONE, [bytes(String(i))], outcomes, i);
+    expect(js.hasCapacity).toBe(false);
     await until(() => outcomes.of.size === 30_000);
     expect(outcomes.count("stored")).toBe(30_000);
     expect(outcomes.twice).toBe(0);
-    expect(bus.hasCapacity).toBe(true);
+    expect(js.hasCapacity).toBe(true);
     expect(told.events).toContain("room");
     const read = await readAll("many", 30_000);
     expect(read).toEqual(read.map((_, i) => i));
   });
 
   it("closes the window at 4,000 messages or 32 MiB, not before", async () => {
-    const { bus } = (await start()).opened;
+    const { js } = (await start()).opened;
     const outcomes = new Outcomes();
-    for (let i = 0; i < 3_999; i++) bus.publish("amqp._.w", NONE, [], outcomes, i);
-    expect(bus.hasCapacity).toBe(true);
-    bus.publish("amqp._.w", NONE, [], outcomes, 3_999);
-    expect(bus.hasCapacity).toBe(false);
+    for (let i = 0; i < 3_999; i++) js.publish("amqp._.w", NONE, [], outcomes, i);
+    expect(js.hasCapacity).toBe(true);
+    js.publish("amqp._.w", NONE, [], outcomes, 3_999);
+    expect(js.hasCapacity).toBe(false);
     await until(() => outcomes.of.size === 4_000);
-    expect(bus.hasCapacity).toBe(true);
-    for (let i = 0; i < 7; i++) bus.publish("amqp._.w", NONE, [new Uint8Array(4 * MIB)], outcomes, 5_000 + i);
-    expect(bus.hasCapacity).toBe(true);
-    bus.publish("amqp._.w", NONE, [new Uint8Array(4 * MIB)], outcomes, 5_007);
-    expect(bus.hasCapacity).toBe(false);
+    expect(js.hasCapacity).toBe(true);
+    for (let i = 0; i < 7; i++) js.publish("amqp._.w", NONE, [new Uint8Array(4 * MIB)], outcomes, 5_000 + i);
+    expect(js.hasCapacity).toBe(true);
+    js.publish("amqp._.w", NONE, [new Uint8Array(4 * MIB)], outcomes, 5_007);
+    expect(js.hasCapacity).toBe(false);
     await until(() => outcomes.count("stored") === 4_008);
-    expect(bus.hasCapacity).toBe(true);
+    expect(js.hasCapacity).toBe(true);
   });
 
   it("takes a message of exactly the greatest size, and refuses one octet more", async () => {
-    const { bus } = (await start()).opened;
-    await bus.createConsumer({ queue: "size", filters: ["amqp._.size"], revision: 1, queueId: 1 });
+    const { js } = (await start()).opened;
+    await js.createConsumer({ queue: "size", filters: ["amqp._.size"], revision: 1, queueId: 1 });
     const outcomes = new Outcomes();
     const properties = new Uint8Array(100);
-    const most = bus.maxPayload - bus.encodedSize(properties.length);
-    bus.publish("amqp._.size", properties, [new Uint8Array(most)], outcomes, 1);
-    bus.publish("amqp._.size", properties, [new Uint8Array(most + 1)], outcomes, 2);
-    bus.publish("amqp._.size", NONE, [], outcomes, 3);
+    const most = js.maxPayload - js.encodedSize(properties.length);
+    js.publish("amqp._.size", properties, [new Uint8Array(most)], outcomes, 1);
+    js.publish("amqp._.size", properties, [new Uint8Array(most + 1)], outcomes, 2);
+    js.publish("amqp._.size", NONE, [], outcomes, 3);
     await until(() => outcomes.of.size === 3);
     expect(Object.fromEntries(outcomes.of)).toEqual({ 1: "stored", 2: "refused", 3: "stored" });
     // Headers stop at 64 KiB: what would not fit is never within maxPayload.
-    expect(bus.encodedSize(49_000)).toBeLessThan(65_535);
-    expect(bus.encodedSize(49_200)).toBe(Number.POSITIVE_INFINITY);
-    bus.publish("amqp._.size", new Uint8Array(49_000), [], outcomes, 4);
+    expect(js.encodedSize(49_000)).toBeLessThan(65_535);
+    expect(js.encodedSize(49_200)).toBe(Number.POSITIVE_INFINITY);
+    js.publish("amqp._.size", new Uint8Array(49_000), [], outcomes, 4);
     await until(() => outcomes.of.has(4));
     expect(outcomes.of.get(4)).toBe("stored");
   });
 
   it("says full, refuses, and takes again when there is room", async () => {
-    const { bus, told } = (await start({ maxBytes: 4 * MIB })).opened;
-    await bus.createConsumer({ queue: "full", filters: ["amqp._.full"], revision: 1, queueId: 1 });
+    const { js, told } = (await start({ maxBytes: 4 * MIB })).opened;
+    await js.createConsumer({ queue: "full", filters: ["amqp._.full"], revision: 1, queueId: 1 });
     const outcomes = new Outcomes();
-    for (let i = 0; i < 100; i++) bus.publish("amqp._.full", NONE, [new Uint8Array(100_000)], outcomes, i);
+    for (let i = 0; i < 100; i++) js.publish("amqp._.full", NONE, [new Uint8Array(100_000)], outcomes, i);
     await until(() => outcomes.of.size === 100);
     const stored = outcomes.count("stored");
     expect(stored).toBeGreaterThan(30);
@@ -106,27 +108,27 @@ describe("publishes", () => {
     await sleep(600);
     expect(told.events).not.toContain("full false");
     const sink = new Pulled();
-    const line = bus.openPull("full", sink);
-    sink.onMessage = (message) => bus.settle(message.ackSubject, "ack");
+    const line = js.openPull("full", sink);
+    sink.onMessage = (message) => js.settle(message.ackSubject, "ack");
     line.request(stored, true);
     await until(() => sink.messages.length === stored);
-    await bus.trim(await bus.lastSequence(), () => undefined);
+    await js.trim(await js.lastSequence(), () => undefined);
     await until(() => told.events.includes("full false"));
     await line.drain();
     const again = new Outcomes();
-    bus.publish("amqp._.full", NONE, [new Uint8Array(100_000)], again, 1);
+    js.publish("amqp._.full", NONE, [new Uint8Array(100_000)], again, 1);
     await until(() => again.of.size === 1);
     expect(again.of.get(1)).toBe("stored");
   });
 
   it("answers everything through kill -9: unknown or stored, held ones in order after", async () => {
     const { server, opened } = await start();
-    const { bus, told } = opened;
-    await bus.createConsumer({ queue: "kill", filters: ["amqp._.kill"], revision: 1, queueId: 1 });
+    const { js, told } = opened;
+    await js.createConsumer({ queue: "kill", filters: ["amqp._.kill"], revision: 1, queueId: 1 });
     const outcomes = new Outcomes();
     let next = 0;
     const publish = (count: number): void => {
-      for (let i = 0; i < count; i++) bus.publish("amqp._.kill", NONE, [bytes(String(next))], outcomes, next++);
+      for (let i = 0; i < count; i++) js.publish("amqp._.kill", NONE, [bytes(String(next))], outcomes, next++);
     };
     publish(3_000);
     await until(() => outcomes.of.size > 500);
@@ -136,23 +138,23 @@ describe("publishes", () => {
     await killed;
     await publishingLost(opened);
     expect(told.events).toContain("away");
-    expect(bus.isConnected).toBe(false);
-    expect(bus.hasCapacity).toBe(false);
+    expect(js.isConnected).toBe(false);
+    expect(js.hasCapacity).toBe(false);
     // Everything that was in flight is answered by now; what comes next is held.
     const answered = outcomes.of.size;
     const firstHeld = next;
     publish(500);
     await sleep(300);
     expect(outcomes.of.size).toBe(answered);
-    await server.run();
+    await server.restart();
     await until(() => outcomes.of.size === next);
     await until(() => told.events.includes("back true"));
-    expect(bus.isConnected).toBe(true);
+    expect(js.isConnected).toBe(true);
     expect(outcomes.twice).toBe(0);
     for (let tag = firstHeld; tag < next; tag++) expect(outcomes.of.get(tag)).toBe("stored");
     expect(outcomes.count("refused")).toBe(0);
     // Stored means stored, and the order is the order of the calls.
-    const total = await stored(bus);
+    const total = await stored(js);
     const read = await readAll("kill", total);
     expect(read).toEqual([...read].sort((a, b) => a - b));
     expect(new Set(read).size).toBe(read.length);
@@ -162,14 +164,14 @@ describe("publishes", () => {
 
   it("keeps pulls, settlements and requests going through a restart", async () => {
     const { server, opened } = await start();
-    const { bus, told } = opened;
-    await bus.createConsumer({ queue: "on", filters: ["amqp._.on"], revision: 1, queueId: 1 });
-    await fill(bus, "amqp._.on", 10);
+    const { js, told } = opened;
+    await js.createConsumer({ queue: "on", filters: ["amqp._.on"], revision: 1, queueId: 1 });
+    await fill(js, "amqp._.on", 10);
     const sink = new Pulled();
-    const line = bus.openPull("on", sink);
+    const line = js.openPull("on", sink);
     line.request(20, true);
     await until(() => sink.messages.length === 10);
-    // The bus writes a cursor's state about ten times a second: what it delivered just before would be new to it.
+    // NATS writes a cursor's state about ten times a second: what it delivered just before would be new to it.
     await sleep(500);
     await server.kill();
     await until(() => told.events.includes("away"));
@@ -177,94 +179,95 @@ describe("publishes", () => {
     expect(sink.ends.every((end) => end.why === "lost")).toBe(true);
     expect(sink.ends.reduce((sum, end) => sum + end.missing, 0)).toBeLessThanOrEqual(10);
     // While it is away: settlements are kept, asks and requests wait.
-    for (const message of sink.messages) bus.settle(message.ackSubject, "ack");
+    for (const message of sink.messages) js.settle(message.ackSubject, "ack");
     line.request(5, true);
-    const state = bus.consumerState("on");
+    const state = js.consumerState("on");
     await sleep(200);
-    await server.run();
+    await server.restart();
     await state;
     await until(() => told.events.some((event) => event.startsWith("back")));
-    await bus.settled("on");
-    expect(await bus.consumerState("on")).toMatchObject({ ackPending: 0, pending: 0 });
-    await fill(bus, "amqp._.on", 5);
+    await js.settled("on");
+    expect(await js.consumerState("on")).toMatchObject({ ackPending: 0, pending: 0 });
+    await fill(js, "amqp._.on", 5);
     await until(() => sink.messages.length === 15);
     await line.drain();
   });
 
   it("holds what the log has no leader for, and stores it in order afterwards", async () => {
     const { opened } = await start();
-    const { bus, told, delivering } = opened;
-    await bus.createConsumer({ queue: "lead", filters: ["amqp._.lead"], revision: 1, queueId: 1 });
+    const { js, told, delivering } = opened;
+    await js.createConsumer({ queue: "lead", filters: ["amqp._.lead"], revision: 1, queueId: 1 });
     const config = (await delivering.request("$JS.API.STREAM.INFO.AMQP")).json<{ config: object }>().config;
-    await fill(bus, "amqp._.lead", 3);
+    await fill(js, "amqp._.lead", 3);
     // No stream takes these subjects for a while: the server answers 503, as it does without a leader.
     const moved = { ...config, subjects: ["elsewhere.>"] };
     await delivering.request("$JS.API.STREAM.UPDATE.AMQP", JSON.stringify(moved));
     const outcomes = new Outcomes();
-    for (let i = 3; i < 1_000; i++) bus.publish("amqp._.lead", NONE, [bytes(String(i))], outcomes, i);
+    for (let i = 3; i < 1_000; i++) js.publish("amqp._.lead", NONE, [bytes(String(i))], outcomes, i);
     await until(() => told.events.includes("stalled true"));
-    expect(bus.hasCapacity).toBe(false);
-    for (let i = 1_000; i < 1_500; i++) bus.publish("amqp._.lead", NONE, [bytes(String(i))], outcomes, i);
+    expect(js.hasCapacity).toBe(false);
+    for (let i = 1_000; i < 1_500; i++) js.publish("amqp._.lead", NONE, [bytes(String(i))], outcomes, i);
     await sleep(1_500);
     expect(outcomes.of.size).toBe(0);
     await delivering.request("$JS.API.STREAM.UPDATE.AMQP", JSON.stringify(config));
     await until(() => outcomes.of.size === 1_497);
     expect(outcomes.count("stored")).toBe(1_497);
     expect(told.events.filter((event) => event.startsWith("stalled"))).toEqual(["stalled true", "stalled false"]);
-    await until(() => bus.hasCapacity);
+    await until(() => js.hasCapacity);
     const read = await readAll("lead", 1_500);
     expect(read).toEqual(read.map((_, i) => i));
   });
 
-  it("refuses what no leader took within the bus timeout, then lets publishers try again", async () => {
+  it("refuses what no leader took within NATS timeout, then lets publishers try again", async () => {
     const { opened } = await start({ natsTimeout: 1_500 });
-    const { bus, told, delivering } = opened;
+    const { js, told, delivering } = opened;
     const config = (await delivering.request("$JS.API.STREAM.INFO.AMQP")).json<{ config: object }>().config;
     await delivering.request("$JS.API.STREAM.UPDATE.AMQP", JSON.stringify({ ...config, subjects: ["elsewhere.>"] }));
     const outcomes = new Outcomes();
-    for (let i = 0; i < 10; i++) bus.publish("amqp._.x", NONE, [], outcomes, i);
+    for (let i = 0; i < 10; i++) js.publish("amqp._.x", NONE, [], outcomes, i);
     const since = ownTime();
     await until(() => outcomes.count("refused") === 10);
     expect(ownTime() - since).toBeLessThan(DEFAULT_BUS_TIMEOUT);
-    await until(() => bus.hasCapacity);
+    await until(() => js.hasCapacity);
     expect(told.events).toEqual(["stalled true", "stalled false", "room"]);
     await delivering.request("$JS.API.STREAM.UPDATE.AMQP", JSON.stringify(config));
-    bus.publish("amqp._.x", NONE, [], outcomes, 10);
+    js.publish("amqp._.x", NONE, [], outcomes, 10);
     await until(() => outcomes.of.size === 11);
     expect(outcomes.of.get(10)).toBe("stored");
   });
 
   it("serves in a JetStream domain", async () => {
-    const { bus } = (await start({ domain: "hub" }, "hub")).opened;
-    await bus.createConsumer({ queue: "domain", filters: ["amqp._.domain"], revision: 1, queueId: 1 });
-    await fill(bus, "amqp._.domain", 3);
+    const { js } = (await start({ domain: "hub" }, "hub")).opened;
+    await js.createConsumer({ queue: "domain", filters: ["amqp._.domain"], revision: 1, queueId: 1 });
+    await fill(js, "amqp._.domain", 3);
     expect(await readAll("domain", 3)).toEqual([0, 1, 2]);
-    await bus.settled("domain");
-    expect(await bus.consumerState("domain")).toMatchObject({ ackPending: 3 });
+    await js.settled("domain");
+    expect(await js.consumerState("domain")).toMatchObject({ ackPending: 3 });
   });
 
-  it("refuses what it held when the bus timeout is over", async () => {
+  it("refuses what it held when NATS timeout is over", async () => {
     const { server, opened } = await start({ natsTimeout: 1_500 });
-    const { bus } = opened;
+    const { js } = opened;
     await server.kill();
     await publishingLost(opened);
     const outcomes = new Outcomes();
-    for (let i = 0; i < 10; i++) bus.publish("amqp._.x", NONE, [], outcomes, i);
+    for (let i = 0; i < 10; i++) js.publish("amqp._.x", NONE, [], outcomes, i);
     const since = ownTime();
-    await expect(bus.lastSequence()).rejects.toMatchObject({ name: "BusError" });
+    await expect(js.lastSequence()).rejects.toMatchObject({ name: "BusError" });
     await until(() => outcomes.of.size === 10);
     expect(ownTime() - since).toBeLessThan(DEFAULT_BUS_TIMEOUT);
     expect(outcomes.count("refused")).toBe(10);
   });
 
-  it("answers unknown what the bus never answers", async () => {
+  it("answers unknown what NATS never answers", async () => {
     const { server, opened } = await start({ natsTimeout: 1_000 });
-    const { bus } = opened;
+    const { js } = opened;
     const outcomes = new Outcomes();
+    needs("POSIX signals");
     server.freeze();
     await sleep(100); // the signal takes a moment to reach every thread of a busy machine
     const since = ownTime();
-    bus.publish("amqp._.x", NONE, [], outcomes, 1);
+    js.publish("amqp._.x", NONE, [], outcomes, 1);
     await until(() => outcomes.of.size === 1);
     server.thaw();
     expect(ownTime() - since).toBeLessThan(DEFAULT_BUS_TIMEOUT);

@@ -1,7 +1,7 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
-import { NatsServer } from "../../../topology/test/nats-server.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../src/core/host/health.ts";
 import { Requests } from "../../src/nats/api/api.ts";
 import { unguarded } from "../../src/nats/connection/connection.ts";
@@ -15,14 +15,14 @@ const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 const message = { subject: "amqp.x", properties: new Uint8Array(2), body: [] };
 
 async function open() {
-  const server = await NatsServer.start();
+  const server = await startNats();
   onTestFinished(() => server.stop());
   const [publishing, delivering] = [await server.connect(), await server.connect()];
   const errors: Error[] = [];
   const connection = unguarded(publishing);
   const common = { stream: "AMQP", domain: undefined, log };
   const rollback = new RollbackGuard({ ...common, connection, rolledBack: (error) => errors.push(error) });
-  const bus = await openJetStream({
+  const js = await openJetStream({
     ...common,
     publishing,
     delivering,
@@ -30,19 +30,19 @@ async function open() {
     listener: new Health(log, 30_000),
     rollback,
   });
-  onTestFinished(() => bus.close());
+  onTestFinished(() => js.close());
   const single = () =>
     new Promise((resolve) =>
-      bus.publish(message.subject, message.properties, [], { published: (_, outcome) => resolve(outcome) }, 0),
+      js.publish(message.subject, message.properties, [], { published: (_, outcome) => resolve(outcome) }, 0),
     );
-  const batch = () => bus.publishAll([message, message]);
+  const batch = () => js.publishAll([message, message]);
   const { streams } = await jetstreamManager(publishing);
   const loseAll = async () => {
     const { config } = await streams.info("AMQP");
     await streams.delete("AMQP");
     await streams.add(config);
   };
-  return { bus, rollback, connection, errors, single, batch, loseAll };
+  return { js, rollback, connection, errors, single, batch, loseAll };
 }
 
 test.each(["single", "batch"] as const)("a %s publish on a reused sequence is not confirmed", async (kind) => {
@@ -51,13 +51,13 @@ test.each(["single", "batch"] as const)("a %s publish on a reused sequence is no
   await site.loseAll();
   expect(await site[kind]()).toBe("unknown");
   expect(site.errors).toMatchObject([{ name: "StorageRolledBack" }]);
-  expect(site.bus.isConnected).toBe(false);
+  expect(site.js.isConnected).toBe(false);
 });
 
 test("a rollback is found after other publishers have refilled the stream", async () => {
-  const { bus, rollback, connection, errors, single, loseAll } = await open();
+  const { js, rollback, connection, errors, single, loseAll } = await open();
   await single();
-  const time = (await bus.publishedAt(1)) ?? 0;
+  const time = (await js.publishedAt(1)) ?? 0;
   rollback.sawMessage({ sequence: 1, time });
   expect(await rollback.check(connection)).toBe(true);
   await loseAll();

@@ -10,7 +10,7 @@ import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/dead
 import { Lines } from "../nats/harness.ts";
 
 function messageOf(headers: PlainTable = {}, more = {}) {
-  const properties = encodeProperties({ headers: fromPlain(headers), ...more });
+  const properties: Uint8Array = encodeProperties({ headers: fromPlain(headers), ...more });
   const content = {
     properties,
     format: "amqp-0-9-1",

@@ -1,6 +1,6 @@
 // Policies against arguments: every key, for every type of queue, and the changes that a virtual host accepts.
 import { fromPlain } from "@amqp/codec";
-import type { Policy, Queue, Settings } from "@amqp/topology";
+import type { Policy, Queue } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
 import { queueArguments } from "../../src/arguments/arguments.ts";
 import { parseAge } from "../../src/core/policies/age.ts";
@@ -26,7 +26,7 @@ function declare(type: string, args: Table) {
 
 function effective(type: string, args: Table, own?: Table, operator?: Table) {
   const [policies, operatorPolicies] = [own, operator].map((each) => (each ? [policyOf(each)] : []));
-  return effectiveOfQueue(declare(type, args), { policies, operatorPolicies } as Settings).policy ?? {};
+  return effectiveOfQueue(declare(type, args), { policies, operatorPolicies } as never).policy ?? {};
 }
 
 describe.each([

@@ -186,7 +186,10 @@ describe("reject-publish", () => {
     for (const bytes of sizes) {
       const load = { messages: 1, bytes };
       let [fits, waits] = [admission.fits(load, ++arrivals), ""];
-      for (; fits instanceof Promise; waits += "?") fits = await fits.then(() => admission.fits(load, arrivals));
+      for (; fits instanceof Promise; waits += "?") {
+        await fits;
+        fits = admission.fits(load, arrivals);
+      }
       if (fits) admission.admit(load);
       if (fits) Object.assign(room, { messages: room.messages - 1, bytes: room.bytes - bytes });
       answers.push(`${waits}${fits ? "ack" : "nack"}`);

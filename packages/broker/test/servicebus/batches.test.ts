@@ -1,12 +1,14 @@
 // Messages that are stored together, on a nats-server that is stopped and killed while it does so.
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it } from "vitest";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { needs } from "../../../../e2e/harness/platform.ts";
 import { isUnanswered } from "../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
 import { confirmRefusal, readPubAck } from "../../src/servicebus/nats/refusals.ts";
 import { Store } from "../../src/servicebus/nats/store.ts";
-import { bytes, Lines, NatsServer, Outcomes, text, until } from "../nats/harness.ts";
+import { bytes, Lines, Outcomes, text, until } from "../nats/harness.ts";
 
 let server: NatsServer;
 let connections: readonly NatsConnection[];
@@ -16,7 +18,7 @@ let log: Lines;
 beforeEach(() => open());
 
 async function open(limits = ""): Promise<void> {
-  server = await NatsServer.start("", "", limits);
+  server = await startNats({ conf: `max_payload: 8MB\njetstream { ${limits} }` });
   const [publishing, delivering] = [await server.connect(), await server.connect()];
   connections = [publishing, delivering];
   log = new Lines();
@@ -54,6 +56,7 @@ async function stored(): Promise<string> {
 }
 
 it("answers each where the server is killed, and stores later what clients had sent meanwhile", async () => {
+  needs("POSIX signals");
   server.freeze();
   const sent = append("a", "b");
   await new Promise((resolve) => setTimeout(resolve, 50));
@@ -67,7 +70,7 @@ it("answers each where the server is killed, and stores later what clients had s
   await server.kill();
   await told;
   const late = append("h", "i");
-  await server.run();
+  await server.restart();
   expect(await Promise.all([...waiting, late])).toEqual([2, 3, 5, 7]);
   expect(await stored()).toBe("c d e f g h i");
 });
@@ -81,7 +84,7 @@ it("stores nothing that was decided under a lock until it knows whether the serv
     wasTold = true;
   };
   await server.kill();
-  await server.run();
+  await server.restart();
   await slow.append([toMessage("sent")], { mayWait: true });
   expect(wasTold).toBe(false);
   for (const messages of [[toMessage("never")], [toMessage("never"), toMessage("never")]]) {
@@ -95,6 +98,7 @@ it("stores nothing that was decided under a lock until it knows whether the serv
 });
 
 it("answers each where the server stands still for a while", async () => {
+  needs("POSIX signals");
   server.freeze();
   const all = [append("a", "b"), append("c", "d")];
   await new Promise((resolve) => setTimeout(resolve, 500));
@@ -103,6 +107,7 @@ it("answers each where the server stands still for a while", async () => {
 });
 
 it("stores nothing whose lock has ended while it waited for others", async () => {
+  needs("POSIX signals");
   server.freeze();
   const first = append("a", "b");
   await new Promise((resolve) => setTimeout(resolve, 50));
@@ -116,6 +121,7 @@ it("stores nothing whose lock has ended while it waited for others", async () =>
 });
 
 it("answers each where the store is closed", async () => {
+  needs("POSIX signals");
   server.freeze();
   const sent = append("a", "b");
   await new Promise((resolve) => setTimeout(resolve, 50));

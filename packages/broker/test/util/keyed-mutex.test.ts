@@ -85,7 +85,7 @@ test("a task between two joined items keeps them apart", async () => {
 test("a joiner that fails fails each of its items, and the lane goes on", async () => {
   const lanes = new KeyedMutex();
   const joiner = async (): Promise<readonly never[]> => {
-    throw new Error("no bus");
+    throw new Error("no NATS");
   };
   const failed = await Promise.allSettled([lanes.batch("q", 1, joiner), lanes.batch("q", 2, joiner)]);
   expect(failed.every(({ status }) => status === "rejected")).toBe(true);

@@ -66,7 +66,7 @@ describe("Confirms", () => {
     expect(notStored).toEqual(["full"]);
   });
 
-  it("answers what is outstanding as not stored when it is given up, and ignores the bus afterwards", () => {
+  it("answers what is outstanding as not stored when it is given up, and ignores NATS afterwards", () => {
     const { confirms, confirmed } = recorded();
     confirms.select();
     const numbers = [confirms.open(), confirms.open(), confirms.open()];
@@ -102,7 +102,7 @@ describe("Confirms", () => {
     expect(confirms.outstanding).toBe(1);
   });
 
-  it("what the bus does not permit is nacked, in its turn, and told with its subject", () => {
+  it("what NATS does not permit is nacked, in its turn, and told with its subject", () => {
     const { confirms, confirmed, notStored, denied } = recorded();
     confirms.select();
     const [first, second] = [confirms.open(), confirms.open()];

@@ -1,21 +1,21 @@
-/** What is done behind a client's back is done in the end, also where the bus refuses it at first. */
+/** What is done behind a client's back is done in the end, also where NATS refuses it at first. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { ConsumerSpec, ConsumerState, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { stored } from "../../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
 
 let server: NatsServer;
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
 test("a cursor whose narrowing failed is narrowed later", async () => {
   let failures = 0;
-  const refusing = (bus: JetStream): JetStream =>
-    new Proxy(bus, {
+  const refusing = (js: JetStream): JetStream =>
+    new Proxy(js, {
       get: (target, name) => {
         const member: unknown = Reflect.get(target, name, target);
         if (typeof member !== "function") return member;
@@ -23,11 +23,11 @@ test("a cursor whose narrowing failed is narrowed later", async () => {
         return (spec: ConsumerSpec): unknown => {
           if (failures === 0) return member.call(target, spec);
           failures--;
-          return Promise.reject(new Error("the bus refuses"));
+          return Promise.reject(new Error("NATS refuses"));
         };
       },
     });
-  const { broker, bus, close } = await openRig(server.url, { bus: refusing });
+  const { broker, js, close } = await openRig(server.url, { js: refusing });
   const session = broker.openClient();
   const binding = { queue: "q", exchange: "x", key: "k", arguments: "" };
   await broker.declareExchange(exchangeSpec("x", "topic"));
@@ -36,20 +36,20 @@ test("a cursor whose narrowing failed is narrowed later", async () => {
   failures = 2;
   expect(await broker.unbind(session, binding)).toBeUndefined();
   await expect.poll(() => failures).toBe(0);
-  const filters = async (): Promise<readonly string[] | undefined> => (await bus.consumerState("q"))?.filters;
+  const filters = async (): Promise<readonly string[] | undefined> => (await js.consumerState("q"))?.filters;
   await expect.poll(filters).toEqual(["amqp._.q"]);
   await publish(broker, "x", "k", "nobody's");
   expect(await drain(broker, session, "q")).toEqual([]);
-  await expect.poll(() => stored(bus), { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => stored(js), { timeout: 10_000 }).toBe(0);
   await broker.deleteQueue(session, "q", { ifUnused: false, ifEmpty: false });
   await close();
 });
 
 // On a cluster a cursor's leader may have heard less of the log than was confirmed; in a tenant's namespace as anywhere.
-test.each(["amqp", "amqp.@acme"])("what the bus does not count yet is not narrowed away below %s", async (root) => {
+test.each(["amqp", "amqp.@acme"])("what NATS does not count yet is not narrowed away below %s", async (root) => {
   let isBehind = false;
-  const lagging = (bus: JetStream): JetStream =>
-    new Proxy(bus, {
+  const lagging = (js: JetStream): JetStream =>
+    new Proxy(js, {
       get: (target, name) => {
         const member: unknown = Reflect.get(target, name, target);
         if (typeof member !== "function") return member;
@@ -60,7 +60,7 @@ test.each(["amqp", "amqp.@acme"])("what the bus does not count yet is not narrow
         };
       },
     });
-  const { broker, close } = await openRig(server.url, { root, bus: lagging });
+  const { broker, close } = await openRig(server.url, { root, js: lagging });
   const session = broker.openClient();
   const binding = { queue: "late", exchange: "late", key: "k", arguments: "" };
   await broker.declareExchange(exchangeSpec("late", "topic"));
@@ -80,11 +80,11 @@ test.each(["amqp", "amqp.@acme"])("what the bus does not count yet is not narrow
 
 // On a cluster a deletion that NATS did not answer may be done after the queue was declared again.
 test("a queue whose consumer was deleted behind its back can be bound, and gets what is published then", async () => {
-  const { broker, bus, close } = await openRig(server.url);
+  const { broker, js, close } = await openRig(server.url);
   const session = broker.openClient();
   await broker.declareExchange(exchangeSpec("again", "topic"));
   await broker.declareQueue(session, queueSpec("again"));
-  await bus.deleteConsumer("again");
+  await js.deleteConsumer("again");
   const binding = { queue: "again", exchange: "again", key: "k", arguments: "" };
   expect(await broker.bind(session, [binding])).toEqual({ done: 1 });
   await publish(broker, "again", "k", "by its binding");

@@ -1,15 +1,15 @@
 // A replica that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
 import { expect, onTestFinished, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../../../src/core/ports/jetstream.ts";
 import { openRig, queueSpec } from "../rig.ts";
 
 test("a deletion does not hold the queue's mutex while it waits for the owner's count", async () => {
-  const server = await NatsServer.start();
+  const server = await startNats();
   const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let isSlow = false;
-  const slowCount = (bus: JetStream): JetStream =>
-    new Proxy(bus, {
+  const slowCount = (js: JetStream): JetStream =>
+    new Proxy(js, {
       get: (target, name) => {
         const member: unknown = Reflect.get(target, name, target);
         if (name !== "lastSequence" || !isSlow) return typeof member === "function" ? member.bind(target) : member;
@@ -18,7 +18,7 @@ test("a deletion does not hold the queue's mutex while it waits for the owner's 
         return () => released.promise.then(() => target.lastSequence());
       },
     });
-  const rig = await openRig(server.url, { bus: slowCount });
+  const rig = await openRig(server.url, { js: slowCount });
   onTestFinished(async () => {
     released.resolve();
     await rig.close();

@@ -1,6 +1,6 @@
 /** Many bindings of one queue, made one after the other: its consumer gets too much for a while, and the queue never does. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
 const KEYS: readonly string[] = Array.from({ length: 150 }, (_, number) => `key-${number}`);
@@ -9,7 +9,7 @@ let server: NatsServer;
 let rig: Rig;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
   rig = await openRig(server.url);
 });
 afterAll(async () => {
@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 test("the queue gets what is bound, from each bind on, and its consumer has its own filters in the end", async () => {
-  const { broker, bus } = rig;
+  const { broker, js } = rig;
   const session = broker.openClient();
   await broker.declareExchange(exchangeSpec("x", "topic"));
   await broker.declareQueue(session, queueSpec("q"));
@@ -30,6 +30,6 @@ test("the queue gets what is bound, from each bind on, and its consumer has its 
   const taker = await Taker.on(broker, session, "q", KEYS.length);
   const texts = (): string[] => taker.deliveries.map(({ body }) => Buffer.from(body).toString());
   await expect.poll(texts, { timeout: 20_000 }).toEqual(KEYS.map((_, place) => `${place}`));
-  const filters = async (): Promise<number | undefined> => (await bus.consumerState("q"))?.filters.length;
+  const filters = async (): Promise<number | undefined> => (await js.consumerState("q"))?.filters.length;
   await expect.poll(filters, { timeout: 20_000 }).toBe(KEYS.length + 1);
 });

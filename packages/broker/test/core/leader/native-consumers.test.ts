@@ -1,13 +1,13 @@
 /** A durable consumer of a NATS client is no queue, and is not deleted to make one. */
 import { jetstreamManager } from "@nats-io/jetstream";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { openRig, queueSpec } from "../rig.ts";
 
 const NAME = "reports";
 let server: NatsServer;
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 

@@ -1,7 +1,7 @@
 /** What is looked for after an election's time, and deleted: consumers that NATS made for an earlier leader, and no others. */
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { ConsumerState, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { openRig } from "../rig.ts";
 
@@ -9,13 +9,13 @@ const READER = "reports";
 const ORPHAN = "orphan";
 
 test("a NATS client's consumer that has no leader then is left alone", async () => {
-  const server = await NatsServer.start();
+  const server = await startNats();
   let reads = 0;
-  const { bus, close } = await openRig(server.url, { bus: (bus) => leaderless(bus, () => reads++) });
+  const { js, close } = await openRig(server.url, { js: (js) => leaderless(js, () => reads++) });
   const { consumers } = await jetstreamManager(await server.connect());
   await consumers.add("AMQP", { durable_name: READER, ack_policy: "explicit" });
-  await bus.createConsumer({ queue: ORPHAN, filters: ["amqp._.orphan"], revision: 1, queueId: 1 });
-  await expect.poll(() => bus.consumerState(ORPHAN), { timeout: 60_000 }).toBeUndefined();
+  await js.createConsumer({ queue: ORPHAN, filters: ["amqp._.orphan"], revision: 1, queueId: 1 });
+  await expect.poll(() => js.consumerState(ORPHAN), { timeout: 60_000 }).toBeUndefined();
   expect(reads).toBeGreaterThan(0);
   await new Promise((resolve) => setTimeout(resolve, 1_000));
   await expect(consumers.info("AMQP", READER)).resolves.toMatchObject({ name: READER });
@@ -24,8 +24,8 @@ test("a NATS client's consumer that has no leader then is left alone", async () 
 }, 90_000);
 
 /** Lists the reader as one that does not answer, of which only the name is known. */
-function leaderless(bus: JetStream, read: () => void): JetStream {
-  return new Proxy(bus, {
+function leaderless(js: JetStream, read: () => void): JetStream {
+  return new Proxy(js, {
     get: (target, name) => {
       const member: unknown = Reflect.get(target, name, target);
       if (typeof member !== "function") return member;

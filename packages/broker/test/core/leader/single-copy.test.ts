@@ -3,7 +3,7 @@
  * one of several here; e2e/faults/cluster kills real ones.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { ConsumerSpec, JetStream } from "../../../src/core/ports/jetstream.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 import { eventually } from "../whole.ts";
@@ -15,14 +15,14 @@ let run: string | undefined;
 let single: string[];
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterEach(() => rig.close());
 afterAll(() => server.stop());
 
-/** The bus as if several servers kept the stream. */
-function several(bus: JetStream): JetStream {
-  return new Proxy(bus, {
+/** NATS as if several servers kept the stream. */
+function several(js: JetStream): JetStream {
+  return new Proxy(js, {
     get: (target, name) => {
       const member: unknown = Reflect.get(target, name, target);
       if (name === "askServers")
@@ -42,7 +42,7 @@ function several(bus: JetStream): JetStream {
 async function open(present: string | undefined): Promise<void> {
   run = present;
   single = [];
-  rig = await openRig(server.url, { bus: several });
+  rig = await openRig(server.url, { js: several });
 }
 
 describe("of several servers", () => {

@@ -5,8 +5,8 @@
  */
 import { describe, type ExpectStatic, test, vi } from "vitest";
 import { isFullRun } from "../../../../../e2e/harness/full-run.ts";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
 import type { Client } from "../../../src/core/ports/virtual-host.ts";
 import { stored } from "../../nats/stored.ts";
@@ -93,7 +93,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
     before: async (broker, session) => {
       await bound(broker, session);
       for (const name of ["q", "r"]) await drain(broker, session, name);
-      // What was acknowledged is so on the bus once it is counted: the filter may go at once.
+      // What was acknowledged is so on NATS once it is counted: the filter may go at once.
       await broker.checkQueue(session, "q");
     },
     change: (broker, session) => broker.unbind(session, binding("k")),
@@ -183,7 +183,7 @@ const STALL = 10_000;
 
 /** The change with a leader that lives; resolves to its writes. */
 async function writesOf({ before, change }: Change, expect: ExpectStatic): Promise<readonly string[]> {
-  const server = await NatsServer.start();
+  const server = await startNats();
   const mortality = new Mortality();
   const rig = await openRig(server.url, mortality);
   const session = rig.broker.openClient();
@@ -209,7 +209,7 @@ async function dying(
   lives: readonly number[],
   expect: ExpectStatic,
 ): Promise<void> {
-  const server = await NatsServer.start();
+  const server = await startNats();
   const mortalities = lives.map(() => new Mortality());
   const rigs: Rig[] = [];
   for (const mortality of mortalities) rigs.push(await openRig(server.url, mortality));
@@ -229,19 +229,19 @@ async function dying(
       await rig.drop();
     }
     heir ??= await openRig(server.url);
-    const { broker, bus } = heir;
+    const { broker, js } = heir;
     const own = broker.openClient();
     const since = ownTime();
     expect(await change(broker, own)).toEqual(again);
     expect(ownTime() - since).toBeLessThan(STALL);
     await whole(server.url, heir, expect);
     await after(broker, own, expect);
-    await eventually(expect, () => stored(bus), 0);
+    await eventually(expect, () => stored(js), 0);
     await whole(server.url, heir, expect);
     for (const name of NAMES.queues) await broker.deleteQueue(own, name, unused);
     for (const name of NAMES.exchanges) await broker.deleteExchange(name, { ifUnused: false });
     // Behind the answers.
-    await eventually(expect, () => bus.queueConsumers(), []);
+    await eventually(expect, () => js.queueConsumers(), []);
     await whole(server.url, heir, expect);
   } finally {
     await heir?.close();
@@ -251,7 +251,7 @@ async function dying(
 
 /** The change with a leader that is cut off after so many writes until another one leads, and then goes on. */
 async function cutOff({ before, change, again, after }: Change, writes: number, expect: ExpectStatic): Promise<void> {
-  const server = await NatsServer.start();
+  const server = await startNats();
   const mortality = new Mortality();
   const rigs = [await openRig(server.url, mortality), await openRig(server.url)];
   try {
@@ -271,7 +271,7 @@ async function cutOff({ before, change, again, after }: Change, writes: number, 
     for (const { broker } of rigs) expect(await broker.checkExchange("none")).toMatchObject({ code: 404 });
     await whole(server.url, rigs[1] as Rig, expect);
     await after(leader, session, expect);
-    await eventually(expect, async () => (rigs[1] === undefined ? undefined : await stored(rigs[1].bus)), 0);
+    await eventually(expect, async () => (rigs[1] === undefined ? undefined : await stored(rigs[1].js)), 0);
     await whole(server.url, rigs[1] as Rig, expect);
   } finally {
     for (const rig of rigs) await rig.close();

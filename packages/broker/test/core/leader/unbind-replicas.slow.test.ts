@@ -51,21 +51,21 @@ describe("nothing that was published after unbind-ok enters", () => {
 describe("an undoing that was left in the middle", () => {
   beforeEach(stage.close);
 
-  test("by a bus that failed is finished by who leads, and its auto-delete exchange goes", async () => {
+  test("by a NATS server that failed is finished by who leads, and its auto-delete exchange goes", async () => {
     let ends = 0;
     let fails = false;
-    const failing = (bus: JetStream): JetStream =>
-      before(bus, "lastSequence", async () => {
+    const failing = (js: JetStream): JetStream =>
+      before(js, "lastSequence", async () => {
         // The first is the least end, the second the end.
-        if (fails && ++ends === 2) throw new Error("the bus refuses");
+        if (fails && ++ends === 2) throw new Error("NATS refuses");
       });
-    const [broker, session] = await stage.replica({ bus: failing });
+    const [broker, session] = await stage.replica({ js: failing });
     await bound(broker, session);
     await broker.declareExchange(exchangeSpec("y", "fanout", { autoDelete: true }));
     await broker.bind(session, [{ ...ON_K, exchange: "y", key: "" }]);
     const taker = await Taker.on(broker, session, "q");
     fails = true;
-    await expect(broker.unbind(session, { ...ON_K, exchange: "y", key: "" })).rejects.toThrow("the bus refuses");
+    await expect(broker.unbind(session, { ...ON_K, exchange: "y", key: "" })).rejects.toThrow("NATS refuses");
     await eventually(expect, async () => (await broker.checkExchange("y"))?.code, 404);
     await publish(broker, "x", "k", "one");
     await soon(() => textsOf(taker)).toEqual(["one"]);
@@ -76,16 +76,16 @@ describe("an undoing that was left in the middle", () => {
   test("is taken up by whoever unbinds it again, and by whoever binds it again", async () => {
     let isBroken = false;
     let isBlocked = false;
-    const blocked = (bus: JetStream): JetStream =>
-      before(bus, "lastSequence", async () => {
-        if (isBroken) throw new Error("the bus refuses");
+    const blocked = (js: JetStream): JetStream =>
+      before(js, "lastSequence", async () => {
+        if (isBroken) throw new Error("NATS refuses");
         isBroken = isBlocked;
       });
-    const [broker, session] = await stage.replica({ bus: blocked });
+    const [broker, session] = await stage.replica({ js: blocked });
     await bound(broker, session);
     for (const verb of ["bind", "unbind"] as const) {
       isBlocked = true;
-      await expect(broker.unbind(session, ON_K)).rejects.toThrow("the bus refuses");
+      await expect(broker.unbind(session, ON_K)).rejects.toThrow("NATS refuses");
       isBlocked = false;
       isBroken = false;
       await broker[verb](session, verb === "bind" ? ([ON_K] as never) : (ON_K as never));
@@ -118,7 +118,7 @@ describe("an undoing that was left in the middle", () => {
     for (const delivery of taker.deliveries) delivery.settle("complete");
   });
 
-  test("by a leader whose write the bus had kept back is finished by the next one", async () => {
+  test("by a leader whose write NATS had kept back is finished by the next one", async () => {
     const gate = new Gate();
     let isMute = false;
     const first = await openRig(stage.server.url, {
@@ -127,7 +127,7 @@ describe("an undoing that was left in the middle", () => {
         before(gate.bucket(bucket), "refresh", async () => {
           if (isMute) throw new Error("no answer");
         }),
-      bus: (bus) => before(bus, "lastSequence", async () => (isMute ? new Promise<void>(() => undefined) : undefined)),
+      js: (js) => before(js, "lastSequence", async () => (isMute ? new Promise<void>(() => undefined) : undefined)),
     });
     const session = first.broker.openClient();
     await bound(first.broker, session);

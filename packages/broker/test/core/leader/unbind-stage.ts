@@ -1,7 +1,7 @@
-/** Replicas on one bus, and a queue of which a binding is being undone: what the tests of that share. */
+/** Replicas on one NATS server, and a queue of which a binding is being undone: what the tests of that share. */
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
 import type { Client } from "../../../src/core/ports/virtual-host.ts";
 import { isRefusal } from "../../../src/refusals.ts";
@@ -34,18 +34,18 @@ export function setStage(): Stage {
     for (const rig of rigs.splice(0)) await rig.close();
   };
   beforeAll(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
   });
   afterAll(async () => {
     await close();
     await server.stop();
   });
   afterEach(async () => {
-    const { broker, bus } = rigs[0] as Rig;
+    const { broker, js } = rigs[0] as Rig;
     const session = broker.openClient();
     for (const name of ["q", "r"]) await broker.deleteQueue(session, name, { ifUnused: false, ifEmpty: false });
     for (const name of ["x", "y"]) await broker.deleteExchange(name, { ifUnused: false });
-    await eventually(expect, () => stored(bus), 0);
+    await eventually(expect, () => stored(js), 0);
   });
   return {
     get server() {

@@ -191,7 +191,7 @@ describe("with a leader, and a replica that hears of everything late", () => {
       for (const delivery of next.deliveries) delivery.settle("complete");
     });
 
-    test("the bus may go: what waits is handed back, and comes when it is known", async () => {
+    test("NATS may go: what waits is handed back, and comes when it is known", async () => {
       const { end } = await beginToUnbind();
       await publish(broker, "x", "k", "undecided");
       await publish(broker, "x", "l", "behind");
@@ -200,7 +200,7 @@ describe("with a leader, and a replica that hears of everything late", () => {
       await stage.server.restart(100);
       expect(await end()).toBeUndefined();
       await soon(() => textsOf(taker)).toContain("behind");
-      // Where "old" comes again, the bus had lost that it was acknowledged.
+      // Where "old" comes again, NATS had lost that it was acknowledged.
       expect(textsOf(taker).filter((text) => text !== "old")).toEqual(["undecided", "behind"]);
       for (const delivery of taker.deliveries) delivery.settle("complete");
       await stage.expectWhole();

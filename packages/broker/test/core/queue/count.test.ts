@@ -1,4 +1,4 @@
-/** The ready count of a queue on a real bus: exact, and of what lies in an interval alone. */
+/** The ready count of a queue on a real NATS server: exact, and of what lies in an interval alone. */
 import { describe, expect, it } from "vitest";
 import type { Delivery } from "../../../src/core/ports/message.ts";
 import { Client, numberOf, requeue } from "./client.ts";
@@ -99,7 +99,7 @@ describe("ready", () => {
     await stage.site.widen(stage.name, "d", key);
     await stage.site.publish(`amqp.d.${key}`, 10);
     expect(await stage.cursor.ready()).toBe(2);
-    await stage.site.openInterval(stage.name, "d", key, await stage.site.bus.lastSequence());
+    await stage.site.openInterval(stage.name, "d", key, await stage.site.js.lastSequence());
     expect(await stage.cursor.ready()).toBe(2);
     await stage.site.publish(`amqp.d.${key}`, 5);
     expect(await stage.cursor.ready()).toBe(7);
@@ -129,7 +129,7 @@ describe("ready", () => {
     let asked = 0;
     const own = stage.site.cursorOn(
       stage.name,
-      new Proxy(stage.site.bus, {
+      new Proxy(stage.site.js, {
         get: (target, property) => {
           // The first that is asked of a stretch has heard of one message, the second of all, and of more than there is.
           if (property === "count") return async () => (asked++ % 2 === 0 ? 1 : 40);
@@ -146,7 +146,7 @@ describe("ready", () => {
     const key = `${stage.name}-key`;
     await stage.site.widen(stage.name, "d", key);
     await stage.site.publish(`amqp.d.${key}`, 1);
-    await stage.site.openInterval(stage.name, "d", key, await stage.site.bus.lastSequence());
+    await stage.site.openInterval(stage.name, "d", key, await stage.site.js.lastSequence());
     await stage.site.declare(`${stage.name}-far`);
     for (let round = 0; round < 13; round++) await stage.site.publish(`amqp._.${stage.name}-far`, 4_000);
     await stage.site.publish(`amqp.d.${key}`, 1);

@@ -1,4 +1,4 @@
-/** A queue whose bus or whose process dies: what is held stays held, what is nobody's comes back at once. */
+/** A queue whose NATS server or whose process dies: what is held stays held, what is nobody's comes back at once. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import type { JetStream, Pull, PullSink } from "../../../src/core/ports/jetstream.ts";
@@ -8,7 +8,7 @@ import { setStage } from "./stage.ts";
 
 const stage = setStage("crash");
 
-/** The bus writes down the first of what it gives out at once, and what follows only a moment later: so it forgets that. */
+/** NATS writes down the first of what it gives out at once, and what follows only a moment later: so it forgets that. */
 async function oneByOne(client: Client, count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     await stage.publish(1, { first: n });
@@ -18,12 +18,12 @@ async function oneByOne(client: Client, count: number): Promise<void> {
 
 /** A JetStream whose count of unacknowledged messages is off by so many. */
 function miscounting(error: number): JetStream {
-  const { bus } = stage.site;
+  const { js } = stage.site;
   const consumerState = async (queue: string) => {
-    const state = await bus.consumerState(queue);
+    const state = await js.consumerState(queue);
     return state && { ...state, ackPending: state.ackPending + error };
   };
-  return new Proxy(bus, {
+  return new Proxy(js, {
     get: (target, name) => {
       const member: unknown = name === "consumerState" ? consumerState : Reflect.get(target, name, target);
       return typeof member === "function" ? member.bind(target) : member;
@@ -52,13 +52,13 @@ describe("a takeover", () => {
     await stage.publish(1);
     (await stage.take()).settle("complete");
     await stage.publish(2);
-    const below = (await site.bus.lastSequence()) + 1;
+    const below = (await site.js.lastSequence()) + 1;
     for (let first = 0; first < 24; first += 8) {
       await others(1_000);
       await stage.publish(8, { first });
     }
     for (let taken = 0; taken < 26; taken++) await stage.take();
-    await site.bus.purge(subject, below, () => undefined);
+    await site.js.purge(subject, below, () => undefined);
     site.abandon(stage.cursor);
     const next = site.cursor(stage.name);
     for (const number of numbers(24)) {
@@ -144,11 +144,11 @@ describe("a process that died", () => {
   });
 });
 
-describe("a bus that loses what it was asked", () => {
-  /** The real bus, whose next pull is cut off with whatever is under way, as at a change of leader. */
-  function cutting(bus: JetStream): JetStream {
+describe("a NATS server that loses what it was asked", () => {
+  /** The real NATS server, whose next pull is cut off with whatever is under way, as at a change of leader. */
+  function cutting(js: JetStream): JetStream {
     let cut = false;
-    return new Proxy(bus, {
+    return new Proxy(js, {
       get: (target, property) => {
         const value: unknown = Reflect.get(target, property, target);
         if (property !== "openPull" || cut) return typeof value === "function" ? value.bind(target) : value;
@@ -171,7 +171,7 @@ describe("a bus that loses what it was asked", () => {
 
   it("delivers what was under way again, in order", async () => {
     await stage.publish(100);
-    const own = stage.site.cursorOn(stage.name, cutting(stage.site.bus));
+    const own = stage.site.cursorOn(stage.name, cutting(stage.site.js));
     const client = new Client(60);
     own.subscribe(client, acknowledged(client));
     await until(() => client.got.length === 60);
@@ -181,24 +181,24 @@ describe("a bus that loses what it was asked", () => {
 
   it("reads and purges what was under way", async () => {
     await stage.publish(10);
-    const reader = stage.site.cursorOn(stage.name, cutting(stage.site.bus));
+    const reader = stage.site.cursorOn(stage.name, cutting(stage.site.js));
     const got = await reader.get();
     expect(got && Number(Buffer.from(got.body).toString())).toBe(0);
     got?.settle("complete");
     await reader.close();
-    const purger = stage.site.cursorOn(stage.name, cutting(stage.site.bus));
+    const purger = stage.site.cursorOn(stage.name, cutting(stage.site.js));
     expect(await purger.purge()).toBe(9);
     await stage.expectEmpty();
     await purger.close();
   });
 });
 
-describe("a bus that died", () => {
+describe("a NATS server that died", () => {
   it("is asked for nothing before it is known what it forgot: an ask that survived brings nobody anything", async () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.cursor.pulling();
-    const isConnected = vi.spyOn(stage.site.bus, "isConnected", "get").mockReturnValue(false);
+    const isConnected = vi.spyOn(stage.site.js, "isConnected", "get").mockReturnValue(false);
     stage.cursor.queues.connectionChanged();
     await stage.publish(3);
     await sleep(100);
@@ -216,7 +216,7 @@ describe("a bus that died", () => {
     stage.subscribe(client);
     await stage.publish(100);
     await until(() => client.got.length === 30);
-    // Long enough ago that the bus has written it down.
+    // Long enough ago that NATS has written it down.
     await sleep(300);
     const [held] = client.got;
     await stage.site.crash();
@@ -241,7 +241,7 @@ describe("a bus that died", () => {
     await until(() => client.got.length === 50);
     subscription.cancel();
     requeue(client.got.slice(20));
-    await stage.site.bus.settled(stage.name);
+    await stage.site.js.settled(stage.name);
     await stage.site.crash();
     const next = new Client(100);
     stage.subscribe(next);
@@ -289,6 +289,6 @@ describe("a bus that died", () => {
     expect(again.every(({ redelivered }) => redelivered)).toBe(true);
     expect(again.filter(({ sequence }) => held.has(sequence))).toEqual([]);
     client.ackAll();
-    await until(async () => (await stage.site.bus.consumerState(stage.name))?.ackPending === 0);
+    await until(async () => (await stage.site.js.consumerState(stage.name))?.ackPending === 0);
   });
 });

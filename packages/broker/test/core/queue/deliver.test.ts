@@ -1,4 +1,4 @@
-/** The delivery path on a real bus: credit, order, intervals, expiry. */
+/** The delivery path on a real NATS server: credit, order, intervals, expiry. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { Credit } from "../../../src/core/ports/credit.ts";
@@ -121,7 +121,7 @@ describe("without acknowledgement", () => {
         client.onDeliver = undefined;
         queueMicrotask(() => {
           // A request has what is to be said to JetStream written before the end of this turn.
-          void stage.site.bus.consumerState(stage.name);
+          void stage.site.js.consumerState(stage.name);
           stage.site.lease = false;
         });
       };
@@ -145,7 +145,7 @@ describe("intervals", () => {
     const key = `${stage.name}-key`;
     await stage.site.widen(stage.name, "d", key);
     await stage.site.publish(`amqp.d.${key}`, 10);
-    await stage.site.openInterval(stage.name, "d", key, await stage.site.bus.lastSequence());
+    await stage.site.openInterval(stage.name, "d", key, await stage.site.js.lastSequence());
     await stage.site.publish(`amqp.d.${key}`, 10, { first: 10 });
     await stage.site.unbind(stage.name, "d", key);
     await stage.site.publish(`amqp.d.${key}`, 10, { first: 20 });
@@ -169,7 +169,7 @@ describe("a mirror that is behind", () => {
     for (let round = 0; round < 40; round++) {
       const key = `${stage.name}-${round}`;
       await stage.site.widen(stage.name, "d", key);
-      await stage.site.openInterval(stage.name, "d", key, await stage.site.bus.lastSequence(), other);
+      await stage.site.openInterval(stage.name, "d", key, await stage.site.js.lastSequence(), other);
       await Promise.all([
         stage.site.publish(`amqp.d.${key}`, 5, { first: round * 10 }),
         stage.publish(5, { first: round * 10 + 5 }),
@@ -199,7 +199,7 @@ describe("expiry", () => {
     const client = new Client(1);
     client.onDeliver = (delivery) => setImmediate(() => client.ack(delivery));
     stage.subscribe(client);
-    await until(async () => (await stage.site.bus.consumerState(stage.name))?.pending === 0);
+    await until(async () => (await stage.site.js.consumerState(stage.name))?.pending === 0);
     await sleep(50);
     expect(client.got).toEqual([]);
     await stage.publish(1, { first: 2, lifetime: 0 });
@@ -208,13 +208,13 @@ describe("expiry", () => {
   });
 });
 
-describe("a bus that cannot be asked of the topology", () => {
+describe("a NATS server that cannot be asked of the topology", () => {
   it("gets back what no interval is known to hold, and nobody is given it", async () => {
     const client = new Client(10);
     await stage.site.widen(stage.name, "x", "k");
     stage.subscribe(client);
     await stage.cursor.pulling();
-    const fence = vi.spyOn(stage.site.topology, "sync").mockRejectedValueOnce(new Error("the bus did not answer"));
+    const fence = vi.spyOn(stage.site.topology, "sync").mockRejectedValueOnce(new Error("NATS did not answer"));
     await stage.site.publish("amqp.x.k", 1, { first: 7 });
     await stage.publish(1);
     await until(() => client.got.length >= 1);

@@ -1,4 +1,4 @@
-/** The verbs of a queue on a real bus: get and purge. */
+/** The verbs of a queue on a real NATS server: get and purge. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { ownTime } from "../../../../../e2e/harness/own-time.ts";
@@ -35,11 +35,11 @@ describe("get", () => {
   it("sees what was put back before the stream was trimmed, and before what came later", async () => {
     for (let round = 0; round < 20; round++) {
       await stage.site.publish(`amqp.d.${stage.name}-unwanted`, 1);
-      const first = await stage.site.bus.lastSequence();
+      const first = await stage.site.js.lastSequence();
       await stage.publish(2);
       (await stage.take()).settle("requeue");
-      await stage.site.bus.settled(stage.name);
-      const trimmed = stage.site.bus.trim(first, () => undefined);
+      await stage.site.js.settled(stage.name);
+      const trimmed = stage.site.js.trim(first, () => undefined);
       if (round % 2 === 0) await trimmed;
       const got = [await stage.take(), await stage.take()];
       expect(got.map(numberOf)).toEqual([0, 1]);
@@ -185,9 +185,9 @@ describe("purge", () => {
 });
 
 describe("a queue that ends", () => {
-  /** The real bus; `known` are the queues that were pulled from and not forgotten since. */
+  /** The real NATS server; `known` are the queues that were pulled from and not forgotten since. */
   function remembering(known: Set<string>): JetStream {
-    return new Proxy<JetStream>(stage.site.bus, {
+    return new Proxy<JetStream>(stage.site.js, {
       get: (target, property) => {
         const value: unknown = Reflect.get(target, property, target);
         if (typeof value !== "function") return value;
@@ -201,7 +201,7 @@ describe("a queue that ends", () => {
   }
 
   it.each(["deleted", "close"] as const)(
-    "leaves nothing behind in the bus of a replica that only read it: %s",
+    "leaves nothing behind in NATS of a replica that only read it: %s",
     async (end) => {
       const known = new Set<string>();
       const own = stage.site.cursorOn(stage.name, remembering(known));

@@ -9,7 +9,7 @@ const stage = setStage("reconnect");
 it("a get that began before a disconnect delivers nothing until it is known whether NATS has restarted", async () => {
   await stage.publish(1);
   const taken = stage.take();
-  const isConnected = vi.spyOn(stage.site.bus, "isConnected", "get").mockReturnValue(false);
+  const isConnected = vi.spyOn(stage.site.js, "isConnected", "get").mockReturnValue(false);
   onTestFinished(() => isConnected.mockRestore());
   stage.cursor.queues.connectionChanged();
   expect(await Promise.race([taken.then(() => "delivered"), sleep(300, "waiting")])).toBe("waiting");

@@ -10,8 +10,8 @@ const BACKLOG = 1_000;
 const stage = setStage("ahead");
 
 async function deliveredByJetStream() {
-  await stage.site.bus.settled(stage.name);
-  return (await stage.site.bus.consumerState(stage.name))?.deliveredSequence ?? 0;
+  await stage.site.js.settled(stage.name);
+  return (await stage.site.js.consumerState(stage.name))?.deliveredSequence ?? 0;
 }
 
 /** Makes every client look fast, whatever the machine's load. Returns the function that ends this. */
@@ -103,7 +103,7 @@ describe("while messages are read ahead", () => {
 
   it("nothing overtakes them after a trim", async () => {
     const next = await startReadAhead();
-    const ackFloor = (await stage.site.bus.consumerState(stage.name))?.ackFloor ?? 0;
+    const ackFloor = (await stage.site.js.consumerState(stage.name))?.ackFloor ?? 0;
     const other = await stage.site.connect();
     const purged = await other.request("$JS.API.STREAM.PURGE.AMQP", JSON.stringify({ seq: ackFloor + 1 }));
     expect(purged.json()).toMatchObject({ success: true });

@@ -32,10 +32,10 @@ describe("handing back", () => {
     await until(() => client.got.length === 1);
     client.got[0]?.settle("complete");
     await stage.cursor.ready();
-    const { bus, topology } = stage.site;
+    const { js, topology } = stage.site;
     const queueId = topology.queue(stage.name)?.id ?? 0;
-    await bus.deleteConsumer(stage.name);
-    await bus.createConsumer({ queue: stage.name, filters: [stage.subject], revision: 1, queueId, deliversAll: true });
+    await js.deleteConsumer(stage.name);
+    await js.createConsumer({ queue: stage.name, filters: [stage.subject], revision: 1, queueId, deliversAll: true });
     await stage.publish(1, { first: 1 });
     await until(() => client.got.length === 2);
     expect(client.numbers).toEqual([0, 1]);
@@ -197,8 +197,8 @@ describe("the end of a queue", () => {
     await sleep(50);
     expect(clients.reduce((sum, client) => sum + client.got.length, 0)).toBe(5);
     for (const client of clients) for (const delivery of client.got) delivery.settle("complete");
-    await stage.site.bus.settled(stage.name);
-    expect((await stage.site.bus.consumerState(stage.name))?.ackPending).toBeGreaterThanOrEqual(5);
+    await stage.site.js.settled(stage.name);
+    expect((await stage.site.js.consumerState(stage.name))?.ackPending).toBeGreaterThanOrEqual(5);
     expect((await queue.get()).delivery).toBeUndefined();
   });
 
@@ -230,8 +230,8 @@ describe("the lease", () => {
     await stage.publish(2, { first: 2 });
     await sleep(50);
     expect(client.got).toHaveLength(2);
-    await stage.site.bus.settled(stage.name);
-    expect(await stage.site.bus.consumerState(stage.name)).toMatchObject({ pending: 0, ackPending: 4 });
+    await stage.site.js.settled(stage.name);
+    expect(await stage.site.js.consumerState(stage.name)).toMatchObject({ pending: 0, ackPending: 4 });
     // A new lease, after the deliveries were given up.
     stage.cursor.queues.leaseLost();
     stage.site.lease = true;
@@ -246,7 +246,7 @@ describe("the lease", () => {
     stage.subscribe(client);
     await stage.cursor.pulling();
     const published = stage.publish(20);
-    // As a process that stood still does: another lease is held before it reads what the bus sent it meanwhile.
+    // As a process that stood still does: another lease is held before it reads what NATS sent it meanwhile.
     stage.site.lease = false;
     stage.cursor.queues.leaseLost();
     await published;

@@ -6,8 +6,8 @@
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
 import { expect } from "vitest";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../../e2e/harness/patience.ts";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import { OwnerRegistry } from "../../../src/core/leader/owners.ts";
 import type { JetStream, PublishSink } from "../../../src/core/ports/jetstream.ts";
 import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
@@ -40,7 +40,7 @@ export class Site {
   }
 
   static async open(): Promise<Site> {
-    const site = new Site(await NatsServer.start());
+    const site = new Site(await startNats());
     try {
       await site.#begin();
       return site;
@@ -77,7 +77,7 @@ export class Site {
     return this.#server.connect();
   }
 
-  get bus(): NatsJetStream {
+  get js(): NatsJetStream {
     if (this.#busField === undefined) throw new Error("not open");
     return this.#busField;
   }
@@ -90,11 +90,11 @@ export class Site {
   async close(): Promise<void> {
     await Promise.all([...this.cursors.values()].map((cursor) => cursor.close().catch(() => undefined)));
     await this.topology.close();
-    await this.bus.close();
+    await this.js.close();
     await this.#server.stop();
   }
 
-  /** kill -9 of the bus, and the same one again. Resolves when the gateway's side is back. */
+  /** kill -9 of NATS, and the same one again. Resolves when the gateway's side is back. */
   async crash(pause = 0): Promise<void> {
     const { restarts } = this;
     await this.#server.restart(pause);
@@ -106,8 +106,8 @@ export class Site {
     const record = { durable: true, autoDelete: false, exclusive: null, type: "classic", arguments: "" } as const;
     const made = await this.topology.createQueue(name, { ...record, state: "making", from: 0, consumed: false });
     if (made === "conflict") throw new Error("conflict");
-    await this.bus.createConsumer({ queue: name, filters: [implicitFilter(name)], revision: 1, queueId: made.id });
-    const ready = await this.topology.updateQueue(made, { state: "ready", from: await this.bus.lastSequence() });
+    await this.js.createConsumer({ queue: name, filters: [implicitFilter(name)], revision: 1, queueId: made.id });
+    const ready = await this.topology.updateQueue(made, { state: "ready", from: await this.js.lastSequence() });
     if (ready === "conflict") throw new Error("conflict");
     return ready;
   }
@@ -115,7 +115,7 @@ export class Site {
   /** Binds on a direct exchange: the filter first, then the interval. */
   async bind(name: string, exchange: string, key: string): Promise<void> {
     await this.widen(name, exchange, key);
-    await this.openInterval(name, exchange, key, await this.bus.lastSequence());
+    await this.openInterval(name, exchange, key, await this.js.lastSequence());
   }
 
   async widen(name: string, exchange: string, key: string): Promise<void> {
@@ -123,7 +123,7 @@ export class Site {
     if (isFault(filters)) throw new Error(filters.text);
     const queueId = this.topology.queue(name)?.id ?? 0;
     const all = antichain([...this.topology.filters(name), ...filters]);
-    await this.bus.updateConsumer({ queue: name, filters: all, revision: 1, queueId });
+    await this.js.updateConsumer({ queue: name, filters: all, revision: 1, queueId });
   }
 
   async openInterval(
@@ -146,18 +146,18 @@ export class Site {
 
   async unbind(queue: string, exchange: string, key: string): Promise<void> {
     const present = this.topology.binding(queue, exchange, key, "");
-    const until = await this.bus.lastSequence();
+    const until = await this.js.lastSequence();
     const intervals = (present?.intervals ?? []).map((interval) => ({ until, ...interval }));
     await this.topology.writeBinding({ queue, exchange, key, arguments: "" }, intervals, present);
   }
 
   /** A replica for that queue. `flaggedUpTo`: as a leader grants it after a crash. */
   cursor(name: string, flaggedUpTo = 0): Cursor {
-    return new Cursor(this, name, this.bus, flaggedUpTo);
+    return new Cursor(this, name, this.js, flaggedUpTo);
   }
 
-  cursorOn(name: string, bus: JetStream): Cursor {
-    return new Cursor(this, name, bus, 0);
+  cursorOn(name: string, js: JetStream): Cursor {
+    return new Cursor(this, name, js, 0);
   }
 
   /** As if the process had died: nothing is handed back, and nobody remembers. */
@@ -184,16 +184,16 @@ export class Site {
       };
       for (let number = first; number < first + count; number++) {
         const properties = lifetime === undefined ? Buffer.alloc(2) : Buffer.from(String(lifetime).padStart(8, "0"));
-        this.bus.publish(subject, properties, [Buffer.from(String(number))], sink, number);
+        this.js.publish(subject, properties, [Buffer.from(String(number))], sink, number);
       }
     });
   }
 
-  /** Nothing is left of it at the bus: neither ready nor delivered. */
+  /** Nothing is left of it at NATS: neither ready nor delivered. */
   async expectEmpty(name: string): Promise<void> {
     for (const { queues } of this.cursors.values()) await queues.find(name)?.count();
-    await this.bus.settled(name);
-    expect(await this.bus.consumerState(name)).toMatchObject({ pending: 0, ackPending: 0 });
+    await this.js.settled(name);
+    expect(await this.js.consumerState(name)).toMatchObject({ pending: 0, ackPending: 0 });
   }
 }
 
@@ -277,7 +277,7 @@ export class Cursor {
   /** Resolves when a pull request waits in JetStream. */
   async pulling(): Promise<void> {
     await this.ready();
-    await this.#site.bus.consumerState(this.#record.name);
+    await this.#site.js.consumerState(this.#record.name);
   }
 
   async close(): Promise<void> {

@@ -17,7 +17,7 @@ export interface Stage {
   publish(count: number, options?: Parameters<Site["publish"]>[2]): Promise<void>;
   /** Gets what is there, to be acknowledged. */
   take(): Promise<Delivery>;
-  /** Nothing of it is left at the bus. */
+  /** Nothing of it is left at NATS. */
   expectEmpty(): Promise<void>;
 }
 

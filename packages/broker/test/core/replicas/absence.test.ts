@@ -1,12 +1,12 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { type Absence, ReplicaLease, renewedLeases, wasRequeued } from "../../../src/core/replicas/replica-lease.ts";
 
 const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 it("a recovery between the last renewal and the lapse does not void a replica's deliveries", async () => {
-  const server = await NatsServer.start();
+  const server = await startNats();
   onTestFinished(() => server.stop());
   const bucket = await openBucket(await server.connect());
   const topology = await Topology.open(bucket, { root: "amqp", lost: () => {} });

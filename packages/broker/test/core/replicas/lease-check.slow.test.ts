@@ -3,7 +3,7 @@
  * connection, while another one took over changes nothing of what that one did.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../../../src/core/ports/jetstream.ts";
 import { NotLeading } from "../../../src/core/replicas/leader-election.ts";
 import { exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
@@ -11,13 +11,13 @@ import { exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
 let server: NatsServer;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
 test("a leader asks to lead in each change of a cursor", async () => {
   const asked = new Map<string, unknown[]>();
-  const rig = await openRig(server.url, { bus: (bus) => watched(bus, asked) });
+  const rig = await openRig(server.url, { js: (js) => watched(js, asked) });
   const { broker } = rig;
   const session = broker.openClient();
   const at = { queue: "q", exchange: "x", key: "k", arguments: "" };
@@ -34,28 +34,28 @@ test("a leader asks to lead in each change of a cursor", async () => {
   for (const permit of permits) expect(permit).toThrow(NotLeading);
 });
 
-test("nothing is written of the topology while the bus is away: what the client holds would leave when it is back", async () => {
-  const bus = await NatsServer.start();
-  const rig = await openRig(bus.url);
+test("nothing is written of the topology while NATS is away: what the client holds would leave when it is back", async () => {
+  const js = await startNats();
+  const rig = await openRig(js.url);
   const session = rig.broker.openClient();
   await rig.broker.declareQueue(session, queueSpec("before"));
-  await bus.kill();
-  await expect.poll(() => rig.bus.isConnected).toBe(false);
+  await js.kill();
+  await expect.poll(() => rig.js.isConnected).toBe(false);
   const declaring = rig.broker.declareQueue(session, queueSpec("late")).catch((error: unknown) => error);
   await new Promise((resolve) => setTimeout(resolve, 500));
-  // As a leader that ends before the bus is back.
+  // As a leader that ends before NATS is back.
   await rig.drop();
   await declaring;
-  await bus.restart();
-  const next = await openRig(bus.url);
+  await js.restart();
+  const next = await openRig(js.url);
   expect(await next.broker.checkQueue(next.broker.openClient(), "late")).toMatchObject({ name: "no-queue" });
   await next.close();
-  await bus.stop();
+  await js.stop();
 });
 
 /** Notes the permit of each change that passes. */
-function watched(bus: JetStream, asked: Map<string, unknown[]>): JetStream {
-  return new Proxy(bus, {
+function watched(js: JetStream, asked: Map<string, unknown[]>): JetStream {
+  return new Proxy(js, {
     get: (target, name) => {
       const member: unknown = Reflect.get(target, name, target);
       if (typeof member !== "function") return member;

@@ -1,14 +1,14 @@
 /** A replica's calls to the leader take effect although it has taken a new id since it made them. */
 import { expect, onTestFinished, test } from "vitest";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../../e2e/harness/patience.ts";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import { isRefusal } from "../../../src/refusals.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, Taker } from "../rig.ts";
 
 /** A leader, and a follower whose calls can be delayed until it has another id. */
 async function startReplicas() {
-  const server = await NatsServer.start();
+  const server = await startNats();
   const leader = await openRig(server.url);
   let isCut = false;
   let delayed = 0;

@@ -2,7 +2,7 @@
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { ReplicaLease, type ReplicaLeaseListener, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
 
 const quiet = (): void => undefined;
@@ -17,7 +17,7 @@ let told: string[];
 let takeOver: () => Promise<void>;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
@@ -72,7 +72,7 @@ async function lapse(): Promise<void> {
 
 const alive = (): string[] => [...topology.replicas().keys()];
 
-test("it is held again under another id when the bus takes it again", async () => {
+test("it is held again under another id when NATS takes it again", async () => {
   const before = presence.id;
   await lapse();
   expect(told).toEqual(["lapsed"]);

@@ -1,6 +1,6 @@
-/** Several replicas on one bus must look like one broker. */
+/** Several replicas on one NATS server must look like one broker. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
 import type { Client } from "../../../src/core/ports/virtual-host.ts";
 import { stored } from "../../nats/stored.ts";
@@ -12,7 +12,7 @@ let brokers: LocalVirtualHost[];
 let sessions: Client[];
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
@@ -207,7 +207,7 @@ describe("a replica dies", () => {
     expect(mine.deliveries).toHaveLength(2);
     expect(third.deliveries.map(({ body }) => Buffer.from(body).toString())).toEqual(["2", "3"]);
     for (const delivery of [...mine.deliveries, ...third.deliveries]) delivery.settle("complete");
-    await soon(async () => rigs[0] !== undefined && (await stored(rigs[0].bus)) === 0);
+    await soon(async () => rigs[0] !== undefined && (await stored(rigs[0].js)) === 0);
   });
 });
 
@@ -237,12 +237,12 @@ describe("a replica whose lease lapsed", () => {
   });
 });
 
-describe("a replica that dies with the bus", () => {
+describe("a replica that dies with NATS", () => {
   test("has told nobody what it delivered last: whoever delivers it again flags it", async () => {
     const [a, sa] = at(0);
     await a.declareQueue(sa, queueSpec("q"));
     const dead = await Taker.on(...at(2), "q");
-    // One after the other and then at once: the bus writes down what it gave out first, and not yet what followed.
+    // One after the other and then at once: NATS writes down what it gave out first, and not yet what followed.
     for (let n = 1; n <= 20; n++) {
       await publish(a, "", "q", `${n}`);
       while (dead.deliveries.length < n) await new Promise((resolve) => setImmediate(resolve));

@@ -1,8 +1,8 @@
 /** Of a queue that serves one subscription at a time: the next one, on another replica, begins with what the last gave back. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../../e2e/harness/patience.ts";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
 import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
 import { Credit } from "../../../src/core/ports/credit.ts";
 import type { SubscribeOptions } from "../../../src/core/ports/virtual-host.ts";
@@ -13,7 +13,7 @@ import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 let server: NatsServer;
 let rigs: readonly [Rig, Rig];
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 beforeEach(async () => {
@@ -21,7 +21,7 @@ beforeEach(async () => {
   const slow = (): Promise<void> => sleep(200);
   rigs = [
     await openRig(server.url),
-    await openRig(server.url, { bus: (bus) => before(before(bus, "settle", slow), "settled", slow) }),
+    await openRig(server.url, { js: (js) => before(before(js, "settle", slow), "settled", slow) }),
   ];
 });
 afterEach(async () => {

@@ -1,7 +1,7 @@
 /** What befalls one replica in the very moments in which another one works on what is its own. */
 import { LEADER_KEY } from "@amqp/topology";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import {
   type ConsumerState,
   ELECTION_TIMEOUT_MS,
@@ -14,7 +14,7 @@ import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 let server: NatsServer;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
 });
 afterAll(() => server.stop());
 
@@ -31,8 +31,8 @@ test("a replica that dies while another one takes over, and has passed its queue
   });
   const heir: Rig = await openRig(server.url, {
     // While it deletes the queue of the one that led, it passes the others.
-    bus: (bus) =>
-      before(bus, "deleteConsumer", async ([queue]) => {
+    js: (js) =>
+      before(js, "deleteConsumer", async ([queue]) => {
         if (queue !== "own") return;
         isAtIt();
         await buried;
@@ -124,9 +124,9 @@ test("a replica whose lease lapses while it waits for a leader waits no longer, 
 
 test("what a dead replica held is requeued also where the queue's consumer had no leader then", async () => {
   let isLeaderless = true;
-  const withoutLeader = (bus: JetStream): JetStream =>
+  const withoutLeader = (js: JetStream): JetStream =>
     new Proxy(
-      before(bus, "consumerState", async ([queue]) => {
+      before(js, "consumerState", async ([queue]) => {
         if (queue === "held" && isLeaderless) throw new JetStreamUnavailable("no answer");
       }),
       {
@@ -134,13 +134,13 @@ test("what a dead replica held is requeued also where the queue's consumer had n
           const member: unknown = Reflect.get(target, name, target);
           if (name !== "queueConsumers") return member;
           return async (): Promise<readonly ConsumerState[]> => {
-            const states = await bus.queueConsumers();
+            const states = await js.queueConsumers();
             return states.map((state) => (isLeaderless ? { ...state, ackPending: 0, isLeaderless: true } : state));
           };
         },
       },
     );
-  const leader = await openRig(server.url, { bus: withoutLeader });
+  const leader = await openRig(server.url, { js: withoutLeader });
   const holder = await openRig(server.url);
   const session = holder.broker.openClient();
   await holder.broker.declareQueue(session, queueSpec("held"));
@@ -163,8 +163,8 @@ test("a new leader declares queues while it recovers others, and begins with tho
   });
   const first = await openRig(server.url);
   const heir = await openRig(server.url, {
-    bus: (bus) =>
-      before(bus, "consumerState", async ([queue]) => {
+    js: (js) =>
+      before(js, "consumerState", async ([queue]) => {
         if (String(queue).startsWith("busy")) await mayGoOn;
       }),
   });

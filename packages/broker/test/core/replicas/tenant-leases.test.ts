@@ -1,6 +1,6 @@
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { type HeldLease, ReplicaLease, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
 import { TenantLeases } from "../../../src/core/replicas/tenant-leases.ts";
 import { withSharedWatch } from "../../../src/core/storage/shared-watch.ts";
@@ -8,7 +8,7 @@ import { withSyncedWrites } from "../../../src/nats/publish/persistence.ts";
 import { deriveBucket } from "../../../src/util/derive-bucket.ts";
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
-const server = await NatsServer.start();
+const server = await startNats();
 afterAll(() => server.stop());
 
 /** A gateway with the tenant `acme` open. `faults` replaces methods of its bucket. */

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { TrimmedStream } from "../../../src/core/ports/jetstream.ts";
 import { isRefusal } from "../../../src/refusals.ts";
 import { stored } from "../../nats/stored.ts";
@@ -23,7 +23,7 @@ let jetstream: TrimmedStream;
 const meanwhile = new Map<Step, () => Promise<void>>();
 
 beforeEach(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
   rig = await openRig(server.url, { trims: interrupted });
   await rig.broker.declareExchange(exchangeSpec("x", "topic"));
   const session = rig.broker.openClient();
@@ -53,7 +53,7 @@ function interrupted(stream: TrimmedStream): TrimmedStream {
 }
 
 const soon = (count: number, timeout = 30_000): Promise<void> =>
-  expect.poll(() => stored(rig.bus), { timeout }).toBe(count);
+  expect.poll(() => stored(rig.js), { timeout }).toBe(count);
 
 async function nearlyFull(): Promise<void> {
   const connection = await connect({ servers: server.url });
@@ -126,7 +126,7 @@ test.for(["subjects", "purge"] as const)(
     const session = broker.openClient();
     const deliver = async () => {
       await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "late", arguments: "" }]);
-      return await pull("forgotten", await stored(rig.bus));
+      return await pull("forgotten", await stored(rig.js));
     };
     await publish(broker, "x", "late", "before its binding");
     await publish(broker, "", "forgotten", "acknowledged");
@@ -154,7 +154,7 @@ test.for([0, 100])(
     const acknowledgeLast = await pull("work", 4);
     // The consumer does not notice this while another queue holds the stream's head.
     await jetstream.purge("amqp.x.a.gone", 5, () => undefined);
-    expect(await rig.bus.consumerState("work")).toMatchObject({ ackPending: 4 });
+    expect(await rig.js.consumerState("work")).toMatchObject({ ackPending: 4 });
     await broker.deleteQueue(session, "forgotten", { ifUnused: false, ifEmpty: false });
     await soon(2);
     await litter();
@@ -222,17 +222,17 @@ test("queue.purge takes what was given back, though the servers have forgotten i
   const got = await broker.get(session, "q", { acknowledge: true });
   if (isRefusal(got) || got.delivery === undefined) throw new Error("it was confirmed");
   got.delivery.settle("requeue");
-  await rig.bus.settled("q");
+  await rig.js.settled("q");
   // As a compaction does, though this one takes nothing.
   await jetstream.purge("amqp._.q", 2, () => undefined);
   expect(await broker.purgeQueue(session, "q")).toEqual({ messages: 2 });
 });
 
 test("the records of transactions stay while their queue may need them, and go before older messages of others", async () => {
-  const { broker, bus } = rig;
+  const { broker, js } = rig;
   const session = broker.openClient();
   await broker.declareQueue(session, queueSpec("work"));
-  const records = async (): Promise<number> => (await bus.subjectsOn("amqp.$txn.>")).length;
+  const records = async (): Promise<number> => (await js.subjectsOn("amqp.$txn.>")).length;
   const taker = await Taker.on(broker, session, "work");
   for (let n = 0; n < 4; n++) await publish(broker, "", "work", `${n}`);
   await expect.poll(() => taker.deliveries.length).toBe(4);

@@ -2,7 +2,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type {
   ConsumerState,
   Held,
@@ -18,7 +18,7 @@ import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } fro
 vi.setConfig({ testTimeout: 60_000 });
 
 const soon = (rig: Rig, count: number): Promise<void> =>
-  expect.poll(() => stored(rig.bus), { timeout: 30_000 }).toBe(count);
+  expect.poll(() => stored(rig.js), { timeout: 30_000 }).toBe(count);
 
 /** Settles what it is given, except for what `keeps` names. */
 class Worker extends Taker {
@@ -43,7 +43,7 @@ describe("above a message that a client holds", () => {
 
   /** The first one leads. */
   beforeEach(async () => {
-    server = await NatsServer.start();
+    server = await startNats();
     rigs = [await openRig(server.url, { trims: interrupted }), await openRig(server.url)];
   });
   afterEach(async () => {
@@ -139,14 +139,14 @@ describe("above a message that a client holds", () => {
   });
 
   test("what was lost on its way to a client stays, and comes again", async () => {
-    const [{ broker, bus }, other] = rigs as [Rig, Rig];
+    const [{ broker, js }, other] = rigs as [Rig, Rig];
     const session = broker.openClient();
     await broker.declareQueue(session, queueSpec("work"));
     for (const text of ["held", "lost"]) await publish(broker, "", "work", text);
     const taker = await Taker.on(broker, session, "work", 1);
     await expect.poll(() => taker.deliveries.length).toBe(1);
     const lost = await new Promise<PulledMessage>((message) => {
-      bus.openPull("work", { message, ended: () => undefined }).request(1, true);
+      js.openPull("work", { message, ended: () => undefined }).request(1, true);
     });
     expect(Buffer.from(lost.body).toString()).toBe("lost");
     const worker = (await Worker.on(other.broker, other.broker.openClient(), "work", 100_000)) as Worker;

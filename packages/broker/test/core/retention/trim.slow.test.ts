@@ -6,7 +6,7 @@ import { type Bucket, openBucket } from "@amqp/topology";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { NatsServer } from "../../../../topology/test/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { ConsumerState, TrimmedStream } from "../../../src/core/ports/jetstream.ts";
 import { stored } from "../../nats/stored.ts";
 import { before } from "../before.ts";
@@ -34,7 +34,7 @@ const gated = (bucket: Bucket): Bucket =>
   });
 
 beforeEach(async () => {
-  server = await NatsServer.start();
+  server = await startNats();
   rig = await openRig(server.url, { trims: interrupted, bucket: gated });
 });
 afterEach(async () => {
@@ -64,7 +64,7 @@ function interrupted(stream: TrimmedStream): TrimmedStream {
   });
 }
 
-const soon = (count: number): Promise<void> => expect.poll(() => stored(rig.bus), { timeout: 12_000 }).toBe(count);
+const soon = (count: number): Promise<void> => expect.poll(() => stored(rig.js), { timeout: 12_000 }).toBe(count);
 /** After so many more trims, or looks that came to none. */
 const pass = (milliseconds = 3_500): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -132,7 +132,7 @@ test("beside many idle queues, what is published while a binding's record is not
   });
   const session = broker.openClient();
   const bound = broker.bind(session, [{ queue: "old", exchange: "x", key: "a.#", arguments: "" }]);
-  await expect.poll(async () => (await rig.bus.consumerState("old"))?.filters).toContain("amqp.x.a.>");
+  await expect.poll(async () => (await rig.js.consumerState("old"))?.filters).toContain("amqp.x.a.>");
   // The stream's last sequence, from which it holds, is read meanwhile.
   await pass(500);
   await publish(broker, "x", "a.b", "early");
@@ -169,7 +169,7 @@ test("a message that its consumer has not heard of, by a binding that it has not
   const session = broker.openClient();
   await broker.declareExchange(exchangeSpec("x", "topic"));
   await broker.declareQueue(session, queueSpec("q"));
-  const before = await rig.bus.consumerState("q");
+  const before = await rig.js.consumerState("q");
   if (before === undefined) throw new Error("it was just made");
   await broker.bind(session, [{ queue: "q", exchange: "x", key: "k", arguments: "" }]);
   lie = () => [before];
@@ -178,7 +178,7 @@ test("a message that its consumer has not heard of, by a binding that it has not
   await leave();
   await soon(1);
   await pass();
-  expect(await stored(rig.bus)).toBe(1);
+  expect(await stored(rig.js)).toBe(1);
   expect(await drain(broker, session, "q")).toEqual(["wanted"]);
 });
 
@@ -192,7 +192,7 @@ test.each([
   lie = said;
   await leave();
   await pass();
-  expect(await stored(rig.bus)).toBe(5);
+  expect(await stored(rig.js)).toBe(5);
   lie = undefined;
   await soon(0);
 });
@@ -217,7 +217,7 @@ test("another stream in the place of the one that was read keeps what it has", a
   await manager.consumers.add("AMQP", { durable_name: "other", ack_policy: "explicit", filter_subject });
   await replaced;
   await pass();
-  expect(await stored(rig.bus)).toBe(3);
+  expect(await stored(rig.js)).toBe(3);
   expect(trims).toBe(0);
   await connection.close();
 });
@@ -254,7 +254,7 @@ test.each(["r.old", "o.acme.r.old"])("nothing goes while a replica of an older v
   const lease = await bucket.create(key, Buffer.from('{"replica":"old"}'));
   await leave();
   await pass();
-  expect(await stored(rig.bus)).toBe(5);
+  expect(await stored(rig.js)).toBe(5);
   await bucket.remove(key, Number(lease));
   await soon(0);
   await connection.close();
@@ -267,7 +267,7 @@ test("what is to be kept for native readers that come later stays for so long", 
   await leave();
   const published = performance.now();
   await pass(4_000);
-  expect(await stored(rig.bus)).toBe(5);
+  expect(await stored(rig.js)).toBe(5);
   await soon(0);
   expect(performance.now() - published).toBeGreaterThan(6_000);
 });
@@ -290,12 +290,12 @@ test("what was handed back before a trim is there for the next client right afte
 });
 
 test("a queue whose consumer somebody deleted has another one soon, with its messages", async () => {
-  const { broker, bus } = rig;
+  const { broker, js } = rig;
   const session = broker.openClient();
   await broker.declareQueue(session, queueSpec("q"));
-  await bus.deleteConsumer("q");
+  await js.deleteConsumer("q");
   await publish(broker, "", "q", "meanwhile");
-  await expect.poll(async () => (await bus.consumerState("q"))?.filters).toEqual(["amqp._.q"]);
+  await expect.poll(async () => (await js.consumerState("q"))?.filters).toEqual(["amqp._.q"]);
   await publish(broker, "", "q", "kept");
   expect(await drain(broker, session, "q")).toEqual(["meanwhile", "kept"]);
 });

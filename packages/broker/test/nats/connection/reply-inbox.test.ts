@@ -2,10 +2,11 @@ import { Buffer } from "node:buffer";
 import { type NatsConnection, NoRespondersError, PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, describe, expect, it } from "vitest";
+import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { Connection, sharedBy } from "../../../src/nats/connection/connection.ts";
 import { ReplyInbox } from "../../../src/nats/connection/reply-inbox.ts";
 import { ClientWire, type Wire } from "../../../src/nats/connection/wire.ts";
-import { Lines, NatsServer } from "../harness.ts";
+import { Lines } from "../harness.ts";
 
 const wireOf = (connection: NatsConnection) => sharedBy(connection).wire;
 
@@ -15,7 +16,7 @@ afterEach(async () => {
 });
 
 async function start(config?: string): Promise<NatsConnection> {
-  const server = await NatsServer.start(config);
+  const server = await startNats({ conf: config ?? "" });
   ends.push(() => server.stop());
   const connection = await connect({ servers: server.url });
   ends.push(() => connection.close());

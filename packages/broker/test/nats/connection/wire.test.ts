@@ -4,12 +4,13 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { sharedBy } from "../../../src/nats/connection/connection.ts";
 import { readHeader, readStatus } from "../../../src/nats/connection/frame.ts";
 import { RawWire, Splitter } from "../../../src/nats/connection/raw-wire.ts";
 import { ClientWire, type Wire } from "../../../src/nats/connection/wire.ts";
 import { standStill } from "../../still.ts";
-import { NatsServer, sleep, until } from "../harness.ts";
+import { sleep, until } from "../harness.ts";
 
 const wireOf = (connection: NatsConnection) => sharedBy(connection).wire;
 
@@ -139,7 +140,7 @@ describe("both wires", () => {
     connection: NatsConnection;
     wire: Wire;
   }> {
-    const server = await NatsServer.start();
+    const server = await startNats(LARGE_PAYLOADS);
     ends.push(() => server.stop());
     const connection = await connect({ servers: server.url, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
     ends.push(() => connection.close());
@@ -228,7 +229,7 @@ describe("both wires", () => {
     expect(came).toBe(1_000);
   });
 
-  it.each(kinds)("refuse what the bus does not take, before it costs the connection: %s", async (_, make) => {
+  it.each(kinds)("refuse what NATS does not take, before it costs the connection: %s", async (_, make) => {
     const { wire, connection } = await start(make);
     const most = connection.info?.max_payload ?? 0;
     const head = Buffer.from("NATS/1.0\r\n\r\n");
@@ -309,7 +310,7 @@ describe("both wires", () => {
       await server.kill();
       // Written to nobody: dropped, not kept for the next server.
       wire.publish("mine", "", Buffer.from("lost"));
-      await server.run();
+      await server.restart();
       await back;
     }
   });

@@ -1,17 +1,18 @@
 // Which messages are taken for duplicates, on a real nats-server.
 import { encodeMessage, Message } from "@amqp/codec10";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { LARGE_PAYLOADS, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
 import type { NewMessage } from "../../../src/servicebus/nats/batches.ts";
 import { marked, toMark } from "../../../src/servicebus/nats/marks.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Duplicates } from "../../../src/servicebus/queue/duplicates.ts";
-import { Lines, NatsServer } from "../../nats/harness.ts";
+import { Lines } from "../../nats/harness.ts";
 
 let store: Store;
 
 beforeEach(async () => {
-  const server = await NatsServer.start();
+  const server = await startNats(LARGE_PAYLOADS);
   const [publishing, delivering] = [await server.connect(), await server.connect()];
   store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 10_000, log: new Lines() });
   await store.open();

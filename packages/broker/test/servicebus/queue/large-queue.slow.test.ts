@@ -1,11 +1,12 @@
 // What calls ask of NATS when a queue has many sessions and deferred messages.
 import { encodeMessage, Message } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { LARGE_PAYLOADS, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Queue } from "../../../src/servicebus/queue/queue.ts";
 import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
-import { Lines, NatsServer } from "../../nats/harness.ts";
+import { Lines } from "../../nats/harness.ts";
 
 const SESSIONS = 1_200;
 
@@ -24,7 +25,7 @@ const acceptNext = (timeoutMs: number): ReturnType<Sessions["acceptNext"]> =>
   sessions.acceptNext(timeoutMs, () => true, {});
 
 beforeAll(async () => {
-  const server = await NatsServer.start();
+  const server = await startNats(LARGE_PAYLOADS);
   const [publishing, delivering] = [await server.connect(), await server.connect()];
   const log = new Lines();
   store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 60_000, log });

@@ -1,7 +1,12 @@
 // Who has a message of a queue, where nobody was told what became of it, or the server has forgotten it.
+
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
+import { needs } from "../../../../../e2e/harness/platform.ts";
 import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
 import { readOptions } from "../../../src/servicebus/entities/description.ts";
 import { Consumer } from "../../../src/servicebus/links/consumer.ts";
@@ -9,7 +14,7 @@ import { Store } from "../../../src/servicebus/nats/store.ts";
 import type { HeldMessage, Taken } from "../../../src/servicebus/queue/held-message.ts";
 import { Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
 import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
-import { Lines, NatsServer, until } from "../../nats/harness.ts";
+import { Lines, until } from "../../nats/harness.ts";
 
 const ABANDONED: Outcome = {
   type: "modified",
@@ -77,7 +82,7 @@ let server: NatsServer;
 let replicas: readonly [Replica, Replica];
 
 beforeEach(async () => {
-  server = await NatsServer.start();
+  server = await startNats(LARGE_PAYLOADS);
   replicas = [await Replica.open(), await Replica.open()];
 });
 
@@ -106,8 +111,9 @@ it("is not taken from its next client where the last one gave it up while the se
   const { held } = await a.receive();
   await server.kill();
   const abandoned = a.queue.settlement.settle(held, ABANDONED);
-  await server.forget("SB", "orders");
-  await server.run();
+  // As if it had been killed before it recorded the delivery.
+  rmSync(join(server.storeDir, "jetstream/$G/streams/SB/obs/orders/o.dat"));
+  await server.restart();
   expect((await b.receive()).id).toBe("once");
   expect(await abandoned).toBe(false);
   await a.send("next");
@@ -140,6 +146,7 @@ it("accepts no session whose lock has ended before its client could be told", as
   const [{ queue, context }] = replicas;
   queue.settings.options = { ...queue.options, lockDuration: 1_000 };
   const sessions = new Sessions(queue, "orders", context);
+  needs("POSIX signals");
   server.freeze();
   const accepted = sessions.accept("a", {});
   await new Promise((resolve) => setTimeout(resolve, 1_100));

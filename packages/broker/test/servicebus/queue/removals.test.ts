@@ -2,11 +2,12 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { Pull, PulledMessage, PullSink } from "../../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Removals } from "../../../src/servicebus/queue/removals.ts";
-import { Lines, NatsServer, until } from "../../nats/harness.ts";
+import { Lines, until } from "../../nats/harness.ts";
 
 /** Longer than any test waits: what the server forgets does not come again. */
 const ACK_WAIT = 3_600_000;
@@ -19,7 +20,7 @@ let purges = 0;
 let queues = 0;
 
 beforeAll(async () => {
-  server = await NatsServer.start();
+  server = await startNats(LARGE_PAYLOADS);
   connections = await Promise.all([1, 2, 3, 4, 5].map(() => server.connect()));
   const [a, b, c, d, e] = connections as [
     NatsConnection,

@@ -18,9 +18,9 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
   stream.consumers.set(name, model);
   // A purge has to remove something.
   await site.publish("amqp.unwanted.k", 100);
-  const base = await site.bus.lastSequence();
+  const base = await site.js.lastSequence();
   const fetch = new Fetch(
-    (sink) => site.bus.openPull(name, sink),
+    (sink) => site.js.openPull(name, sink),
     () => expect.fail("a message came unasked"),
   );
   const facts = (offset: number) => (message: PulledMessage) => [
@@ -37,10 +37,10 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
   for (let step = 0, purged = base - 99; step < 100; step++) {
     const action = random.pick(["publish", "publish", "pull", "pull", "ack", "nak", "nak", "nak", "purge"]);
     if (step % 25 === 24) {
-      const spec = (await site.bus.consumerState(name)) as ConsumerState;
-      await site.bus.updateConsumer({ ...spec, ackWaitMs: 100 }, () => undefined);
+      const spec = (await site.js.consumerState(name)) as ConsumerState;
+      await site.js.updateConsumer({ ...spec, ackWaitMs: 100 }, () => undefined);
       await sleep(400);
-      await site.bus.updateConsumer(spec, () => undefined);
+      await site.js.updateConsumer(spec, () => undefined);
       model.expire();
     }
     // Also messages that are settled, or not delivered yet.
@@ -53,7 +53,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
       model.request({ left: count, send: (message) => expected.push(message), ended() {} }, false);
       expect((await fetch.request(count)).messages.map(facts(base)), `step ${step}`).toEqual(expected.map(facts(0)));
     } else if (action === "purge") {
-      await site.bus.trim(purged++, () => undefined);
+      await site.js.trim(purged++, () => undefined);
       stream.purge();
     } else if (sequence <= stream.messages.length && !model.redeliveries.includes(sequence)) {
       // A plain nak: the adapter's delayed one would bring a purged nak back after a second.
@@ -61,8 +61,8 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
       await other.request(ackSubject, action === "ack" ? "+ACK" : "-NAK", { timeout: 200 }).catch(() => undefined);
       model.settle(sequence, action);
     }
-    await site.bus.settled(name);
-    await expect.poll(async () => counts(await site.bus.consumerState(name))).toEqual(counts(model.state));
+    await site.js.settled(name);
+    await expect.poll(async () => counts(await site.js.consumerState(name))).toEqual(counts(model.state));
   }
   await fetch.close();
   await other.close();

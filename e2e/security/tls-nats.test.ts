@@ -1,4 +1,4 @@
-// TLS between the gateway and its bus: the authority, the client certificate and a handshake that comes first, each
+// TLS between the gateway and its NATS server: the authority, the client certificate and a handshake that comes first, each
 // needed by a real nats-server; and what is missing is one line with its remedy.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,18 +13,18 @@ afterAll(releaseAll);
 
 const reason = missingOpenssl();
 
-describe.skipIf(reason !== undefined)("a bus with TLS", () => {
+describe.skipIf(reason !== undefined)("a NATS server with TLS", () => {
   const authority = new Authority();
   const server = authority.issue("nats");
   const own = authority.issue("gateway");
-  let bus: NatsServer | undefined;
-  afterEach(() => bus?.stop());
+  let natsServer: NatsServer | undefined;
+  afterEach(() => natsServer?.stop());
 
   async function serve(...lines: readonly string[]): Promise<string> {
     const files = [`cert_file: ${JSON.stringify(server.cert)}`, `key_file: ${JSON.stringify(server.key)}`];
     const tls = [...files, `ca_file: ${JSON.stringify(authority.ca)}`, ...lines].join("\n");
-    bus = await startNats({ conf: `tls {\n${tls}\n}` });
-    return `tls://localhost:${bus.port}`;
+    natsServer = await startNats({ conf: `tls {\n${tls}\n}` });
+    return `tls://localhost:${natsServer.port}`;
   }
 
   async function serves(env: Record<string, string>): Promise<void> {
@@ -74,8 +74,8 @@ describe.skipIf(reason !== undefined)("a bus with TLS", () => {
   });
 
   it("is never left for one without: a server that offers no TLS gets no login", async () => {
-    bus = await startNats({ conf: "authorization { user: ada, password: hunter2 }" });
-    const env = { NATS_URL: `tls://127.0.0.1:${bus.port}`, NATS_USER: "ada", NATS_PASSWORD: "hunter2" };
+    natsServer = await startNats({ conf: "authorization { user: ada, password: hunter2 }" });
+    const env = { NATS_URL: `tls://127.0.0.1:${natsServer.port}`, NATS_USER: "ada", NATS_PASSWORD: "hunter2" };
     expect(await refusal(env)).toMatch(/offers no TLS, which was asked for/);
   });
 });

@@ -1,11 +1,11 @@
-// The bus that docs/operators/security.md documents for the mode `nats`, word by word, on a real nats-server, and what a gateway
+// NATS that docs/operators/security.md documents for the mode `nats`, word by word, on a real nats-server, and what a gateway
 // is told of it.
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ConnectionOptions, connect, type NatsConnection } from "@nats-io/transport-node";
-import { type NatsServer, startNats } from "../harness/nats-server.ts";
-import { temporaryFolder } from "../harness/owned.ts";
-import { documented } from "./documented.ts";
+import { documented } from "../security/documented.ts";
+import { type NatsServer, startNats } from "./nats-server.ts";
+import { temporaryFolder } from "./owned.ts";
 
 export const app = { user: "app", password: "change-me-app" };
 export const publisher = { user: "publisher", password: "change-me-publisher" };
@@ -20,7 +20,7 @@ const MORE = `
 system_account: system
 `;
 
-export class DocumentedBus {
+export class DocumentedNats {
   readonly folder: string;
   readonly server: NatsServer;
   /** Of a gateway on it. Refused logins are what is tested: the address is not to be kept waiting for them. */
@@ -32,14 +32,14 @@ export class DocumentedBus {
     this.env = { NATS_URL: server.url, AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: accounts, AMQP_LOGIN_DELAY: "0" };
   }
 
-  static async start(): Promise<DocumentedBus> {
+  static async start(): Promise<DocumentedNats> {
     const folder = temporaryFolder("amqp-security");
     const accounts = join(folder, "accounts.json");
     writeFileSync(accounts, documented("json", "accounts.json"));
     writeFileSync(join(folder, "users.conf"), configuration());
     // An include is relative to the file that includes it: another folder beside this one.
     const server = await startNats({ conf: `include "../${basename(folder)}/users.conf"` });
-    return new DocumentedBus(folder, server, accounts);
+    return new DocumentedNats(folder, server, accounts);
   }
 
   /** A program of somebody's own on it. */

@@ -12,25 +12,25 @@ const STREAMS: readonly string[] = ["AMQP", "KV_amqp"];
 /** Long enough for connections to move and the first elections to begin. */
 const MIN_PARTITION_MS = 6_000;
 
-/** A bus that can be struck. */
-export interface BusProcesses {
+/** A NATS server that can be struck. */
+export interface NatsProcesses {
   /** `NATS_URL` of a gateway on it. */
   readonly urls: string;
   /** Set if the only gateway embeds the server: a strike then finds both dead. */
   readonly dataDir?: string;
   /** What a gateway on it is told besides. */
   readonly env: Readonly<Record<string, string>>;
-  readonly faultKind: "bus-kill" | "server-kill" | "storage-full";
-  /** SIGKILL for one server, the whole bus where there is but one; resolves when all is as it was. */
+  readonly faultKind: "nats-kill" | "server-kill" | "storage-full";
+  /** SIGKILL for one server, the whole NATS where there is but one; resolves when all is as it was. */
   strike(away: number, draw: number, whileDead?: () => Promise<void>): Promise<void>;
   stop(): Promise<void>;
 }
 
-export function oneServer(nats: NatsServer): BusProcesses {
+export function oneServer(nats: NatsServer): NatsProcesses {
   return {
     urls: nats.url,
     env: {},
-    faultKind: "bus-kill",
+    faultKind: "nats-kill",
     strike: async (away, _draw, whileDead) => {
       await nats.kill();
       await whileDead?.();
@@ -46,7 +46,7 @@ async function clustered(
   { nats, ownStream }: Namespace,
   streams: readonly string[],
   { serverFault, spareServers }: StorageSetup,
-): Promise<BusProcesses> {
+): Promise<NatsProcesses> {
   const partitionable = serverFault === "partition";
   const cluster = await NatsCluster.start({ ...nats, partitionable, size: REPLICAS + spareServers });
   /** A server without a copy of the bucket, through which gateways still reach a member that is cut off from its peers. */
@@ -86,13 +86,13 @@ async function clustered(
 }
 
 /** `streams`: those of which three servers must have all copies before the next one is killed. */
-export async function startBus(
+export async function startNatsProcesses(
   servers: 1 | 3,
   setup: StorageSetup,
   namespace: Namespace,
   storage: { readonly storeDir: string; readonly conf: string } | undefined,
   streams: readonly string[] = STREAMS,
-): Promise<BusProcesses> {
+): Promise<NatsProcesses> {
   if (servers === 3) return await clustered(namespace, streams, setup);
   const conf = `${namespace.nats?.conf ?? ""}\n${storage?.conf ?? ""}`;
   return oneServer(await startNats(storage === undefined ? { conf } : { conf, storeDir: storage.storeDir }));
