@@ -185,11 +185,10 @@ describe("reject-publish", () => {
     const answers: string[] = [];
     for (const bytes of sizes) {
       const load = { messages: 1, bytes };
-      let [fits, waits] = [admission.fits(load, ++arrivals), ""];
-      for (; fits instanceof Promise; waits += "?") {
-        await fits;
-        fits = admission.fits(load, arrivals);
-      }
+      const first = admission.fits(load, ++arrivals);
+      const waits = first instanceof Promise ? "?" : "";
+      await first;
+      const fits = admission.fits(load, arrivals) === true;
       if (fits) admission.admit(load);
       if (fits) Object.assign(room, { messages: room.messages - 1, bytes: room.bytes - bytes });
       answers.push(`${waits}${fits ? "ack" : "nack"}`);
