@@ -24,6 +24,12 @@ const GUEST = { user: "guest", password: "guest" };
 
 type Outcome = Input<"accepted" | "rejected" | "released" | "modified">;
 
+interface Login extends Partial<typeof GUEST> {
+  readonly virtualHost?: string;
+  /** Of the connection. */
+  readonly properties?: Entries;
+}
+
 /** A message that was received. */
 export interface Taken {
   readonly text: string;
@@ -46,8 +52,10 @@ export class Transactor {
   #tag = 0;
   /** New links use the coordinator's session instead of their own. */
   sharesSession = false;
+  /** Called with each disposition for a sent message. */
+  onOutcome: (state: DeliveryState, settled: boolean) => void = () => undefined;
 
-  private constructor(port: number, user: string, password: string, virtualHost?: string) {
+  private constructor(port: number, user: string, password: string, virtualHost?: string, properties?: Entries) {
     this.#engine = new Engine({
       containerId: "transactor",
       client: { mechanism: "PLAIN", response: Buffer.from(`\0${user}\0${password}`) },
@@ -63,16 +71,16 @@ export class Transactor {
       this.#engine.feed(chunk);
       this.#turn();
     });
-    this.#engine.open(virtualHost === undefined ? {} : { hostname: `vhost:${virtualHost}` });
+    this.#engine.open({ properties, ...(virtualHost !== undefined && { hostname: `vhost:${virtualHost}` }) });
   }
 
   /** `prepare` is done before there is a coordinator. */
   static async connect(
     port: number,
     prepare?: (client: Transactor) => Promise<void>,
-    { user, password, virtualHost }: typeof GUEST & { readonly virtualHost?: string } = GUEST,
+    { user = GUEST.user, password = GUEST.password, virtualHost, properties }: Login = {},
   ): Promise<Transactor> {
-    const client = new Transactor(port, user, password, virtualHost);
+    const client = new Transactor(port, user, password, virtualHost, properties);
     try {
       await client.#until((event) => event.type === "open");
       await prepare?.(client);
@@ -241,6 +249,7 @@ export class Transactor {
         const { deliveryCount = 0 } = message.header ?? {};
         this.#taken.get(event.link)?.push({ text, message, deliveryCount, delivery: event });
       }
+      if (event.type === "outcome") this.onOutcome(event.state, event.settled);
       if (event.type === "detach") this.#ended.set(event.link, event.error);
       for (const isIt of [...this.#waiting]) if (isIt(event)) this.#waiting.delete(isIt);
     }

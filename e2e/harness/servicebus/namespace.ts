@@ -1,4 +1,5 @@
 // A gateway with Service Bus entities, and clients of Microsoft's SDK on it, for one test file.
+import { type Entries, typed, type Value } from "@amqp/codec10";
 import {
   ServiceBusClient,
   type ServiceBusClientOptions,
@@ -9,6 +10,7 @@ import {
 import { type BootedGateway, type BootOptions, bootGateway } from "../booted.ts";
 import { afterTest } from "../owned.ts";
 import { PATIENCE } from "../patience.ts";
+import type { Transactor } from "../transactor.ts";
 import { entityFile, type QueueEntry } from "./entity-file.ts";
 
 export { connectionString, entityFile, putToken, type QueueEntry } from "./entity-file.ts";
@@ -33,6 +35,24 @@ export function connect(connection: string, options: ServiceBusClientOptions = {
   const client = new ServiceBusClient(connection, { retryOptions: { maxRetries: 0 }, ...options });
   clients.add(client);
   return client;
+}
+
+/** The application properties and the body of a $management response, as one object. */
+export async function manage(
+  client: Transactor,
+  entity: string,
+  operation: string,
+  body: Record<string, Value>,
+  txn?: Uint8Array,
+): Promise<Record<string, Value>> {
+  const answers = await client.receiver(`${entity}/$management`, 1);
+  const applicationProperties: Entries = [["operation", `com.microsoft:${operation}`]];
+  const value = typed("map", Object.entries(body));
+  await client.request(`${entity}/$management`, { applicationProperties, body: { type: "amqp-value", value } }, txn);
+  const { message } = await client.take(answers);
+  answers.detach();
+  const { value: entries = [] } = (message.body?.value ?? {}) as { readonly value?: Entries };
+  return Object.fromEntries([...(message.applicationProperties ?? []), ...entries]);
 }
 
 /** The rules of a subscription. */

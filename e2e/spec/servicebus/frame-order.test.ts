@@ -1,12 +1,12 @@
 // The frames of Microsoft's .NET and Java SDKs in their order, sent by our own client: the coordinator and the declare come before
 // $cbs, and receivers settle second. For cross-entity transactions all links share the coordinator's session.
 import { randomUUID } from "node:crypto";
-import { arrayOf, type Entries, encodeMessage, fields, lookup, typed, type Value } from "@amqp/codec10";
+import { arrayOf, encodeMessage, fields, lookup, typed, type Value } from "@amqp/codec10";
 import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/service-bus";
 import amqplib from "amqplib";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
-import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, manage, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const ACCEPTED = { type: "accepted" } as const;
@@ -36,20 +36,13 @@ async function count(queue: string): Promise<number | undefined> {
   return (await admin.getQueueRuntimeProperties(queue)).totalMessageCount;
 }
 
-/** The application properties and the body of a $management response, as one object. */
-async function call(
+function call(
   entity: string,
   operation: string,
   body: Record<string, Value>,
   txn?: Uint8Array,
-): Promise<Record<string, Value>> {
-  const answers = await client.receiver(`${entity}/$management`, 1);
-  const applicationProperties: Entries = [["operation", `com.microsoft:${operation}`]];
-  const value = typed("map", Object.entries(body));
-  await client.request(`${entity}/$management`, { applicationProperties, body: { type: "amqp-value", value } }, txn);
-  const { message } = await client.take(answers);
-  const { value: entries } = (message.body?.value ?? {}) as { readonly value: Entries };
-  return Object.fromEntries([...(message.applicationProperties ?? []), ...entries]);
+): ReturnType<typeof manage> {
+  return manage(client, entity, operation, body, txn);
 }
 
 async function schedule(queue: string, txn?: Uint8Array, delayMs = 3_600_000): Promise<Record<string, Value>> {
@@ -242,4 +235,21 @@ it("refuses a JMS selector instead of ignoring it", async () => {
     fields({ "jms-selector": { type: "described", descriptor, value: "a = 1" } }),
   );
   expect((await client.ended(link))?.description).toContain("a subscription with a SQL rule");
+});
+
+it.each([
+  ["azsdk-net-Messaging.ServiceBus/7.21.0", [false, true]],
+  ["azsdk-java-azure-messaging-servicebus/7.17.0", [true]],
+])("%s gets a refusal and a new transaction's id in dispositions whose `settled` is %j", async (agent, flags) => {
+  const queue = await open({ requiresSession: true });
+  const own = await Transactor.connect(port, putToken(port), { properties: fields({ "user-agent": agent }) });
+  const link = await own.sender(queue);
+  const seen: unknown[] = [];
+  own.onOutcome = (state, settled) => seen.push([state.type, settled]);
+  await own.sendOctets(link, encodeMessage({ body: Buffer.from("no session") }));
+  await own.send(link, "no session", await own.declare());
+  await own.sendOctets(link, encodeMessage({ properties: { groupId: "a" }, body: Buffer.from("stored") }));
+  own.destroy();
+  const others = ["rejected", "declared", "transactional-state"].flatMap((type) => flags.map((flag) => [type, flag]));
+  expect(seen).toEqual([...others, ["accepted", true]]);
 });

@@ -2,7 +2,11 @@
 // from our own client.
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, fields, typed } from "@amqp/codec10";
-import { ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
+import {
+  ServiceBusAdministrationClient,
+  type ServiceBusClient,
+  type ServiceBusReceivedMessage,
+} from "@azure/service-bus";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
@@ -178,7 +182,8 @@ describe("other entities are not stalled", () => {
     nats.publish("amqp-sb.other.m.due", "0");
     const other = await receiveOne(client.createReceiver("other", "s"));
     await expect.poll(() => countsOn("amqp-sb.busy$s.m.active")).toEqual([1_000]);
-    const busy = await client.createReceiver("busy", "s").peekMessages(1_000);
+    const [receiver, busy] = [client.createReceiver("busy", "s"), [] as ServiceBusReceivedMessage[]];
+    while (busy.length < bodies.length) busy.push(...(await receiver.peekMessages(250)));
     expect(busy.map(({ body }) => body)).toEqual(bodies);
     expect(Number(other.sequenceNumber)).toBeLessThan(Number(busy.at(-1)?.sequenceNumber));
   });

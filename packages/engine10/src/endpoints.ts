@@ -129,6 +129,11 @@ export interface Receiver extends LinkBase {
    * link goes on. Otherwise it ends, as the specification has it (AMQP 2.7.3). Set it before you give credit.
    */
   answersOversized: boolean;
+  /**
+   * Every outcome but `accepted` is sent in an unsettled disposition first, and then in the settled one. This is for a peer that can
+   * mistake a delivery which is settled very soon for an accepted one.
+   */
+  announcesOutcomes: boolean;
   /** Messages that wait at the peer, as far as it has told. */
   readonly available: number;
   /** How many messages the peer may still send. */

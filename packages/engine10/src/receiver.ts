@@ -78,6 +78,7 @@ interface Unfinished {
 export class ReceiverEndpoint extends LinkEndpoint implements Receiver {
   readonly role: typeof Role.RECEIVER = Role.RECEIVER;
   answersOversized = false;
+  announcesOutcomes = false;
   available = 0;
   #deliveryCount = 0;
   #credit = 0;

@@ -333,6 +333,9 @@ export class SessionEndpoint implements LinkSession {
       if (!this.#incoming.settle(delivery.id, delivery)) return;
       delivery.link.unsettled--;
       this.#settled();
+      const outcome = state.type === "transactional-state" ? state.outcome : state;
+      if (delivery.link.announcesOutcomes && outcome?.type !== "accepted")
+        this.#settlements.add(Role.RECEIVER, delivery.id, false, state);
     }
     this.#settlements.add(Role.RECEIVER, delivery.id, !delivery.second, state);
     this.#defer();

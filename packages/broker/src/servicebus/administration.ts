@@ -27,10 +27,11 @@ import {
   wholeProperties,
 } from "./entities/description.ts";
 import { DescriptionError, TooManyEntities } from "./entities/description-error.ts";
-import { checkForwarding } from "./entities/forwarding.ts";
+import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./entities/forwarding.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
+import { checkTierCount, checkTierSize } from "./entities/tier.ts";
 import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
 import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";
@@ -214,9 +215,9 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async counts(path: string): Promise<RuntimeCounts> {
-    const { store, records, idle } = this.#shared;
+    const { store, records, entities } = this.#shared;
     const { kind } = await this.#find(path);
-    const idles = [idle.idle(this.#pathOf(path)) ?? [], (await store.idle(this.#pathOf(path))) ?? []].flat();
+    const accessedAt = Math.max(entities.accessedAt(this.#pathOf(path)), await store.accessedAt(this.#pathOf(path)));
     const token = tokenOf(this.#pathOf(path));
     const measure = (subjects: string): ReturnType<typeof store.measure> =>
       store.measure(`${store.root}.${token}${subjects}`);
@@ -238,7 +239,7 @@ export class Administration implements ServiceBusAdministration {
       transfer: 0,
       transferDeadLetter: transfer.messages,
       size: due.bytes + active.bytes + sessions.bytes + scheduled.bytes + dead.bytes + transfer.bytes,
-      accessedAt: idles.length === 0 ? 0 : Date.now() - Math.min(...idles),
+      accessedAt,
       subscriptions: subscriptions.length,
       ...(kind === "topic" && { sqlFilters: rules.length - correlationFilters, correlationFilters }),
     };
@@ -276,6 +277,13 @@ export class Administration implements ServiceBusAdministration {
         }
       }
       this.#checkLimits(record);
+      if (store.tier !== undefined) {
+        const siblings = kind === "subscription" ? records.subscriptions(this.#pathOf(topic ?? "")) : this.#records;
+        checkTierCount(
+          record,
+          siblings.filter((each) => pathOf(each.path) !== pathOf(own)),
+        );
+      }
       await this.#checkTargets(record);
       for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await records.read(this.#pathOf(path));
@@ -302,7 +310,7 @@ export class Administration implements ServiceBusAdministration {
       for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await this.#find(path);
         const record = { ...changed(present, properties), ...(authorizationRules && { authorizationRules }) };
-        this.#checkLimits(record);
+        this.#checkLimits(record, present);
         await this.#checkTargets(record);
         if (!(await records.write(record, present))) continue;
         if (record.kind === "topic") await exchanges.follow();
@@ -393,14 +401,20 @@ export class Administration implements ServiceBusAdministration {
 
   async #rulesOf(subscription: string): Promise<SubscriptionRules> {
     const { kind } = await this.#find(subscription);
-    if (kind === "subscription") return new SubscriptionRules(this.#shared.records, this.#pathOf(subscription));
+    if (kind === "subscription")
+      return new SubscriptionRules(this.#shared.records, this.#pathOf(subscription), this.#shared.store.tier);
     throw new AdministrationError("not-found", `'${subscription}' is not a subscription`);
   }
 
-  #checkLimits(record: EntityRecord): void {
+  /** An entity that exceeds a limit already, as `present`, can still be updated. */
+  #checkLimits(record: EntityRecord, present?: EntityRecord): void {
     checkLimits(record);
+    if (forwardsSessions(record) && !(present && forwardsSessions(present)))
+      throw new DescriptionError(`${withoutNamespace(record.path)}: ${SESSIONS_NOT_FORWARDED}`);
     checkAuthorizationRules(record.kind, record.authorizationRules);
     const { tier, maxMessageSize: tierSize } = this.#shared.store;
+    const isResized = present === undefined || readOptions(present).maxBytes !== readOptions(record).maxBytes;
+    if (tier !== undefined && isResized) checkTierSize(record);
     // Clients send back the size that they have read.
     if (tier !== undefined && Number(record.properties.MaxMessageSizeInKilobytes) > toKilobytes(tierSize)) {
       throw new AdministrationError(

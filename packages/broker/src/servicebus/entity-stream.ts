@@ -131,6 +131,7 @@ async function openRecords(
         .follow(path)
         .catch((error: unknown) => log.error({ err: error }, "changes of entities could not be read")),
     idle: (path) => idle.idle(path),
+    accessedAt: (path) => entities.accessedAt(path),
     isKept: (path) => entities.keepers.has(path),
     settle: (request) => settleHere(entities, request),
   });

@@ -27,7 +27,7 @@ export interface Facts extends DeliveryFacts {
   /** The message is in a dead-letter queue. */
   readonly isDeadLetter?: boolean;
   /** For clients that read it there. */
-  readonly lockToken?: Uint8Array;
+  readonly lockToken?: Uint8Array | undefined;
   /** The queue's own limit. */
   readonly timeToLive: number;
   /** Application properties that a client changed when it returned the message. */
@@ -39,6 +39,8 @@ const ANNOTATION = {
   scheduledTime: "x-opt-scheduled-enqueue-time",
   jmsDeliveryTime: "x-opt-delivery-time",
   deadLetterSource: "x-opt-deadletter-source",
+  /** Stored with a dead letter, and never delivered. */
+  firstEnqueuedTime: "x-opt-amqp-gateway-enqueued-time",
 } as const;
 export const PARTITION_KEY = "x-opt-partition-key";
 /** The latest time that JetStream can schedule for: it counts nanoseconds in 63 bits. */
@@ -146,6 +148,16 @@ export function scheduledTime(message: Message): number | undefined {
   return time;
 }
 
+export function partitionKeyOf(message: Message): string | undefined {
+  return textOf(lookup(message.messageAnnotations, PARTITION_KEY));
+}
+
+/** A dead letter keeps the time at which its message was enqueued. Those of earlier releases have only `storedAt`. */
+function enqueuedTimeOfDeadLetter(letter: Message, storedAt: number): number {
+  const time = lookup(letter.messageAnnotations, ANNOTATION.firstEnqueuedTime);
+  return typeof time === "bigint" && time >= 0n && time <= storedAt ? Number(time) : storedAt;
+}
+
 export function wasScheduled(message: Message): boolean {
   return lookup(message.messageAnnotations, ANNOTATION.state) === MessageState.SCHEDULED;
 }
@@ -178,7 +190,9 @@ export function timeToLive(message: Message): number {
 }
 
 /** A stored message as a client is given it. @throws CodecError */
-export function toDelivered(message: Message, facts: Facts): readonly Uint8Array[] {
+export function toDelivered(message: Message, stored: Facts): readonly Uint8Array[] {
+  const facts =
+    stored.isDeadLetter === true ? { ...stored, time: enqueuedTimeOfDeadLetter(message, stored.time) } : stored;
   const { header } = message;
   const ttl = Math.max(0, Math.min(timeToLive(message), facts.timeToLive));
   const changed = facts.changed === undefined ? message : withProperties(message, facts.changed);
@@ -208,19 +222,27 @@ export function toDelivered(message: Message, facts: Facts): readonly Uint8Array
 /** Azure names the source of a dead letter only after it was forwarded, and in lower case. It is always stored, for operators. */
 function withShownSource(annotations: Entries | undefined, { isDeadLetter }: Facts): Entries | undefined {
   return annotations?.flatMap(([name, value]): Entries => {
+    if (textOf(name) === ANNOTATION.firstEnqueuedTime) return [];
     if (textOf(name) !== ANNOTATION.deadLetterSource) return [[name, value]];
     return isDeadLetter === true ? [] : [[name, textOf(value)?.toLowerCase() ?? value]];
   });
 }
 
-/** The dead letter of a message, with its reason, source entity and delivery count. */
-export function toDeadLetter(message: Message, source: string, deliveryCount: number, properties: Entries): Message {
-  const annotations = (message.messageAnnotations ?? []).filter(
-    ([name]) => textOf(name) !== ANNOTATION.deadLetterSource,
-  );
+/** The dead letter of a message, with its reason, source entity, delivery count and enqueued time. */
+export function toDeadLetter(
+  message: Message,
+  source: string,
+  deliveryCount: number,
+  properties: Entries,
+  enqueuedAt: number = Date.now(),
+): Message {
+  const own = fields({
+    [ANNOTATION.deadLetterSource]: source,
+    [ANNOTATION.firstEnqueuedTime]: BigInt(enqueuedAt),
+  });
   const pieces = withProperties(message, properties).patched({
     header: { ...message.header, deliveryCount },
-    messageAnnotations: [...annotations, ...fields({ [ANNOTATION.deadLetterSource]: source })],
+    messageAnnotations: mergeProperties(message.messageAnnotations ?? [], own),
   });
   return new Message(Buffer.concat(pieces));
 }
@@ -229,7 +251,11 @@ export function toDeadLetter(message: Message, source: string, deliveryCount: nu
 export function fromDeadLetter(letter: Message): Message {
   const without = (entries: Entries = [], ...names: readonly string[]): Entries =>
     entries.filter(([name]) => !names.includes(textOf(name) ?? ""));
-  const messageAnnotations = without(letter.messageAnnotations, ANNOTATION.deadLetterSource);
+  const messageAnnotations = without(
+    letter.messageAnnotations,
+    ANNOTATION.deadLetterSource,
+    ANNOTATION.firstEnqueuedTime,
+  );
   const applicationProperties = without(letter.applicationProperties, "DeadLetterReason", "DeadLetterErrorDescription");
   const changed = encodeSections({
     header: { ...letter.header, deliveryCount: undefined },

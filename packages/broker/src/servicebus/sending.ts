@@ -1,15 +1,12 @@
 // Turns the messages that a client sends, over AMQP or HTTP, into the copies to store.
-import { ErrorCondition, type Message, textOf } from "@amqp/codec10";
+import { ErrorCondition, type Message } from "@amqp/codec10";
 import { copiesOf, type Target } from "./entities/target.ts";
-import { Topic } from "./entities/topic.ts";
 import { scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marksOf } from "./nats/marks.ts";
 import type { Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
-
-/** Azure's quota for all properties of a message. */
-const MAX_TIER_PROPERTY_BYTES = 65_536;
+import { checkBatch, type Refusal } from "./tier.ts";
 
 /** A message that a client sends to a queue or topic. */
 export interface SentMessage {
@@ -37,26 +34,13 @@ export function refusalOf(
   target: Target,
   messages: readonly Pick<SentMessage, "message">[],
   { tier }: Store,
-): { readonly condition: string; readonly description: string } | undefined {
-  for (const { message } of messages) {
+): Refusal | undefined {
+  const all = messages.map(({ message }) => message);
+  for (const message of all) {
     const refused = target.refuses(message);
     if (refused !== undefined) return { condition: ErrorCondition.NOT_ALLOWED, description: refused };
-    const description = tier && checkProperties(target, message);
-    // Azure reports an unsupported type with this condition too.
-    if (description !== undefined) return { condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED, description };
   }
-  return undefined;
-}
-
-function checkProperties(target: Target, message: Message): string | undefined {
-  const { length } = message.slice("header", "application-properties");
-  if (length > MAX_TIER_PROPERTY_BYTES)
-    return `the properties have ${length} bytes, and Azure allows ${MAX_TIER_PROPERTY_BYTES}: move data into the body`;
-  const binary =
-    target instanceof Topic
-      ? message.applicationProperties?.find(([, value]) => value instanceof Uint8Array)
-      : undefined;
-  return binary && `Azure's topics take no binary property: send '${textOf(binary[0])}' as a string`;
+  return tier && checkBatch(target, all);
 }
 
 /** Splits the copies of each message into atomic writes, keeping those of one message together. */

@@ -12,11 +12,14 @@ export interface JsonFile {
   readonly duplicates: readonly string[];
   /** `line 4: ` for an object or array of the file, or for one of its keys. Empty for other values and in a one-line file. */
   at(container: unknown, key?: string): string;
+  /** The digits of an integer at that key, if a JavaScript number rounds it. */
+  digits(container: unknown, key: string): string | undefined;
 }
 
 interface Position {
   readonly line: number;
   readonly keys: Map<string, number>;
+  readonly digits: Map<string, string>;
 }
 
 /**
@@ -42,10 +45,11 @@ export function parseJsonFile(text: string): JsonFile {
     if (open.length === MAX_DEPTH) throw invalid(line, column, `more than ${MAX_DEPTH} levels of nesting`);
     add(container);
     open.push(container);
-    positions.set(container, { line, keys: new Map() });
+    positions.set(container, { line, keys: new Map(), digits: new Map() });
   };
+  const json = text.replace(/^\uFEFF/, "");
   visit(
-    text.replace(/^\uFEFF/, ""),
+    json,
     {
       onObjectBegin: (_offset, _length, line, column) => begin({}, line, column),
       onArrayBegin: (_offset, _length, line, column) => begin([], line, column),
@@ -55,7 +59,13 @@ export function parseJsonFile(text: string): JsonFile {
         key = name;
         positions.get(open.at(-1))?.keys.set(name, line);
       },
-      onLiteralValue: add,
+      onLiteralValue: (value, offset, length) => {
+        add(value);
+        const literal = json.slice(offset, offset + length);
+        const { digits } = positions.get(open.at(-1)) ?? {};
+        if (/^-?\d+$/.test(literal) && !Number.isSafeInteger(value)) digits?.set(key, literal);
+        else digits?.delete(key);
+      },
       onError: (code, _offset, _length, line, column) => {
         throw invalid(
           line,
@@ -77,7 +87,7 @@ export function parseJsonFile(text: string): JsonFile {
   const duplicates = repeated
     .filter((each) => !isDeepStrictEqual(each.earlier, Reflect.get(each.parent, each.key)))
     .map((each) => `${at(each.parent, each.key)}${each.key} replaces an earlier value of the same key`);
-  return { value: top[0], duplicates, at };
+  return { value: top[0], duplicates, at, digits: (container, name) => positions.get(container)?.digits.get(name) };
 }
 
 function invalid(line: number, column: number, cause: string): SyntaxError {

@@ -33,6 +33,7 @@ import { childOf, childrenOf, MAX_TAGS, node, readXml } from "./xml.ts";
 const MAX_BODY_BYTES = 256 * 1024;
 /** The default and maximum number of entities on a page. */
 const PAGE_SIZE = 100;
+const MAX_PAGE_ATTEMPTS = 20;
 const RESET_NEEDS_POST = "a reset needs POST.";
 const OWN_TOKEN_LIFETIME_MS = 3_600_000;
 /** The first version of the API in which a topic counts its filters. */
@@ -258,7 +259,7 @@ export class AdministrationApi {
     };
   }
 
-  /** Forwarding needs the right to send to the target. @throws Refused */
+  /** Forwarding needs the right Manage on the target too. @throws Refused */
   async #checkTargets(
     properties: Properties,
     { headers }: IncomingMessage,
@@ -272,7 +273,7 @@ export class AdministrationApi {
         throw invalid(`${name} is an address: sb://<host>/<entity>`);
       const token = headers[header] ?? headers.authorization;
       const path = target.replace(/^[^:]+:\/\/[^/]+\//, "");
-      const refused = await own.authorize(String(token), remote, path, "Send");
+      const refused = await own.authorize(String(token), remote, path, "Manage");
       if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${name}: ${refused}.`);
     }
   }
@@ -283,11 +284,19 @@ export class AdministrationApi {
     list: (page: { readonly skip: number; readonly top: number }) => Promise<readonly AdministeredEntity[]>,
   ): Promise<Answer> {
     const { page, next } = pageOf(request.query);
-    const { entries: shown, next: following } = next(await list(page));
-    const entries = await Promise.all(shown.map((entity) => this.#entry(entity, request)));
     const { resource, origin } = request;
     const path = resource.kind === "subscriptions" ? `${resource.topic}/Subscriptions` : `$Resources/${title}`;
-    return feed({ title, path, entries, next: following }, origin);
+    const counted = new Map<string, Entry>();
+    // A page that has lost an entity is filled again, because some clients take a short page for the last one.
+    for (let attempt = 1; ; attempt++) {
+      const { entries: shown, next: following } = next(await list(page));
+      const count = async (entity: AdministeredEntity): Promise<unknown> =>
+        counted.has(entity.path) || counted.set(entity.path, await this.#entry(entity, request));
+      await Promise.all(shown.map((entity) => count(entity).catch(ignoreDeleted)));
+      const entries = shown.flatMap((entity) => counted.get(entity.path) ?? []);
+      if (entries.length === shown.length || following === undefined || attempt === MAX_PAGE_ATTEMPTS)
+        return feed({ title, path, entries, next: following }, origin);
+    }
   }
 
   async #entry(entity: AdministeredEntity, { host, entities, origin }: Request): Promise<Entry> {
@@ -421,6 +430,10 @@ function entryOf({ path, createdAt, updatedAt }: AdministeredEntity, description
 
 function feed(content: Feed, origin: Origin): Answer {
   return { status: 200, type: "feed", body: writeFeed(content, origin) };
+}
+
+function ignoreDeleted(error: unknown): void {
+  if (!(error instanceof AdministrationError && error.failure === "not-found")) throw error;
 }
 
 function nothing(origin: Origin): Answer {

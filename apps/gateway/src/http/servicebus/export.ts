@@ -35,27 +35,33 @@ const FLAGS = ["RequiresDuplicateDetection", "DeadLetteringOnMessageExpiration",
 export async function exportNamespace(connection: string): Promise<Exported> {
   const read = reader(connection);
   const notes: string[] = [];
-  const queues = (await read("$Resources/Queues")).map(({ name, description }) => ({
+  const queues = ((await read("$Resources/Queues")) ?? []).map(({ name, description }) => ({
     Name: name,
     Properties: propertiesOf(description, [...COMMON, ...DUPLICATES, ...RECEIVED]),
   }));
   const topics: unknown[] = [];
-  for (const { name: topic, description } of await read("$Resources/Topics")) {
+  for (const { name: topic, description } of (await read("$Resources/Topics")) ?? []) {
     const subscriptions: unknown[] = [];
-    for (const { name, description: own } of await read(`${topic}/Subscriptions`)) {
+    for (const { name, description: own } of (await read(`${topic}/Subscriptions`)) ?? []) {
       if (name.includes("$")) {
         notes.push(`${topic}/${name} is left out: its JMS client creates it`);
         continue;
       }
-      const rules = (await read(`${topic}/Subscriptions/${name}/Rules`)).map((entry) => {
+      const rules = (await read(`${topic}/Subscriptions/${name}/Rules`))?.map((entry) => {
         const rule = readRule(entry.description, entry.name);
         if (typeof rule === "string") throw new BootError(`${topic}/${name}: ${rule}`, "export another namespace");
         const { filterParameters, actionParameters } = rule;
         if (filterParameters !== undefined || actionParameters !== undefined) {
           notes.push(`rule ${rule.name} of ${topic}/${name} has parameters: write their values into its expressions`);
         }
+        const values = typeof rule.filter === "string" ? [] : Object.values(rule.filter.properties ?? {});
+        if (values.some((value) => typeof plain(value) === "object"))
+          notes.push(
+            `rule ${rule.name} of ${topic}/${name} has a value with a type, which Microsoft's emulator does not read`,
+          );
         return rule;
       });
+      if (rules === undefined) continue;
       const isDefault = rules.length === 1 && rules[0]?.name === "$Default" && rules[0].filter === "1=1";
       subscriptions.push({
         Name: name,
@@ -78,8 +84,8 @@ interface Entry {
   readonly description: Element;
 }
 
-/** Reads a list, page after page. */
-function reader(connection: string): (path: string) => Promise<readonly Entry[]> {
+/** Reads a list, page after page. Undefined if its topic or subscription does not exist. */
+function reader(connection: string): (path: string) => Promise<readonly Entry[] | undefined> {
   const fields = new Map(connection.split(";").map((field) => [field.split("=", 1)[0], field.replace(/^[^=]*=/, "")]));
   const [endpoint, name, key] = ["Endpoint", "SharedAccessKeyName", "SharedAccessKey"].map((each) => fields.get(each));
   const host = URL.parse((endpoint ?? "").replace(/^sb:/, "https:"))?.host;
@@ -92,12 +98,14 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[]>
   const expiry = Math.round(Date.now() / 1_000) + 3_600;
   const signature = encodeURIComponent(createHmac("sha256", key).update(`${resource}\n${expiry}`).digest("base64"));
   const headers = { Authorization: `SharedAccessSignature sr=${resource}&sig=${signature}&se=${expiry}&skn=${name}` };
-  const readPage = async (path: string, skip: number): Promise<readonly Entry[]> => {
+  const readPage = async (path: string, skip: number): Promise<readonly Entry[] | undefined> => {
     const url = `${base}/${encodeURI(path)}?api-version=2021-05&$skip=${skip}&$top=${PAGE_SIZE}`;
     let text: string;
     try {
       const response = await fetch(url, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
       text = await response.text();
+      // The entity whose list it is was deleted meanwhile.
+      if (response.status === 404 && !path.startsWith("$")) return undefined;
       if (!response.ok) throw new Error(`${response.status} ${textOf(childOf(readXml(text), "Detail")) ?? ""}`);
     } catch (error) {
       const { message, cause } = error as Error;
@@ -115,6 +123,7 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[]>
     const entries: Entry[] = [];
     for (;;) {
       const page = await readPage(path, entries.length);
+      if (page === undefined) return undefined;
       entries.push(...page);
       if (page.length < PAGE_SIZE) return entries;
     }
@@ -146,8 +155,11 @@ function toEntry({ name, filter, action }: RuleDescription): unknown {
   return { Name: name, Properties: { FilterType: "Correlation", CorrelationFilter, ...Action } };
 }
 
-function plain(value: PropertyValue): string | number | boolean {
+/** A value that JSON would change is written with its type. */
+function plain(value: PropertyValue): string | number | boolean | { readonly Type: string; readonly Value: string } {
   if (typeof value !== "object") return value;
-  if (value.type === "boolean") return value.value === "true";
-  return ["int", "long", "double"].includes(value.type) ? Number(value.value) : value.value;
+  const { type, value: text } = value;
+  if (type === "boolean") return /^(true|1)$/i.test(text.trim());
+  if (type === "double" || (/^(int|long)$/.test(type) && Number.isSafeInteger(Number(text)))) return Number(text);
+  return /^(long|decimal|dateTime|duration|null)$/.test(type) ? { Type: type, Value: text } : text;
 }

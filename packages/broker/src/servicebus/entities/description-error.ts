@@ -5,5 +5,5 @@ export class DescriptionError extends Error {
   override readonly name: string = "DescriptionError";
 }
 
-/** A new entity would exceed the limit of replicated queues. */
+/** A new entity or rule would exceed the limit of replicated queues, or a quota of the tier. */
 export class TooManyEntities extends DescriptionError {}

@@ -6,6 +6,7 @@ import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts"
 import { Sessions } from "../queue/sessions.ts";
 import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenIn, tokenOf, withoutNamespace } from "./addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "./description.ts";
+import { forwardsSessions, SESSIONS_NOT_FORWARDED } from "./forwarding.ts";
 import { Keepers } from "./keepers.ts";
 import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
@@ -147,13 +148,23 @@ export class Entities {
   /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
   usedAt(path: string, now: number): number | undefined {
     if (this.#records.get(path)?.isTemporary === true) return this.keepers.has(path) ? now : undefined;
-    const used = [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
+    const used = this.#linksOf(path).flatMap((links) => links.usedAt(now) ?? []);
+    return used.length === 0 ? undefined : Math.max(...used);
+  }
+
+  /** As {@link usedAt}, but a link without traffic does not count; 0 for never. */
+  accessedAt(path: string): number {
+    return Math.max(0, ...this.#linksOf(path).map((links) => links.accessedAt));
+  }
+
+  /** Those of an entity and its subscriptions, which have learned of forwarded messages. */
+  #linksOf(path: string): readonly EntityLinks[] {
+    return [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
       const { links, queue } = this.#entities.get(each) ?? {};
       const forwardedAt = queue?.takeForwardedAt();
       if (forwardedAt !== undefined) links?.touch(forwardedAt);
-      return links?.usedAt(now) ?? [];
+      return links ?? [];
     });
-    return used.length === 0 ? undefined : Math.max(...used);
   }
 
   /** The idle limit in milliseconds of each entity that is deleted when idle. */
@@ -250,6 +261,7 @@ export class Entities {
   #toQueue(path: string, record: EntityRecord): Entity {
     const { kind } = record;
     const name = withoutNamespace(record.path);
+    if (forwardsSessions(record)) this.#context.log.warn({ entity: name }, SESSIONS_NOT_FORWARDED);
     const settings = this.#settingsOf(record);
     const token = tokenOf(path);
     const links = new EntityLinks();

@@ -14,6 +14,7 @@ import {
 import { DescriptionError } from "./description-error.ts";
 import { checkForwarding, type Described } from "./forwarding.ts";
 import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription } from "./rule.ts";
+import { checkValue, type PropertyValue } from "./rule-values.ts";
 
 /** What the file says: topics come before their subscriptions. */
 export interface EntityFile {
@@ -214,11 +215,26 @@ function toCorrelation(value: unknown, rule: string, source: Source): Correlatio
   });
   if (typeof properties !== "object" || properties === null)
     throw new EntityFileError(`${place}: Properties is not an object`);
-  for (const [name, each] of Object.entries(properties)) {
-    if (["string", "number", "boolean"].includes(typeof each)) continue;
-    throw new EntityFileError(`${place}: ${name} is a text, a number or a truth value`);
+  const values = Object.keys(properties).map((name) => [name, toPropertyValue(properties, name, place, source)]);
+  return { ...Object.fromEntries(parts), properties: Object.fromEntries(values) };
+}
+
+/** The types of the administration API. The file spells out those that JSON lacks. */
+const VALUE_TYPES: readonly unknown[] = ["int", "long", "double", "decimal", "boolean", "dateTime", "duration", "null"];
+
+function toPropertyValue(properties: object, name: string, place: string, source: Source): PropertyValue {
+  const value: unknown = Reflect.get(properties, name);
+  const digits = source.json.digits(properties, name);
+  if (digits !== undefined) return { type: "long", value: digits };
+  if (typeof value === "string" || typeof value === "number" || typeof value === "boolean") return value;
+  const { Type: type, Value: text } = (value ?? {}) as Fields;
+  if (!VALUE_TYPES.includes(type) || typeof text !== "string") {
+    const example = '{ "Type": "dateTime", "Value": "2030-01-01T00:00:00Z" }';
+    throw new EntityFileError(`${place}: ${name} is a text, a number, a truth value, or a value such as ${example}`);
   }
-  return { ...Object.fromEntries(parts), properties: properties as Record<string, string | number | boolean> };
+  const typed = { type: String(type), value: text };
+  checkValue(`${place}: ${name}`, typed);
+  return typed;
 }
 
 const QUEUE_PROPERTIES = [

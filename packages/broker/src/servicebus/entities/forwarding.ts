@@ -14,6 +14,14 @@ export const MAX_FORWARD_HOPS = 4;
 /** All copies of a message are made at once, in memory, and circles through a topic multiply them with each hop. */
 const MAX_RETURNING_COPIES = 1_000;
 
+export const SESSIONS_NOT_FORWARDED =
+  "Azure allows no ForwardTo together with RequiresSession: turn sessions on in the target instead";
+
+export function forwardsSessions(description: EntityDescription): boolean {
+  const { requiresSession, forwardTo } = readOptions(description);
+  return requiresSession && forwardTo !== undefined;
+}
+
 /** Targets exist, and circles do not multiply a message beyond the limit. @throws DescriptionError */
 export function checkForwarding(description: EntityDescription, entities: Described): void {
   const { path } = description;

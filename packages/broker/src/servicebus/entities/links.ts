@@ -3,6 +3,8 @@ import { errorOf, type Link } from "@amqp/engine10";
 import type { Right } from "../auth/sas.ts";
 
 export class EntityLinks {
+  /** The latest {@link touch}, in milliseconds since the epoch; 0 for never. */
+  accessedAt: number = 0;
   readonly #links: Map<Link, Right | undefined> = new Map();
   /** Detached links are pruned when the map reaches this size. */
   #limit = 16;
@@ -19,9 +21,10 @@ export class EntityLinks {
     this.#limit = Math.max(16, 2 * this.#links.size);
   }
 
-  /** A link has ended, or the entity was used without one: by forwarding, or over HTTP. */
+  /** The entity was used, or a link has ended. */
   touch(at: number = performance.now()): void {
     this.#touchedAt = Math.max(at, this.#touchedAt ?? 0);
+    this.accessedAt = Math.max(this.accessedAt, Date.now() - Math.floor(performance.now() - at));
   }
 
   /** When the entity was last used; undefined for never. An attached link counts as use. */

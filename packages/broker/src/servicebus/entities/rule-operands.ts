@@ -49,7 +49,7 @@ export function toOperand(original: Value): Operand {
     case "decimal32":
     case "decimal64":
     case "decimal128": {
-      const units = readDecimal(original.value, DECIMALS[original.type]);
+      const units = readDecimal(withStandardExponent(original.value), DECIMALS[original.type]);
       return units === undefined ? as("System.Object") : as("decimal", units);
     }
     case "uuid":
@@ -93,6 +93,15 @@ export function fromOperand(operand: Operand | Received): Value {
   if (type === TIME_SPAN) return described("timespan", value);
   const [name] = Object.entries(SMALL_INTEGERS).find(([, own]) => own === type) ?? [];
   return name === undefined ? Number(value) : ({ type: name, value: Number(value) } as Value);
+}
+
+/**
+ * .NET's client shifts the upper bits of a decimal128's exponent by two too many, and so writes 0x0c for 0x30. Read by the standard, that
+ * would be a number below 10^-4400, which nobody sends.
+ */
+function withStandardExponent(octets: Uint8Array): Uint8Array {
+  const [first = 0] = octets;
+  return octets.length === 16 && (first & 0x7f) === 0x0c ? octets.with(0, (first & 0x80) | 0x30) : octets;
 }
 
 /** Undefined for an infinity, a NaN, or an exponent beyond .NET's decimals. */

@@ -1,15 +1,25 @@
 // The values in rules. A rule is stored as JSON, which has fewer types than AMQP and administration, so a value that JSON would
 // change is stored as text with its type. Correlation filters compare values whatever the width of their types.
-import { typed, type Value } from "@amqp/codec10";
+import { decodeValue, encodeValue, typed, type Value } from "@amqp/codec10";
 import type { Operand } from "@amqp/selector";
 import { DescriptionError } from "./description-error.ts";
 import { parseDuration } from "./duration.ts";
-import { DATE_TIME, DATE_TIME_OFFSET, DECIMAL_DIGITS, TICKS_PER_MS, TIME_SPAN, toOperand } from "./rule-operands.ts";
+import {
+  DATE_TIME,
+  DATE_TIME_OFFSET,
+  DECIMAL_DIGITS,
+  fromOperand,
+  TICKS_PER_MS,
+  TIME_SPAN,
+  toOperand,
+} from "./rule-operands.ts";
 
 /** A value as text, with the type that administration has for it: `{ type: "int", value: "5" }`. */
 export interface TypedText {
   readonly type: string;
   readonly value: string;
+  /** The AMQP encoding in base64, if a rule manager has sent the value. It has more types than administration. */
+  readonly encoded?: string;
 }
 
 /** The value of a property in a rule of Azure Service Bus. */
@@ -24,13 +34,36 @@ const DECIMAL = /^(float|double|decimal)$/i;
 export function toComparable(value: PropertyValue): unknown {
   if (typeof value === "number" && Number.isInteger(value)) return BigInt(value);
   if (typeof value !== "object") return value;
+  const original = originalOf(value);
+  if (original !== undefined) return comparableOf(toOperand(original));
   const { type, value: text } = value;
   if (INTEGER.test(type) && /^\s*-?\d+\s*$/.test(text)) return BigInt(text);
   if (DECIMAL.test(type)) return Number(text);
   if (type === "null") return null;
-  if (type === "boolean") return text.trim().toLowerCase() === "true";
+  if (type === "boolean") return /^(true|1)$/i.test(text.trim());
   if (type === "duration") return durationOf(text) ?? text;
-  return type === "dateTime" ? new Date(text) : text;
+  // A time without a zone is in UTC, as in a message, whatever the zone of this machine.
+  return type === "dateTime" ? new Date(text.trim().replace(/T[\d:.]+$/, "$&Z")) : text;
+}
+
+/** The value as a rule manager has sent it, if that was kept. */
+export function originalOf(value: PropertyValue): Value | undefined {
+  return typeof value === "object" && value.encoded !== undefined
+    ? decodeValue(Buffer.from(value.encoded, "base64"))
+    : undefined;
+}
+
+/** A stored value as a rule manager lists it. */
+export function toListed(value: PropertyValue): Value {
+  const original = originalOf(value);
+  if (original !== undefined) return original;
+  const type = typeof value === "object" ? value.type : "int";
+  const comparable = toComparable(value);
+  if (type === "char") return typed("char", String(comparable).charCodeAt(0));
+  if (typeof comparable !== "bigint") return toValue(comparable);
+  if (type === "duration") return fromOperand({ type: TIME_SPAN, value: comparable * TICKS_PER_MS });
+  if (type === "int" && BigInt.asIntN(32, comparable) === comparable) return Number(comparable);
+  return BigInt.asIntN(64, comparable) === comparable ? comparable : toValue(Number(comparable));
 }
 
 /** A stored value as a parameter of SQL. */
@@ -58,7 +91,12 @@ function durationOf(text: string): bigint | undefined {
 /** @throws DescriptionError for one that is not of its type, or that cannot be kept */
 export function checkValue(name: string, value: PropertyValue): void {
   if (isValue(value)) return;
-  const text = typeof value === "object" ? `${JSON.stringify(value.value)}, no ${value.type}` : `${value}`;
+  const text =
+    typeof value !== "object"
+      ? `${value}`
+      : value.encoded === undefined
+        ? `${JSON.stringify(value.value)}, no ${value.type}`
+        : value.value;
   throw new DescriptionError(`${name} is ${text}: write a value that can be compared`);
 }
 
@@ -66,28 +104,36 @@ function isValue(value: PropertyValue): boolean {
   if (typeof value === "number") return Number.isFinite(value);
   if (typeof value !== "object") return true;
   const comparable = toComparable(value);
-  if (INTEGER.test(value.type)) return typeof comparable === "bigint" && BigInt.asIntN(64, comparable) === comparable;
+  if (value.type === "boolean") return /^(true|false|1|0)$/i.test(value.value.trim());
+  if (value.type === "duration") return typeof comparable === "bigint";
+  if (INTEGER.test(value.type) && value.encoded === undefined)
+    return typeof comparable === "bigint" && BigInt.asIntN(64, comparable) === comparable;
   if (comparable instanceof Date) return !Number.isNaN(comparable.getTime());
   return typeof comparable !== "number" || Number.isFinite(comparable);
 }
 
-/** Converts a value in a client's rule to its stored form; undefined if it cannot be compared. */
+/** Converts a value in a rule manager's rule to its stored form; undefined if it cannot be compared. */
 export function toPropertyValue(value: Value): PropertyValue | undefined {
-  const operand = toOperand(value);
+  if (value === null) return { type: "null", value: "" };
+  if (typeof value === "string" || typeof value === "boolean" || typeof value === "number") return value;
+  const text = toTypedText(toOperand(value));
+  return text && { ...text, encoded: Buffer.from(encodeValue(value)).toString("base64") };
+}
+
+/** In the nearest type that administration clients read. */
+function toTypedText(operand: Operand): TypedText | undefined {
   const comparable = comparableOf(operand);
-  if (operand === null) return { type: "null", value: "" };
-  if (typeof operand === "object" && operand.type === "char") return { type: "char", value: String(comparable) };
-  // JSON would turn it into an integer.
-  if (Number.isInteger(comparable)) return { type: "double", value: String(comparable) };
-  if (comparable instanceof Date) {
-    return { type: "dateTime", value: Number.isNaN(comparable.getTime()) ? "" : comparable.toISOString() };
-  }
-  if (typeof comparable !== "bigint") {
-    return ["string", "boolean", "number"].includes(typeof comparable) ? (comparable as PropertyValue) : undefined;
-  }
+  if (typeof comparable === "string") return { type: "string", value: comparable };
+  if (typeof comparable === "number") return { type: "double", value: String(comparable) };
+  if (comparable instanceof Date) return { type: "dateTime", value: comparable.toJSON() ?? "" };
+  if (typeof comparable !== "bigint") return undefined;
   const number = Number(comparable);
-  // Not always as a text: JavaScript's client cannot list rules with a long.
-  return BigInt(number) === comparable ? number : { type: "long", value: `${comparable}` };
+  if (typeof operand === "object" && operand?.type === TIME_SPAN)
+    return { type: "duration", value: `${number < 0 ? "-" : ""}PT${(Math.abs(number) / 1_000).toFixed(3)}S` };
+  const isInt = BigInt.asIntN(32, comparable) === comparable;
+  // JavaScript's client cannot list rules with a long. It sends large numbers as uint or ulong, and very negative ones as long.
+  const isLong = (typeof operand === "bigint" && (isInt || number > 0)) || !Number.isSafeInteger(number);
+  return { type: isLong ? "long" : isInt ? "int" : "double", value: `${comparable}` };
 }
 
 /** A value of a message as a correlation filter compares it. */

@@ -5,14 +5,17 @@ import {
   type Change,
   compileRuleAction,
   compileRuleFilter,
+  type Operand,
   type OperandLookup,
   type RuleOptions,
   SelectorError,
 } from "@amqp/selector";
+import { toOperand } from "./rule-operands.ts";
 import { propertiesOf, withChanges } from "./rule-properties.ts";
 import {
   checkValue,
   comparableOf,
+  originalOf,
   type Parameters,
   type PropertyValue,
   toComparable,
@@ -49,6 +52,8 @@ export interface Condition {
   readonly scope: Change["scope"];
   readonly name: string;
   readonly value: unknown;
+  /** The value with its type, if that is known. It has all digits of a decimal, and the ticks of a time. */
+  readonly exact?: Operand;
 }
 
 export interface Rule {
@@ -133,19 +138,27 @@ function conditionsOf(filter: CorrelationFilter): readonly Condition[] {
     const value = filter[part as keyof typeof CORRELATION_FIELDS];
     return value === undefined ? [] : [{ scope: "sys", name, value }];
   });
-  const user = Object.entries(filter.properties ?? {}).map(
-    ([name, value]): Condition => ({ scope: "user", name: name.toLowerCase(), value: toComparable(value) }),
-  );
+  const user = Object.entries(filter.properties ?? {}).map(([name, value]): Condition => {
+    const exact = toOperand(originalOf(value) ?? null);
+    return { scope: "user", name: name.toLowerCase(), value: toComparable(value), exact };
+  });
   return [...system, ...user];
 }
 
 function correlate(conditions: readonly Condition[]): (property: OperandLookup) => boolean {
-  const isEqual = (value: unknown, wanted: unknown): boolean => {
-    if (value instanceof Date && wanted instanceof Date) return value.getTime() === wanted.getTime();
-    // JavaScript's client calls every number of a filter a double, and sends whole ones as integers.
-    const isMixed = typeof value === "bigint" && typeof wanted === "number";
-    return isMixed ? !(value < wanted || value > wanted) && !Number.isNaN(wanted) : value === wanted;
-  };
-  return (property) =>
-    conditions.every(({ scope, name, value }) => isEqual(comparableOf(property(name, scope)), value));
+  return (property) => conditions.every((condition) => isMet(condition, property(condition.name, condition.scope)));
+}
+
+function isMet({ value: wanted, exact }: Condition, operand: Operand | undefined): boolean {
+  if (exact && operand && typeof exact === "object" && typeof operand === "object" && exact.type === operand.type)
+    return exact.value === operand.value;
+  const value = comparableOf(operand);
+  if (value instanceof Date && wanted instanceof Date) return value.getTime() === wanted.getTime();
+  // JavaScript's client calls every number of a filter a double, and sends whole ones as integers. JSON has no 2.0 either.
+  if (!isNumber(value) || !isNumber(wanted)) return value === wanted;
+  return value <= wanted && value >= wanted;
+}
+
+function isNumber(value: unknown): value is number | bigint {
+  return typeof value === "number" || typeof value === "bigint";
 }

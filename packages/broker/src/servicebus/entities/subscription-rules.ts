@@ -1,7 +1,9 @@
 // Changes the rules in a subscription's record. Concurrent changes are retried, so none undoes another.
 
+import { splitSubscription } from "./addresses.ts";
 import type { EntityRecords } from "./records.ts";
 import { checkRule, type RuleDescription } from "./rule.ts";
+import { checkTierRule } from "./tier.ts";
 
 /** Returns the new rules; undefined if nothing is to change. */
 type Change = (rules: readonly RuleDescription[]) => readonly RuleDescription[] | undefined;
@@ -9,9 +11,11 @@ type Change = (rules: readonly RuleDescription[]) => readonly RuleDescription[] 
 export class SubscriptionRules {
   readonly #records: EntityRecords;
   readonly #path: string;
+  readonly #tier: string | undefined;
 
   /** @param path of the subscription, in lower case */
-  constructor(records: EntityRecords, path: string) {
+  constructor(records: EntityRecords, path: string, tier: string | undefined) {
+    this.#tier = tier;
     this.#records = records;
     this.#path = path;
   }
@@ -28,7 +32,7 @@ export class SubscriptionRules {
 
   /** False where there is one of that name. @throws SelectorError | DescriptionError */
   async add(rule: RuleDescription): Promise<boolean> {
-    checkRule(rule);
+    this.#check(rule);
     return await this.#change((rules) =>
       rules.some(({ name }) => isNamed(rule, name)) ? undefined : [...rules, rule],
     );
@@ -36,7 +40,7 @@ export class SubscriptionRules {
 
   /** False where there is none of that name. @throws SelectorError | DescriptionError */
   async replace(rule: RuleDescription): Promise<boolean> {
-    checkRule(rule);
+    this.#check(rule);
     return await this.#change((rules) => {
       const before = rules.find(({ name }) => isNamed(rule, name));
       const after = { ...rule, createdAt: before?.createdAt ?? rule.createdAt };
@@ -50,6 +54,17 @@ export class SubscriptionRules {
       const left = rules.filter((rule) => !isNamed(rule, name));
       return left.length === rules.length ? undefined : left;
     });
+  }
+
+  #check(rule: RuleDescription): void {
+    checkRule(rule);
+    if (this.#tier === undefined) return;
+    const present = this.find(rule.name);
+    const all = this.#records.subscriptions(splitSubscription(this.#path)?.[0] ?? "").flatMap(({ rules }) => rules);
+    checkTierRule(
+      rule,
+      all.filter((each) => each !== present),
+    );
   }
 
   async #change(change: Change): Promise<boolean> {

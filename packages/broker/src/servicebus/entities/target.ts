@@ -15,7 +15,7 @@ export interface Target {
   readonly scheduled: string;
   /** Where JetStream publishes them when their time has come. */
   readonly due: string;
-  /** The name of the queue through which a client sends, if any. */
+  /** The path of the entity through which a client sends, if any. */
   readonly via?: string;
   /** The message as it is stored: once for each queue that gets it. If it was forwarded here, it may be a duplicate. */
   copies(message: Message, route?: Route): readonly NewMessage[];
@@ -51,7 +51,7 @@ export function routed(copy: (route: Route) => readonly NewMessage[]): readonly 
 
 /** The copies to store for a message from outside, with the mark for duplicate detection and the caller's own `mark`. */
 export function copiesOf(target: Target, message: Message, mark?: NewMessage): readonly NewMessage[] {
-  // A message that is sent via a queue gets its mark on arrival, like a forwarded one.
+  // A message that is sent via another entity gets its mark on arrival, like a forwarded one.
   const id = target.via === undefined ? target.duplicates?.idOf(message) : undefined;
   return routed((route) => marked(marked(target.copies(message, route), id), mark));
 }

@@ -33,6 +33,7 @@ import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
+import { checkTransaction, SPANS_ENTITIES } from "../tier.ts";
 import { Browser } from "./browser.ts";
 import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
@@ -43,6 +44,7 @@ import {
   checkProperties,
   DESTINATION,
   destinationOf,
+  isDotNetSdk,
   isJavaSdk,
   LOCKED_UNTIL,
   SESSION_FILTER,
@@ -101,6 +103,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   #usesTokens: boolean = false;
   /** The AMQP sessions that have a coordinator, each with the queue or topic of its first link. */
   readonly #transactional: WeakMap<object, { entity?: string }> = new WeakMap();
+  /** The client has attached a link to an entity on such a session. */
+  #isCrossEntity: boolean = false;
   /** The client has attached a link to a queue or exchange that is no entity. */
   #hasOtherLinks: boolean = false;
   /** Set if the client's password is a key. */
@@ -111,8 +115,13 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#default = shared;
     this.#connection = connection;
     const { log } = shared;
-    const commit: ReturnType<typeof committer> = (...work) =>
-      committer(this.#shared.store, this.#shared.entities, log)(...work);
+    const commit: ReturnType<typeof committer> = async (writes, settlements) => {
+      const { store, entities } = this.#shared;
+      const sent = writes.filter((write) => "message" in write);
+      const settled = settlements.map(({ delivery }) => delivery.queue.name);
+      const refused = store.tier && this.#usesTokens ? checkTransaction(sent, settled, this.#isCrossEntity) : undefined;
+      return refused ?? (await committer(store, entities, log)(writes, settlements));
+    };
     this.#transactions = new Transactions(commit, TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),
     );
@@ -132,6 +141,8 @@ export class ServiceBusConnection implements ConnectionNodes {
   }
 
   attach(link: Receiver | Sender): boolean {
+    // Microsoft.Azure.Amqp 2.7 replaces the outcome with `accepted` if the delivery is settled before its sending thread resumes.
+    if (link.role) link.announcesOutcomes = isDotNetSdk(this.#connection.peer());
     const isOwn = this.#attach(link);
     this.#hasOtherLinks ||= !isOwn;
     return isOwn;
@@ -269,6 +280,7 @@ export class ServiceBusConnection implements ConnectionNodes {
   #firstEntityOf(link: Receiver | Sender, path: string): string {
     const first = this.#transactional.get(link.session);
     if (first === undefined || !this.#usesTokens) return path;
+    this.#isCrossEntity = true;
     first.entity ??= topLevelOf(path);
     return first.entity;
   }
@@ -352,13 +364,14 @@ export class ServiceBusConnection implements ConnectionNodes {
     if (transfer !== undefined && via === undefined) first?.links.add(link, undefined);
     if (!link.role) {
       const spansEntities = this.#shared.store.tier !== undefined && topLevelOf(through) !== topLevelOf(path);
-      if (spansEntities) refuse(link, SPANS_ENTITIES);
+      if (spansEntities) refuse(link, `${SPANS_ENTITIES} Receive from the entity that this client used first.`);
       else this.#attachReceiving(link, node, path, appliesSelector);
     } else if (destination !== undefined) this.#attachVia(link, path, destination);
     else if (target === undefined) refuse(link, `nobody can send to '${path}': send to its queue or topic`);
     else {
       const own = inNamespace(this.#authorizations.namespace ?? "", path);
-      this.#attachPublisher(link, transfer === undefined ? target : sentVia(transfer, target, own), links);
+      const isDirect = via === undefined && transfer === undefined;
+      this.#attachPublisher(link, isDirect ? target : sentVia(through, transfer, target, own), links);
     }
   }
 
@@ -401,7 +414,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const destination = lookup(link.peer?.properties, DESTINATION);
     const publisher = new Publisher(link, target, store, this.#transactions, this.#connection);
     link.context = publisher;
-    publisher.onDetached = () => links.touch();
+    publisher.onUsed = () => links.touch();
     // The Python client requests settle mode `second`, but then does not settle.
     link.accept({
       rcvSettleMode: ReceiverSettleMode.FIRST,
@@ -447,7 +460,7 @@ export class ServiceBusConnection implements ConnectionNodes {
       ((sink: Consumer) => new SelectingPull(queue, this.#shared.store, toSelects(filters.selector ?? ""), sink));
     const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session, select);
     link.context = consumer;
-    consumer.onDetached = () => links.touch();
+    consumer.onUsed = () => links.touch();
     const { address } = link.peer?.source ?? {};
     const source = { address, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH, filter: filters?.taken };
     // No max-message-size: with its annotations, a delivery can exceed the limit for sends.
@@ -465,8 +478,6 @@ export class ServiceBusConnection implements ConnectionNodes {
 const WRONG_KEY = "the key is wrong: check SharedAccessKeyName and SharedAccessKey in the connection string";
 const NEEDS_PREMIUM =
   "JMS 2.0 needs Azure's Premium tier: set the client's pricing tier to standard, or unset AMQP_SERVICEBUS_TIER";
-const SPANS_ENTITIES =
-  "Local transactions cannot span multiple top-level entities such as queue or topic. Receive from the entity that this client used first.";
 const CANNOT_BE_LOCKED = "com.microsoft:session-cannot-be-locked";
 /** Azure's wording, which programs match. */
 const NEEDS_SESSION =

@@ -36,10 +36,6 @@ export const SESSION_LOST = "com.microsoft:session-lock-lost";
 /** Azure's wording, which programs match. */
 export const LOCK_LOST_TEXT =
   "The lock supplied is invalid. Either the lock expired, or the message has already been removed from the queue.";
-const LOST: StateInput = {
-  type: "rejected",
-  error: errorOf(LOCK_LOST, LOCK_LOST_TEXT),
-};
 
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",
@@ -49,8 +45,8 @@ const NO_DEAD_LETTERS = errorOf(
 export class Consumer implements OutgoingLink, PullSink {
   /** Counts the pulled messages. */
   progress = 0;
-  /** Called when the link has ended. */
-  onDetached: () => void = () => undefined;
+  /** Called at each delivery, and when the link has ended. */
+  onUsed: () => void = () => undefined;
   readonly #unwatch: () => void;
   readonly #link: Sender;
   readonly #queue: Queue;
@@ -142,7 +138,7 @@ export class Consumer implements OutgoingLink, PullSink {
     }
     // The process was paused beyond the session lock, so another client may hold the session.
     if (this.#session !== undefined && Date.now() >= this.#session.until) return;
-    const taken = this.#queue.take(message);
+    const taken = this.#queue.take(message, !this.#link.presettled);
     // A redelivery, whose decision needs reads, must not be overtaken.
     const before = this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(message.sequence, taken, before);
@@ -184,7 +180,7 @@ export class Consumer implements OutgoingLink, PullSink {
     if (this.#isDetached) return;
     this.#isDetached = true;
     this.#unwatch();
-    this.onDetached();
+    this.onUsed();
     this.#releaseBuffered();
     this.#fetched?.(true);
     const ended = this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
@@ -288,6 +284,7 @@ export class Consumer implements OutgoingLink, PullSink {
   #deliver(taken: Taken): void {
     const { held, octets } = taken;
     this.#hasDeliveredSinceDrain = true;
+    this.onUsed();
     if (this.#link.presettled) {
       this.#deleteAndDeliver(taken);
       return;
@@ -408,7 +405,7 @@ export class Consumer implements OutgoingLink, PullSink {
       if (!this.#queue.settlement.isLocked(held)) {
         this.#connection.failTransaction(state.txnId, LOCK_LOST_TEXT);
         // Not as a transactional state, which the SDK for Java takes for a success whatever its outcome.
-        if (!settled) delivery.settle(LOST);
+        if (!settled) delivery.settle(this.#lockLost);
         continue;
       }
       // That SDK takes a bare outcome for a refusal.
@@ -433,10 +430,17 @@ export class Consumer implements OutgoingLink, PullSink {
     if (this.#session !== undefined && this.#willRedeliver(held, state)) this.#returned.add(held.sequence);
     if (!(await this.#queue.settlement.settle(held, state))) {
       this.#returned.delete(held.sequence);
-      return LOST;
+      return this.#lockLost;
     }
     if (state.type === "accepted") this.#connection.traffic.acknowledged++;
     return answerTo(state);
+  }
+
+  get #lockLost(): StateInput {
+    return {
+      type: "rejected",
+      error: errorOf(this.#session?.isLocked === false ? SESSION_LOST : LOCK_LOST, LOCK_LOST_TEXT),
+    };
   }
 
   #willRedeliver({ deliveryCount }: HeldMessage, state: Outcome): boolean {

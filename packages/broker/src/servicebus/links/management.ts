@@ -104,6 +104,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     const description = `'${name}' cannot be undone: call it outside of the transaction`;
     return { status: 501, description, condition: "amqp:not-implemented" };
   }
+  node.links.touch();
   const { target, subscription } = node;
   const held = node.sessions?.heldBy(connection) ?? [];
   const find = (
@@ -127,9 +128,12 @@ async function run({ operation: name, body, transaction }: Request, options: Man
         const error = enlist(transactions, transaction, writes, store);
         if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
       }),
-    rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription),
+    rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription, store.tier),
     session: (id) =>
       entity.sessions.heldBy(connection).find((session) => session.id.toLowerCase() === id.toLowerCase()),
+    hasLostSession: (id) =>
+      node.sessions !== undefined &&
+      !held.some((session) => session.isLocked && (id ?? session.id).toLowerCase() === session.id.toLowerCase()),
     receivedFrom: (id) => {
       if (id !== undefined) return entity.session(id)?.queue;
       if (node.sessions !== undefined) throw new BadArgument(`'${path}' requires sessions: accept one`);

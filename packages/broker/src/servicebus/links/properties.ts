@@ -43,6 +43,10 @@ export function isJavaSdk(open: Open | undefined): boolean {
   return textOf(lookup(open?.properties, "product")) === "azure-messaging-servicebus";
 }
 
+export function isDotNetSdk(open: Open | undefined): boolean {
+  return textOf(lookup(open?.properties, "user-agent"))?.startsWith("azsdk-net-") === true;
+}
+
 /** The entity that a send-via link is for. */
 export function destinationOf({ peer }: Receiver | Sender): string | undefined {
   const address = textOf(lookup(peer?.properties, DESTINATION));

@@ -38,8 +38,8 @@ class EntityConfirms extends Confirms {
 }
 
 export class Publisher implements IncomingLink {
-  /** Called when the link has ended. */
-  onDetached: () => void = () => undefined;
+  /** Called at each send, and when the link has ended. */
+  onUsed: () => void = () => undefined;
   readonly #confirms: Confirms;
   readonly #target: Target;
   readonly #store: Store;
@@ -69,6 +69,7 @@ export class Publisher implements IncomingLink {
 
   delivery(delivery: IncomingDelivery): void {
     const { size, message: whole, link } = delivery;
+    this.onUsed();
     if (whole.length < size) {
       // The engine discarded the payload, because it exceeds the link's maximum size.
       this.#rejectLarge(delivery, size, Number(link.own.maxMessageSize));
@@ -127,7 +128,7 @@ export class Publisher implements IncomingLink {
   /** Messages already received are still stored. */
   detached(): void {
     this.#confirms.forget();
-    this.onDetached();
+    this.onUsed();
   }
 
   /** Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a detach. */

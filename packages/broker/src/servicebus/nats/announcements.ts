@@ -56,6 +56,8 @@ interface Answer {
   readonly idle?: number;
   /** Beside `idle`: whether a link keeps the entity there. */
   readonly isKept?: boolean | undefined;
+  /** Beside `idle`: the entity's latest traffic there, in milliseconds since the epoch. */
+  readonly accessedAt?: number | undefined;
   /** Whether it carried out a {@link LockRequest}. */
   readonly settled?: boolean | "failed" | undefined;
   /** The answer to a {@link HoldersQuery}. */
@@ -73,6 +75,7 @@ export interface Follower {
   changed(path: string | undefined): Promise<void>;
   /** Milliseconds since somebody used the entity here; undefined for never. */
   idle(path: string): number | undefined;
+  accessedAt?(path: string): number;
   /** See keepers.ts. */
   isKept?(path: string): boolean;
   /** False if the lock is not held here. */
@@ -133,6 +136,13 @@ export class Announcements {
     return answers?.flatMap(({ idle }) => idle ?? []);
   }
 
+  /** The entity's latest traffic on the other replicas that answer; 0 for never. */
+  async accessedAt(path: string): Promise<number> {
+    const answers: Answer[] = [];
+    await this.#ask({ from: this.#id, says: "idle", path }, answers);
+    return Math.max(0, ...answers.map(({ accessedAt = 0 }) => accessedAt));
+  }
+
   /** Whether a link of another replica keeps the entity; undefined if that is unknown. */
   async isKept(path: string): Promise<boolean | undefined> {
     const answers: Answer[] = [];
@@ -191,6 +201,7 @@ export class Announcements {
     if (says === "changed") await this.#follower.changed(path);
     const idle = says === "idle" && path !== undefined ? this.#follower.idle(path) : undefined;
     const isKept = says === "idle" && path !== undefined ? this.#follower.isKept?.(path) : undefined;
+    const accessedAt = says === "idle" && path !== undefined ? this.#follower.accessedAt?.(path) : undefined;
     // Answer in time even if JetStream is slow: a silent replica is taken for gone.
     const settling = lock && this.#follower.settle?.(lock);
     let settled: Answer["settled"] = settling && "failed";
@@ -205,7 +216,7 @@ export class Announcements {
     }
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
-    const answer: Answer = { from: this.#id, settled, held, isKept, ...(idle !== undefined && { idle }) };
+    const answer: Answer = { from: this.#id, settled, held, isKept, accessedAt, ...(idle !== undefined && { idle }) };
     message.respond(JSON.stringify(answer));
   }
 

@@ -425,6 +425,11 @@ export class Store {
     return await this.#announcements?.idle(path);
   }
 
+  /** See {@link Announcements.accessedAt}. */
+  async accessedAt(path: string): Promise<number> {
+    return (await this.#announcements?.accessedAt(path)) ?? 0;
+  }
+
   /** See {@link Announcements.isKept}. */
   async isKept(path: string): Promise<boolean | undefined> {
     return await this.#announcements?.isKept(path);

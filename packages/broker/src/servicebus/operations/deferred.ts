@@ -28,7 +28,7 @@ export const receiveBySequenceNumber: Operation = {
       return answer;
     };
     for (const sequence of body.numbers("sequence-numbers")) {
-      const each = await receive(entity, sequence);
+      const each = await receive(entity, sequence, isLocked);
       if ("status" in each) return giveUp(each);
       received.push(each);
     }
@@ -55,7 +55,11 @@ async function deleteAll(received: readonly Received[]): Promise<readonly Receiv
   return received;
 }
 
-async function receive({ queue, store, holderOf }: Entity, sequence: number): Promise<Received | Answer> {
+async function receive(
+  { queue, store, holderOf }: Entity,
+  sequence: number,
+  isLocked: boolean,
+): Promise<Received | Answer> {
   const missing = notFound(
     `no message with the sequence number ${sequence} is deferred here, or another client has it`,
   );
@@ -87,7 +91,7 @@ async function receive({ queue, store, holderOf }: Entity, sequence: number): Pr
     state: MessageState.DEFERRED,
     isDeadLetter: queue.deadLetters === undefined,
     lockedUntil: held.until,
-    lockToken: held.token,
+    lockToken: isLocked ? held.token : undefined,
     timeToLive: queue.options.timeToLive,
     changed: record?.changed,
   });

@@ -3,6 +3,7 @@ import { ACCEPTED, arrayOf, fields, type Outcome } from "@amqp/codec10";
 import { LOCK_LOST, LOCK_LOST_TEXT } from "../links/consumer.ts";
 import type { Answer } from "../links/requests.ts";
 import { type Arguments, BadArgument, OK, type Operation } from "./operation.ts";
+import { LOST as SESSION_LOST } from "./sessions.ts";
 
 const LOST: Answer = {
   status: 410,
@@ -31,7 +32,8 @@ export const updateDisposition: Operation = {
       throw new BadArgument("a dead-letter queue has none of its own");
     }
     for (const token of body.tokens("lock-tokens")) {
-      if (!(await entity.settle(token, outcome))) return LOST;
+      if (!(await entity.settle(token, outcome)))
+        return entity.hasLostSession(body.text("session-id")) ? SESSION_LOST : LOST;
     }
     return OK;
   },

@@ -28,6 +28,8 @@ export interface Entity {
   readonly rules: SubscriptionRules | undefined;
   /** The session of that id, if the client that asks holds it. @throws BadArgument where there are none */
   session(id: string): Session | undefined;
+  /** Whether the entity has sessions, and the client does not hold the named one, or any. */
+  hasLostSession(id: string | undefined): boolean;
   /**
    * The queue that the client receives from: the entity's, or that of the named session. Undefined if the client does not hold
    * that session. @throws BadArgument if a session is required and not named, or the entity has none

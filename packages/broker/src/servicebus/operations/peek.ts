@@ -9,6 +9,7 @@ import { BadArgument, OK, type Operation } from "./operation.ts";
 
 /** Messages of one answer. */
 const MAX_PEEK_MESSAGES = 1_000;
+const MAX_TIER_PEEK_MESSAGES = 250;
 /** An approximate limit, because a hundred replies can wait for a client that does not read. */
 const TARGET_REPLY_BYTES = 1024 * 1024;
 
@@ -18,7 +19,7 @@ export const peekMessage: Operation = {
     const { store, target, options } = entity;
     const queue = entity.isTopic ? undefined : entity.queue;
     let from = body.number("from-sequence-number");
-    const count = Math.min(body.number("message-count", 1), MAX_PEEK_MESSAGES);
+    const count = Math.min(body.number("message-count", 1), store.tier ? MAX_TIER_PEEK_MESSAGES : MAX_PEEK_MESSAGES);
     const session = body.text("session-id");
     if (!isSessionId(session ?? "")) throw new BadArgument(SESSION_ID_TOO_LONG);
     const filters =

@@ -1,11 +1,12 @@
 // The rules of a subscription: adding, removing and listing them.
+// Listen suffices, unlike over HTTP: that is what Azure's rule manager is for.
 // The descriptors of filters have one digit less than those of rules and actions, and clients insist on it.
-import { type Described, type Entries, typed, type Value } from "@amqp/codec10";
+import { type Described, type Entries, ErrorCondition, typed, type Value } from "@amqp/codec10";
 import { SelectorError } from "@amqp/selector";
-import { DescriptionError } from "../entities/description-error.ts";
+import { DescriptionError, TooManyEntities } from "../entities/description-error.ts";
 import { missing } from "../entities/entities.ts";
 import type { CorrelationFilter, RuleDescription } from "../entities/rule.ts";
-import { type PropertyValue, toComparable, toPropertyValue, toValue } from "../entities/rule-values.ts";
+import { type PropertyValue, toListed, toPropertyValue } from "../entities/rule-values.ts";
 import type { Answer } from "../links/requests.ts";
 import { type Arguments, BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
@@ -32,7 +33,7 @@ const CORRELATION_FIELDS = {
 } as const satisfies Record<string, keyof CorrelationFilter>;
 
 export const addRule: Operation = {
-  right: "Manage",
+  right: "Listen",
   isFinal: true,
   async run(body, { rules }) {
     if (rules === undefined) return NO_SUBSCRIPTION;
@@ -51,6 +52,8 @@ export const addRule: Operation = {
     try {
       if (await rules.add(rule)) return OK;
     } catch (error) {
+      if (error instanceof TooManyEntities)
+        return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
       if (error instanceof SelectorError || error instanceof DescriptionError) throw new BadArgument(error.message);
       throw error;
     }
@@ -60,7 +63,7 @@ export const addRule: Operation = {
 };
 
 export const removeRule: Operation = {
-  right: "Manage",
+  right: "Listen",
   isFinal: true,
   async run(body, { rules }) {
     if (rules === undefined) return NO_SUBSCRIPTION;
@@ -71,7 +74,7 @@ export const removeRule: Operation = {
 };
 
 export const enumerateRules: Operation = {
-  right: "Manage",
+  right: "Listen",
   run(body, { rules }) {
     if (rules === undefined) return Promise.resolve(NO_SUBSCRIPTION);
     const skip = body.number("skip", 0);
@@ -109,13 +112,6 @@ function toProperty(value: Value): PropertyValue {
   const property = toPropertyValue(value);
   if (property !== undefined) return property;
   throw new BadArgument("a property of a correlation filter is a string, a number, a boolean or a time");
-}
-
-/** Converts a rule's stored value for a listing. */
-function toListed(value: PropertyValue): Value {
-  if (typeof value !== "object") return value;
-  if (value.type === "char") return typed("char", value.value.charCodeAt(0));
-  return value.type === "duration" ? value.value : toValue(toComparable(value));
 }
 
 function encode({ name, filter, action, createdAt }: RuleDescription): Value {

@@ -2,9 +2,9 @@
 // stored as a mark that expires after the detection period. The mark is written in one atomic batch with the message, and
 // only if absent, so two replicas can neither store the message twice nor lose it.
 import { createHash } from "node:crypto";
-import { lookup, type Message, textOf } from "@amqp/codec10";
+import type { Message } from "@amqp/codec10";
 import type { EntityOptions } from "../entities/description.ts";
-import { PARTITION_KEY } from "../message.ts";
+import { partitionKeyOf } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { toMark } from "../nats/marks.ts";
 
@@ -24,16 +24,12 @@ export class Duplicates {
     const text = typeof id === "object" && "type" in id ? `${id.type}:${id.value}` : id;
     const hash = createHash("sha256").update(text ?? "");
     const { duplicateWindow = 0, isPartitioned } = this.#settings.options;
-    const partition = isPartitioned === true ? partitionKeyOf(message) : undefined;
+    // As in Azure, a session id is the partition key.
+    const partition = isPartitioned === true ? (message.properties?.groupId ?? partitionKeyOf(message)) : undefined;
     // A digest has a fixed length, so no other id and key give the same input.
     const digest = (
       partition === undefined ? hash : createHash("sha256").update(hash.digest()).update(partition)
     ).digest("base64url");
     return toMark(`${this.#subject}.${digest.slice(0, 22)}`, duplicateWindow);
   }
-}
-
-/** As in Azure, a session id is the partition key. */
-function partitionKeyOf({ properties, messageAnnotations }: Message): string | undefined {
-  return properties?.groupId ?? textOf(lookup(messageAnnotations, PARTITION_KEY));
 }

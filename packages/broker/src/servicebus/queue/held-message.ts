@@ -29,6 +29,7 @@ export interface Settler {
 
 /** The queue that delivered a message. */
 interface SourceQueue {
+  readonly name: string;
   readonly run: number;
   readonly options: QueueOptions;
   readonly settlement: Settler;

@@ -344,18 +344,21 @@ export class Queue implements Target {
     this.forwarding.resetRecovery();
   }
 
-  /** Locks a pulled message; undefined if it must not be delivered. Synchronous unless a record has to be read. */
-  take(message: PulledMessage): Taken | undefined | Promise<Taken | undefined> {
+  /**
+   * Locks a pulled message; undefined if it must not be delivered. Synchronous unless a record has to be read. `showsToken` is false
+   * for receive-and-delete.
+   */
+  take(message: PulledMessage, showsToken: boolean = true): Taken | undefined | Promise<Taken | undefined> {
     this.#removals.delivered(message);
     const now = performance.now();
     const since = this.isSession ? now : Math.min(now, this.#store.sentAfter + MAX_TRANSIT_MS);
     if (this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
     const { attempts, sequence } = message;
     if (attempts === 1 && !this.records.has(sequence) && !this.#checking.has(sequence)) {
-      return this.#lock(message, undefined, since);
+      return this.#lock(message, undefined, since, showsToken);
     }
     this.#checking.set(sequence, message);
-    return this.#takeRecorded(message, since).finally(() => {
+    return this.#takeRecorded(message, since, showsToken).finally(() => {
       if (this.#checking.get(sequence) === message) this.#checking.delete(sequence);
     });
   }
@@ -365,7 +368,7 @@ export class Queue implements Target {
     return !this.isSession && performance.now() - since > this.options.lockDuration / 2;
   }
 
-  async #takeRecorded(message: PulledMessage, since: number): Promise<Taken | undefined> {
+  async #takeRecorded(message: PulledMessage, since: number, showsToken: boolean): Promise<Taken | undefined> {
     const { sequence, ackSubject } = message;
     const { run } = this;
     // First, because the reads must follow a holder's settlement, and must not fence one that is in progress.
@@ -384,7 +387,7 @@ export class Queue implements Target {
     // A later delivery takes over, and may have been settled since these reads.
     if (this.#checking.get(sequence) !== message) return undefined;
     if (run !== this.run || this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
-    return this.#lock(message, record, since);
+    return this.#lock(message, record, since, showsToken);
   }
 
   async #isHeldElsewhere({ sequence, deliverySequence }: PulledMessage): Promise<boolean> {
@@ -394,7 +397,12 @@ export class Queue implements Target {
     return await holders.isHeldElsewhere(this.subject, sequence, deliverySequence, timeoutMs);
   }
 
-  #lock(pulled: PulledMessage, record: MessageRecord | undefined, since: number): Taken | undefined {
+  #lock(
+    pulled: PulledMessage,
+    record: MessageRecord | undefined,
+    since: number,
+    showsToken: boolean,
+  ): Taken | undefined {
     const { sequence, time, ackSubject } = pulled;
     const { maxDeliveryCount, timeToLive: longest } = this.options;
     const message = readMessage(pulled.body);
@@ -424,7 +432,7 @@ export class Queue implements Target {
       time,
       deliveryCount,
       lockedUntil: held.until,
-      lockToken: held.token,
+      lockToken: showsToken ? held.token : undefined,
       state,
       isDeadLetter: this.deadLetters === undefined,
       timeToLive: longest,

@@ -302,6 +302,10 @@ export class Session {
     return this.queue.lockedUntil;
   }
 
+  get isLocked(): boolean {
+    return this.#ending === undefined && Date.now() < this.until;
+  }
+
   /** Resolves when the session is released; undefined until {@link end} is called. */
   get ending(): Promise<void> | undefined {
     return this.#ending;

@@ -370,10 +370,12 @@ export class Settlement implements Settler {
       fields({ DeadLetterReason, DeadLetterErrorDescription }),
     );
     const message = readMessage(stored.payload);
-    const whole = toDeadLetter(message, this.#queue.name, deliveries, properties);
+    const whole = toDeadLetter(message, this.#queue.name, deliveries, properties, stored.time);
     const isTooLarge = whole.octets.length > this.#store.largest;
     // If the properties that clients added do not fit, drop them and keep the message.
-    const letter = isTooLarge ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why)) : whole;
+    const letter = isTooLarge
+      ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why), stored.time)
+      : whole;
     return [...routed((route) => deadLetters.copies(letter, route)), this.#queue.records.toMoved(sequence, before)];
   }
 
