@@ -89,6 +89,25 @@ const core = zone(
   ]),
 );
 
+/** From top to bottom. */
+const SERVICE_BUS_LAYERS = [
+  "explorer",
+  "rest",
+  "links",
+  "operations",
+  "auth",
+  "entities",
+  "queue",
+  "nats",
+  "descriptions",
+];
+
+const serviceBusFolders = SERVICE_BUS_LAYERS.slice(1).map((name, depth) => {
+  const above = SERVICE_BUS_LAYERS.slice(0, depth + 1).map((other) => `../${other}/**`);
+  const rules = [forbid(`${name}/ imports only the folders of servicebus/ below it.`, above)];
+  return name === "nats" ? { ...exempt(name, natsClient), rules } : zone(name, rules);
+});
+
 const broker = zone(
   "packages/broker/src",
   [
@@ -133,7 +152,7 @@ const broker = zone(
         folders("amqp091", "management", "server"),
       ),
     ],
-    ...natsAdapters,
+    ...serviceBusFolders,
   ),
   zone("{message,arguments}", [
     forbid(

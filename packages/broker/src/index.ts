@@ -56,12 +56,13 @@ export type { Limits } from "./server/limits.ts";
 export type { Listening, ListenOptions } from "./server/server.ts";
 export { CertificateError, type TlsOptions } from "./server/tls.ts";
 export type { Identity } from "./servicebus/auth/identities.ts";
-export { RIGHTS as SERVICE_BUS_RIGHTS, type Right, type SharedAccessKey } from "./servicebus/auth/sas.ts";
+export type { SharedAccessKey } from "./servicebus/auth/sas.ts";
+export { RIGHTS as SERVICE_BUS_RIGHTS, type Right } from "./servicebus/descriptions/authorization-rules.ts";
+export type { EntityDescription, EntityKind, Properties } from "./servicebus/descriptions/description.ts";
+export type { CorrelationFilter, RuleDescription } from "./servicebus/descriptions/rule.ts";
+export type { Parameters, PropertyValue, TypedText } from "./servicebus/descriptions/rule-values.ts";
 export type { EntityStatus, MessageCounts } from "./servicebus/entities/counts.ts";
-export type { EntityDescription, EntityKind, Properties } from "./servicebus/entities/description.ts";
 export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
-export type { CorrelationFilter, RuleDescription } from "./servicebus/entities/rule.ts";
-export type { Parameters, PropertyValue, TypedText } from "./servicebus/entities/rule-values.ts";
 export type { Traffic, TrafficCounts } from "./traffic.ts";
 export type { Alarm } from "./util/alarms.ts";
 

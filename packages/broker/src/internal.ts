@@ -158,8 +158,8 @@ export {
   type ServiceBusAdministration,
 } from "./servicebus/administration.ts";
 export { emulatorToken } from "./servicebus/auth/sas.ts";
-export { splitSubscription, subscriptionPath } from "./servicebus/entities/addresses.ts";
-export type { AuthorizationRule } from "./servicebus/entities/authorization-rules.ts";
+export { splitSubscription, subscriptionPath } from "./servicebus/descriptions/addresses.ts";
+export type { AuthorizationRule } from "./servicebus/descriptions/authorization-rules.ts";
 export type {
   ExploredEntity,
   ExploredSession,

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { SelectorError } from "@amqp/selector";
 import { atMost } from "../util/at-most.ts";
-import { appliesTo, lacksRight, type Right } from "./auth/sas.ts";
+import { appliesTo, lacksRight } from "./auth/sas.ts";
 import {
   inNamespace,
   namespaceOf,
@@ -12,10 +12,8 @@ import {
   TRANSFER_SUFFIX,
   tokenOf,
   withoutNamespace,
-} from "./entities/addresses.ts";
-import { type AuthorizationRule, checkAuthorizationRules } from "./entities/authorization-rules.ts";
-import type { MessageCounts } from "./entities/counts.ts";
-import { deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
+} from "./descriptions/addresses.ts";
+import { type AuthorizationRule, checkAuthorizationRules, type Right } from "./descriptions/authorization-rules.ts";
 import {
   checkLimits,
   checkName,
@@ -25,13 +23,15 @@ import {
   type Properties,
   readOptions,
   wholeProperties,
-} from "./entities/description.ts";
-import { DescriptionError, TooManyEntities } from "./entities/description-error.ts";
-import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./entities/forwarding.ts";
+} from "./descriptions/description.ts";
+import { DescriptionError, TooManyEntities } from "./descriptions/description-error.ts";
+import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./descriptions/forwarding.ts";
+import { checkRule, DEFAULT_RULE, type RuleDescription } from "./descriptions/rule.ts";
+import { checkTierCount, checkTierSize } from "./descriptions/tier.ts";
+import type { MessageCounts } from "./entities/counts.ts";
+import { deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
 import type { EntityRecord } from "./entities/records.ts";
-import { checkRule, DEFAULT_RULE, type RuleDescription } from "./entities/rule.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
-import { checkTierCount, checkTierSize } from "./entities/tier.ts";
 import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
 import type { Shared } from "./links/connection.ts";
 import { TooLargeError } from "./nats/batches.ts";

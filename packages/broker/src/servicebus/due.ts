@@ -6,11 +6,11 @@ import type { Pull, PulledMessage, PullSink } from "../core/ports/jetstream.ts";
 import type { Log } from "../logger.ts";
 import { TaskStatus, untilDone } from "../util/background.ts";
 import { type Backoff, backoffMs } from "../util/retry.ts";
-import { routed, type Target } from "./entities/target.ts";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
 import { Records } from "./queue/records.ts";
+import { routed, type Target } from "./queue/target.ts";
 
 const CONSUMER = "$due";
 const CONTESTED_TEXT = "another gateway has received the same message";

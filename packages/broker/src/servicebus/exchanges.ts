@@ -9,14 +9,14 @@ import type { Log } from "../logger.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { TaskStatus } from "../util/background.ts";
 import { retry } from "../util/retry.ts";
-import { namespaceOf, pathOf } from "./entities/addresses.ts";
+import { namespaceOf, pathOf } from "./descriptions/addresses.ts";
 import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";
-import { copiesOf } from "./entities/target.ts";
 import { readMessage, withId, withSubject } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marksOf, toMark } from "./nats/marks.ts";
 import type { Store } from "./nats/store.ts";
+import { copiesOf } from "./queue/target.ts";
 
 export interface TopicExchangesOptions {
   /** Where the exchanges are. */

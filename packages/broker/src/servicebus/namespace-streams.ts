@@ -7,7 +7,7 @@ import { decodePlacement, type Placement, tenantStreamName } from "../nats/provi
 import { NAMESPACE_ROOT } from "../nats/provision/specs.ts";
 import { atMost } from "../util/at-most.ts";
 import { BOOT_WAIT_MS, openEventually } from "../util/tenant-opening.ts";
-import { pathFromToken, tokenOf } from "./entities/addresses.ts";
+import { pathFromToken, tokenOf } from "./descriptions/addresses.ts";
 import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
 
 export interface NamespaceStreamsOptions {

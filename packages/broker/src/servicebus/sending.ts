@@ -1,11 +1,13 @@
 // Turns the messages that a client sends, over AMQP or HTTP, into the copies to store.
+
 import { ErrorCondition, type Message } from "@amqp/codec10";
-import { copiesOf, type Target } from "./entities/target.ts";
 import { scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import { marksOf } from "./nats/marks.ts";
 import type { Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
+import type { Session } from "./queue/sessions.ts";
+import { copiesOf, type Target } from "./queue/target.ts";
 import { checkBatch, type Refusal } from "./tier.ts";
 
 /** A message that a client sends to a queue or topic. */
@@ -15,6 +17,15 @@ export interface SentMessage {
   /** Set if it is enqueued later: the message as it is stored until then. */
   readonly scheduled?: readonly NewMessage[];
 }
+
+/** A session's state, or the cancellation of a scheduled message. */
+export interface StateWrite extends NewMessage {
+  /** Set for a session's state: the client must still hold the session at the commit. */
+  readonly session?: Session;
+}
+
+/** What a transaction stores when it commits. */
+export type Write = SentMessage | StateWrite;
 
 /** @throws CodecError */
 export function toSent(target: Target, octets: Uint8Array): SentMessage {

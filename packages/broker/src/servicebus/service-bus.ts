@@ -6,15 +6,16 @@
 //   entities/         entities.ts resolves addresses, records.ts stores the definitions, file.ts and apply-file.ts load the entity
 //                     file, topic.ts copies messages to subscriptions
 //   administration.ts creates, updates and deletes entities at run time
-//   auth/             cbs.ts receives tokens, sas.ts and identities.ts verify them, authorizations.ts tracks a connection's rights
+//   descriptions/     the names, properties and rules of entities, without I/O
+//   auth/             sas.ts and identities.ts verify tokens, authorizations.ts tracks a connection's rights
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
-//                     $cbs and $management (management.ts); commit.ts commits a transaction; jms-entities.ts creates the
+//                     $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction; jms-entities.ts creates the
 //                     entities of JMS clients
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
 //   lock-requests.ts  a lock that another replica holds, or held
-//   sending.ts        from a client's messages to the copies to store
+//   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier refuses
 //   queue/            a queue, subscription or dead-letter queue on this replica
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts)
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
@@ -45,8 +46,8 @@ import {
   isEmulatorKey,
   type SharedAccessKey,
 } from "./auth/sas.ts";
-import { namespaceOf } from "./entities/addresses.ts";
-import type { EntityKind } from "./entities/description.ts";
+import { namespaceOf } from "./descriptions/addresses.ts";
+import type { EntityKind } from "./descriptions/description.ts";
 import type { EntityFile } from "./entities/file.ts";
 import { EntityStream } from "./entity-stream.ts";
 import { TopicExchanges } from "./exchanges.ts";

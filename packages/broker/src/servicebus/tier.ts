@@ -1,9 +1,9 @@
-// What Azure's Standard tier refuses in messages and transactions, although the gateway could serve it. See also entities/tier.ts.
+// What Azure's Standard tier refuses in messages and transactions, although the gateway could serve it. See also descriptions/tier.ts.
 import { ErrorCondition, encodeValue, type Message, textOf, type Value } from "@amqp/codec10";
-import { topLevelOf } from "./entities/addresses.ts";
-import type { Target } from "./entities/target.ts";
+import { topLevelOf } from "./descriptions/addresses.ts";
 import { Topic } from "./entities/topic.ts";
 import { partitionKeyOf } from "./message.ts";
+import type { Target } from "./queue/target.ts";
 
 export interface Refusal {
   readonly condition: string;

@@ -2,7 +2,8 @@
 // before it expires; a link whose entity is no longer covered is detached.
 import type { Link } from "@amqp/engine10";
 import { errorOf } from "@amqp/engine10";
-import { type Authorization, appliesTo, lacksRight, type Right } from "./sas.ts";
+import type { Right } from "../descriptions/authorization-rules.ts";
+import { type Authorization, appliesTo, lacksRight } from "./sas.ts";
 
 interface GuardedLink {
   readonly link: Link;

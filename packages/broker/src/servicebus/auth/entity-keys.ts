@@ -1,6 +1,6 @@
 // Finds the keys that queues and topics have in their authorization rules.
 import { isDeepStrictEqual } from "node:util";
-import { namespaceOf, pathOf, topLevelOf, withoutNamespace } from "../entities/addresses.ts";
+import { namespaceOf, pathOf, topLevelOf, withoutNamespace } from "../descriptions/addresses.ts";
 import type { EntityRecord } from "../entities/records.ts";
 import type { EntityKey } from "./sas.ts";
 

@@ -1,13 +1,10 @@
 // Shared access signatures: tokens that a client signs with a key for a part of the namespace and a time.
 //   SharedAccessSignature sr=<resource>&sig=<signature>&se=<expiry>&skn=<name of the key>
 // The signature is the HMAC-SHA256 of the resource as it is written there, a line feed and the expiry, with the key's text.
-import { createHash, createHmac, timingSafeEqual } from "node:crypto";
-import { inNamespace, parseAddress, topLevelOf } from "../entities/addresses.ts";
 
-/** The rights of an Azure Service Bus shared access key. */
-export const RIGHTS = ["Listen", "Send", "Manage"] as const;
-/** A right of a key's holder. Manage includes the others. */
-export type Right = (typeof RIGHTS)[number];
+import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { inNamespace, parseAddress, topLevelOf } from "../descriptions/addresses.ts";
+import type { Right } from "../descriptions/authorization-rules.ts";
 
 /** A key with which Azure Service Bus clients sign their tokens, and its rights. */
 export interface SharedAccessKey {

@@ -1,8 +1,9 @@
 // Deletes an entity and its contents. Its record is first marked as ending, which hides it and ends its links. Then its
 // consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
 // gateway was killed, finishes the deletion, so a recreated entity is empty.
+
+import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { Store } from "../nats/store.ts";
-import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./addresses.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
 /**

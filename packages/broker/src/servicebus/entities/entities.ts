@@ -2,17 +2,24 @@
 // to open links, and a deletion ends them.
 import { ErrorCondition } from "@amqp/codec10";
 import { toSelects } from "../../amqp10/links/filters.ts";
+import {
+  pathOf,
+  splitSubscription,
+  TRANSFER_SUFFIX,
+  tokenIn,
+  tokenOf,
+  withoutNamespace,
+} from "../descriptions/addresses.ts";
+import { type EntityOptions, readOptions, type Status } from "../descriptions/description.ts";
+import { forwardsSessions, SESSIONS_NOT_FORWARDED } from "../descriptions/forwarding.ts";
 import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
-import { pathOf, splitSubscription, TRANSFER_SUFFIX, tokenIn, tokenOf, withoutNamespace } from "./addresses.ts";
-import { type EntityOptions, readOptions, type Status } from "./description.ts";
-import { forwardsSessions, SESSIONS_NOT_FORWARDED } from "./forwarding.ts";
+import type { Target } from "../queue/target.ts";
 import { Keepers } from "./keepers.ts";
 import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 import { Subscription } from "./subscription.ts";
 import { Subscriptions } from "./subscriptions.ts";
-import type { Target } from "./target.ts";
 import { Topic } from "./topic.ts";
 
 /** The queue, topic, subscription or dead-letter queue at an address. */

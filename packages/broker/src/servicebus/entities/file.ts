@@ -2,7 +2,7 @@
 // absent. Each unknown key yields a warning; an invalid value is an error.
 import { SelectorError } from "@amqp/selector";
 import { type JsonFile, parseJsonFile } from "../../util/json-file.ts";
-import { pathOf, splitSubscription, subscriptionPath } from "./addresses.ts";
+import { pathOf, splitSubscription, subscriptionPath } from "../descriptions/addresses.ts";
 import {
   checkLimits,
   checkName,
@@ -10,11 +10,11 @@ import {
   type EntityDescription,
   type Properties,
   readOptions,
-} from "./description.ts";
-import { DescriptionError } from "./description-error.ts";
-import { checkForwarding, type Described } from "./forwarding.ts";
-import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription } from "./rule.ts";
-import { checkValue, type PropertyValue } from "./rule-values.ts";
+} from "../descriptions/description.ts";
+import { DescriptionError } from "../descriptions/description-error.ts";
+import { checkForwarding, type Described } from "../descriptions/forwarding.ts";
+import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription } from "../descriptions/rule.ts";
+import { checkValue, type PropertyValue } from "../descriptions/rule-values.ts";
 
 /** What the file says: topics come before their subscriptions. */
 export interface EntityFile {

@@ -1,6 +1,6 @@
 // This replica's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
 import { errorOf, type Link } from "@amqp/engine10";
-import type { Right } from "../auth/sas.ts";
+import type { Right } from "../descriptions/authorization-rules.ts";
 
 export class EntityLinks {
   /** The latest {@link touch}, in milliseconds since the epoch; 0 for never. */

@@ -1,8 +1,9 @@
 // Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a reset.
 // A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a client has deleted.
 import { BootError } from "../../nats/api/api.ts";
+import { inNamespace, namespaceOf, pathOf, tokenIn, tokenOf } from "../descriptions/addresses.ts";
+import type { EntityDescription } from "../descriptions/description.ts";
 import type { Store } from "../nats/store.ts";
-import { inNamespace, namespaceOf, pathOf, tokenIn, tokenOf } from "./addresses.ts";
 import {
   applyFile,
   type Conflict,
@@ -13,7 +14,6 @@ import {
   toRecord,
 } from "./apply-file.ts";
 import { deleteEntities, finishDeletion } from "./deletion.ts";
-import type { EntityDescription } from "./description.ts";
 import type { EntityFile } from "./file.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 

@@ -5,14 +5,14 @@
 import { compileSelector } from "@amqp/selector";
 import type { Subscription } from "../../amqp10/nodes.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
+import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "../descriptions/addresses.ts";
+import type { AuthorizationRule } from "../descriptions/authorization-rules.ts";
+import { type EntityDescription, type EntityKind, type Properties, readOptions } from "../descriptions/description.ts";
+import { TooManyEntities } from "../descriptions/description-error.ts";
+import type { Described } from "../descriptions/forwarding.ts";
+import { compileRule, type RuleDescription } from "../descriptions/rule.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
-import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "./addresses.ts";
-import type { AuthorizationRule } from "./authorization-rules.ts";
-import { type EntityDescription, type EntityKind, type Properties, readOptions } from "./description.ts";
-import { TooManyEntities } from "./description-error.ts";
-import type { Described } from "./forwarding.ts";
-import { compileRule, type RuleDescription } from "./rule.ts";
 
 /** What the file of entities says of one. */
 export interface FileEntry {

@@ -1,9 +1,9 @@
 // Changes the rules in a subscription's record. Concurrent changes are retried, so none undoes another.
 
-import { splitSubscription } from "./addresses.ts";
+import { splitSubscription } from "../descriptions/addresses.ts";
+import { checkRule, type RuleDescription } from "../descriptions/rule.ts";
+import { checkTierRule } from "../descriptions/tier.ts";
 import type { EntityRecords } from "./records.ts";
-import { checkRule, type RuleDescription } from "./rule.ts";
-import { checkTierRule } from "./tier.ts";
 
 /** Returns the new rules; undefined if nothing is to change. */
 type Change = (rules: readonly RuleDescription[]) => readonly RuleDescription[] | undefined;

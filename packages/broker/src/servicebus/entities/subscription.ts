@@ -1,12 +1,12 @@
 // A subscription as its topic has it: its rules say which messages it takes. It gets one copy for each rule that matches and has an
 // action, and one for all others together. A rule that fails concerns its own copy alone, which is dead-lettered as in Azure.
 import type { Message } from "@amqp/codec10";
+import { azureRefusalOf, compileRule, type Rule, type RuleDescription } from "../descriptions/rule.ts";
 import { withProperties } from "../message.ts";
 import { type NewMessage, TooLargeError } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
-import { azureRefusalOf, compileRule, type Rule, type RuleDescription } from "./rule.ts";
-import type { Route, Target } from "./target.ts";
+import type { Route, Target } from "../queue/target.ts";
 
 export interface MatchedRule extends Rule {
   /** Set if the filter has failed for the message. */

@@ -1,13 +1,13 @@
 // A topic: each of its subscriptions is a queue that gets copies of the messages that its rules take. They are copied when a
 // message is sent, all in one atomic write, so that what does not match is nowhere counted or seen.
 import type { Message } from "@amqp/codec10";
+import type { EntityOptions } from "../descriptions/description.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
 import { Duplicates } from "../queue/duplicates.ts";
-import type { EntityOptions } from "./description.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "../queue/target.ts";
 import type { Subscriptions } from "./subscriptions.ts";
-import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
 export class Topic implements Target {
   readonly name: string;

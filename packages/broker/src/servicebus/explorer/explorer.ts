@@ -1,12 +1,12 @@
 // The operator's view of Service Bus, for the management API and the command line. It covers every namespace and checks no keys.
 import { CodecError, type Message } from "@amqp/codec10";
 import { ExplorerError, type QueueExplorer } from "../../message/explorer.ts";
-import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../entities/addresses.ts";
+import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../descriptions/addresses.ts";
+import { type EntityDescription, wholeProperties } from "../descriptions/description.ts";
+import { compileRule } from "../descriptions/rule.ts";
 import { countsIn, type MessageCounts } from "../entities/counts.ts";
-import { type EntityDescription, wholeProperties } from "../entities/description.ts";
 import { type Entities, missing, type Node } from "../entities/entities.ts";
 import type { EntityRecord, EntityRecords } from "../entities/records.ts";
-import { compileRule } from "../entities/rule.ts";
 import { toStored } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import { RestError } from "../rest/errors.ts";

@@ -15,7 +15,7 @@ import {
   type QueueExplorer,
 } from "../../message/explorer.ts";
 import { MessageState } from "../annotations.ts";
-import { inNamespace, namespaceOf, pathOf } from "../entities/addresses.ts";
+import { inNamespace, namespaceOf, pathOf } from "../descriptions/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import { fromDeadLetter, readMessage, wasScheduled, withProperties, withState } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";

@@ -7,14 +7,14 @@ import type { Commit } from "../../amqp10/transactions/transactions.ts";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { Log } from "../../logger.ts";
 import { limitIn } from "../../nats-limits.ts";
-import { TEMPORARY_PREFIX, tokenIn } from "../entities/addresses.ts";
+import { TEMPORARY_PREFIX, tokenIn } from "../descriptions/addresses.ts";
 import { type Entities, missing } from "../entities/entities.ts";
 import { BatchOverflowError } from "../nats/journal.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
+import type { StateWrite, Write } from "../sending.ts";
 import { toCopies } from "../sending.ts";
-import type { StateWrite, Write } from "./transactions.ts";
 
 const SESSION_ENDED = errorOf(ErrorCondition.TRANSACTION_ROLLBACK, "the session lock was lost before the commit");
 const NOT_SCHEDULED = errorOf(

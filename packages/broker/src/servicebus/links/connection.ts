@@ -10,7 +10,6 @@ import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
 import { Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { Log } from "../../logger.ts";
 import { Authorizations } from "../auth/authorizations.ts";
-import { CBS, openCbs } from "../auth/cbs.ts";
 import type { Authorization } from "../auth/sas.ts";
 import {
   inNamespace,
@@ -20,21 +19,23 @@ import {
   subscriptionPath,
   topLevelOf,
   withoutNamespace,
-} from "../entities/addresses.ts";
+} from "../descriptions/addresses.ts";
 import { allows, DISABLED, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import type { IdleEntities } from "../entities/idle.ts";
 import type { EntityLinks } from "../entities/links.ts";
 import type { Namespaces } from "../entities/namespaces.ts";
 import type { EntityRecords } from "../entities/records.ts";
-import type { Target } from "../entities/target.ts";
 import type { TopicExchanges } from "../exchanges.ts";
 import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 import type { Store } from "../nats/store.ts";
+import type { Answer } from "../operations/operation.ts";
 import type { Queue } from "../queue/queue.ts";
 import { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
+import type { Target } from "../queue/target.ts";
 import { checkTransaction, SPANS_ENTITIES } from "../tier.ts";
 import { Browser } from "./browser.ts";
+import { CBS, openCbs } from "./cbs.ts";
 import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
 import { isAzureJms, isBrowser, kindOf, subscriptionNameOf, wantsPremium } from "./jms.ts";
@@ -55,7 +56,7 @@ import {
   toTicks,
 } from "./properties.ts";
 import { Publisher } from "./publisher.ts";
-import { type Answer, AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
+import { AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
 import { type EntityTransactions, inEither } from "./transactions.ts";
 import { sentVia } from "./via.ts";
 

@@ -19,6 +19,7 @@ import type { PulledMessage, PullSink } from "../../core/ports/jetstream.ts";
 import { refuse } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
+import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { QueuePull } from "../queue/queue-pull.ts";
 import type { SelectingPull } from "../queue/selecting-pull.ts";
@@ -30,12 +31,6 @@ import type { EntityTransactions } from "./transactions.ts";
 const MAX_PULL_MESSAGES = 1_000;
 /** How long the answer to a detach waits for NATS. */
 const DETACH_TIMEOUT_MS = 2_000;
-
-export const LOCK_LOST = "com.microsoft:message-lock-lost";
-export const SESSION_LOST = "com.microsoft:session-lock-lost";
-/** Azure's wording, which programs match. */
-export const LOCK_LOST_TEXT =
-  "The lock supplied is invalid. Either the lock expired, or the message has already been removed from the queue.";
 
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",

@@ -15,7 +15,6 @@ import {
   type SubscriptionRequest,
 } from "../../amqp10/nodes.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
-import type { Right } from "../auth/sas.ts";
 import {
   inNamespace,
   namespaceOf,
@@ -24,13 +23,14 @@ import {
   TEMPORARY_PREFIX,
   topLevelOf,
   withoutNamespace,
-} from "../entities/addresses.ts";
+} from "../descriptions/addresses.ts";
+import type { Right } from "../descriptions/authorization-rules.ts";
+import { checkName, readOptions } from "../descriptions/description.ts";
+import { DescriptionError, TooManyEntities } from "../descriptions/description-error.ts";
+import { DEFAULT_RULE } from "../descriptions/rule.ts";
 import { deleteEntity, finishDeletion } from "../entities/deletion.ts";
-import { checkName, readOptions } from "../entities/description.ts";
-import { DescriptionError, TooManyEntities } from "../entities/description-error.ts";
 import type { Entities } from "../entities/entities.ts";
 import type { EntityRecord, EntityRecords } from "../entities/records.ts";
-import { DEFAULT_RULE } from "../entities/rule.ts";
 import type { TopicExchanges } from "../exchanges.ts";
 import type { Store } from "../nats/store.ts";
 

@@ -3,7 +3,7 @@ import { CodecError, ErrorCondition } from "@amqp/codec10";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { Log } from "../../logger.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
-import { inNamespace } from "../entities/addresses.ts";
+import { inNamespace } from "../descriptions/addresses.ts";
 import { allows, DISABLED, disabled, type Node } from "../entities/entities.ts";
 import type { EntityRecords } from "../entities/records.ts";
 import { SubscriptionRules } from "../entities/subscription-rules.ts";
@@ -15,13 +15,14 @@ import type { Store } from "../nats/store.ts";
 import { receiveBySequenceNumber } from "../operations/deferred.ts";
 import { batchDeleteMessages } from "../operations/deletion.ts";
 import { renewLock, updateDisposition } from "../operations/locks.ts";
+import type { Answer } from "../operations/operation.ts";
 import { Arguments, BadArgument, type Entity, type Operation } from "../operations/operation.ts";
 import { peekMessage } from "../operations/peek.ts";
 import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
 import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
 import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
-import type { Answer, Request, RequestNode } from "./requests.ts";
+import type { Request, RequestNode } from "./requests.ts";
 import { type EntityTransactions, enlist } from "./transactions.ts";
 
 const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {

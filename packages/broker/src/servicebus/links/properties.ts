@@ -1,9 +1,9 @@
 // The link properties and filters of Microsoft's SDKs. Each is honoured or refused, except those that only name the client.
 import { ErrorCondition, lookup, type Open, type Source, textOf, type Value } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
-import { parseAddress } from "../entities/addresses.ts";
+import { parseAddress } from "../descriptions/addresses.ts";
+import { TICKS_PER_MS, UNIX_EPOCH_TICKS } from "../descriptions/rule-operands.ts";
 import type { Node } from "../entities/entities.ts";
-import { TICKS_PER_MS, UNIX_EPOCH_TICKS } from "../entities/rule-operands.ts";
 
 export const DESTINATION = "com.microsoft:transfer-destination-address";
 export const SESSION_FILTER = "com.microsoft:session-filter";

@@ -7,10 +7,10 @@ import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/links
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import { refuse } from "../../refusals.ts";
-import type { Target } from "../entities/target.ts";
 import { messagesOf } from "../message.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
+import type { Target } from "../queue/target.ts";
 import { refusalOf, type SentMessage, toBatches, toCopies, toSent } from "../sending.ts";
 import { type EntityTransactions, enlist } from "./transactions.ts";
 

@@ -1,21 +1,15 @@
 // Request-response nodes: $cbs and each entity's $management. A client sends requests on one link and receives answers on
 // another. Clients give the reply link a unique address, the node's address, or none. So an answer is routed by address, and
 // otherwise to the node's latest link on the same session.
+
 import { type Entries, encodeMessage, Message, type MessageId, symbol, typed, type Value } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender } from "@amqp/engine10";
 import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
 import { Answers } from "../../amqp10/management-node/answers.ts";
 import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
+import type { Answer } from "../operations/operation.ts";
 
 const MAX_PENDING_REQUESTS = 100;
-
-export interface Answer {
-  readonly status: number;
-  readonly description: string;
-  /** The AMQP error condition, which clients map to their error types. */
-  readonly condition?: string;
-  readonly body?: Entries;
-}
 
 export interface Request {
   readonly operation: string;

@@ -5,20 +5,9 @@ import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import type { Transactor } from "../../amqp10/transactions/coordinator.ts";
 import type { TransactionalState, Transactions } from "../../amqp10/transactions/transactions.ts";
-import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
-import type { Session } from "../queue/sessions.ts";
-import type { SentMessage } from "../sending.ts";
-
-/** A session's state, or the cancellation of a scheduled message. */
-export interface StateWrite extends NewMessage {
-  /** Set for a session's state: the client must still hold the session at the commit. */
-  readonly session?: Session;
-}
-
-/** What a transaction stores when it commits. */
-export type Write = SentMessage | StateWrite;
+import type { Write } from "../sending.ts";
 
 export type EntityTransactions = Transactions<Write, HeldMessage>;
 

@@ -1,9 +1,9 @@
 // Send-via: a client sends through an entity in order to settle that entity's messages in the same transaction. The message goes directly
 // to its destination. If the destination cannot take it, it goes to the entity's transfer dead-letter queue, and the send succeeds.
 
-import { type Target, UNLIMITED_ROUTE } from "../entities/target.ts";
 import { marked } from "../nats/marks.ts";
 import type { Queue } from "../queue/queue.ts";
+import { type Target, UNLIMITED_ROUTE } from "../queue/target.ts";
 
 /**
  * @param queue the one at `via`; undefined for a topic, which has no transfer dead-letter queue

@@ -4,7 +4,7 @@ import { streamApi } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { LIST_TIMEOUT_MS, listStreams } from "../../nats/api/streams.ts";
 import { NAMESPACE_ROOT } from "../../nats/provision/specs.ts";
-import { pathFromToken } from "../entities/addresses.ts";
+import { pathFromToken } from "../descriptions/addresses.ts";
 
 interface StreamInfo {
   readonly config: { readonly name: string; readonly subjects: readonly string[] };

@@ -1,10 +1,10 @@
 // Receives deferred messages by their sequence numbers: locked, or deleted at once.
 import { typed, type Value } from "@amqp/codec10";
 import { MessageState } from "../annotations.ts";
-import type { Answer } from "../links/requests.ts";
 import { readMessage, toDelivered } from "../message.ts";
 import { HeldMessage } from "../queue/held-message.ts";
 import { newToken, uuidOf } from "../queue/locks.ts";
+import type { Answer } from "./operation.ts";
 import { type Entity, notFound, OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 

@@ -1,15 +1,22 @@
 // The interface of a $management operation, and the reader of a request's body. The body is a map whose values clients encode in
 // different ways: a number as int or uint, several as an array or a list.
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
-import type { Right } from "../auth/sas.ts";
-import type { EntityOptions } from "../entities/description.ts";
+import type { Right } from "../descriptions/authorization-rules.ts";
+import type { EntityOptions } from "../descriptions/description.ts";
 import type { SubscriptionRules } from "../entities/subscription-rules.ts";
-import type { Target } from "../entities/target.ts";
-import type { Answer } from "../links/requests.ts";
-import type { Write } from "../links/transactions.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
+import type { Target } from "../queue/target.ts";
+import type { Write } from "../sending.ts";
+
+export interface Answer {
+  readonly status: number;
+  readonly description: string;
+  /** The AMQP error condition, which clients map to their error types. */
+  readonly condition?: string;
+  readonly body?: Entries;
+}
 
 /** The entity whose $management is asked. */
 export interface Entity {

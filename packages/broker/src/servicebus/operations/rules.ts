@@ -3,11 +3,11 @@
 // The descriptors of filters have one digit less than those of rules and actions, and clients insist on it.
 import { type Described, type Entries, ErrorCondition, typed, type Value } from "@amqp/codec10";
 import { SelectorError } from "@amqp/selector";
-import { DescriptionError, TooManyEntities } from "../entities/description-error.ts";
+import { DescriptionError, TooManyEntities } from "../descriptions/description-error.ts";
+import type { CorrelationFilter, RuleDescription } from "../descriptions/rule.ts";
+import { type PropertyValue, toListed, toPropertyValue } from "../descriptions/rule-values.ts";
 import { missing } from "../entities/entities.ts";
-import type { CorrelationFilter, RuleDescription } from "../entities/rule.ts";
-import { type PropertyValue, toListed, toPropertyValue } from "../entities/rule-values.ts";
-import type { Answer } from "../links/requests.ts";
+import type { Answer } from "./operation.ts";
 import { type Arguments, BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 const Descriptor = {

@@ -1,10 +1,10 @@
 // Schedules messages, and cancels what is scheduled.
 import { arrayOf, ErrorCondition } from "@amqp/codec10";
-import type { Answer } from "../links/requests.ts";
 import { scheduledTime, toStored } from "../message.ts";
 import type { StoredMessage } from "../nats/store.ts";
 import { findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
 import { refusalOf } from "../sending.ts";
+import type { Answer } from "./operation.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {

@@ -1,8 +1,8 @@
 // Sessions over $management: renewing the lock, the state that clients keep with a session, and the list of sessions.
 import { arrayOf, typed } from "@amqp/codec10";
-import { SESSION_LOST } from "../links/consumer.ts";
-import type { Answer } from "../links/requests.ts";
+import { SESSION_LOST } from "../queue/locks.ts";
 import type { Session } from "../queue/sessions.ts";
+import type { Answer } from "./operation.ts";
 import { type Arguments, BadArgument, type Entity, OK, type Operation } from "./operation.ts";
 
 /** The time by which clients ask for all sessions that have messages: the end of the year 9999. */

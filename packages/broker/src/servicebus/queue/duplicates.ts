@@ -3,7 +3,7 @@
 // only if absent, so two replicas can neither store the message twice nor lose it.
 import { createHash } from "node:crypto";
 import type { Message } from "@amqp/codec10";
-import type { EntityOptions } from "../entities/description.ts";
+import type { EntityOptions } from "../descriptions/description.ts";
 import { partitionKeyOf } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { toMark } from "../nats/marks.ts";

@@ -1,15 +1,15 @@
 // Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be stranded:
 // those enqueued before forwarding was set, dead letters whose target was away, and those that the consumer has skipped.
 import { fields, type Message } from "@amqp/codec10";
-import { TRANSFER_SUFFIX, withoutNamespace } from "../entities/addresses.ts";
-import type { QueueOptions } from "../entities/description.ts";
-import { MAX_FORWARD_HOPS } from "../entities/forwarding.ts";
-import { type Route, routed, type Target } from "../entities/target.ts";
+import { TRANSFER_SUFFIX, withoutNamespace } from "../descriptions/addresses.ts";
+import type { QueueOptions } from "../descriptions/description.ts";
+import { MAX_FORWARD_HOPS } from "../descriptions/forwarding.ts";
 import { readMessage, toDeadLetter, withProperties } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import { type DeadLetterReason, sessionFailure } from "./dead-letter-reason.ts";
 import type { Records } from "./records.ts";
+import { type Route, routed, type Target } from "./target.ts";
 
 /** The record of a republished message must outlive another replica's attempt to republish the same message. */
 const MOVED_RECORD_TTL_MS = 3_600_000;

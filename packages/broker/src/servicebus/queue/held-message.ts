@@ -1,6 +1,6 @@
 // A message that a client holds under a lock, and the operations available to its holder.
 import type { Outcome } from "@amqp/codec10";
-import type { QueueOptions } from "../entities/description.ts";
+import type { QueueOptions } from "../descriptions/description.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { type Lock, newToken } from "./locks.ts";
 

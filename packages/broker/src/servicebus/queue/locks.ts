@@ -6,6 +6,12 @@
 // replica can adopt the lock.
 import { randomFillSync } from "node:crypto";
 
+export const LOCK_LOST = "com.microsoft:message-lock-lost";
+export const SESSION_LOST = "com.microsoft:session-lock-lost";
+/** Azure's wording, which programs match. */
+export const LOCK_LOST_TEXT =
+  "The lock supplied is invalid. Either the lock expired, or the message has already been removed from the queue.";
+
 export interface Lock {
   readonly token: Uint8Array;
   readonly sequence: number;

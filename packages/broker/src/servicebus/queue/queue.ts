@@ -7,8 +7,7 @@ import type { Log } from "../../logger.ts";
 import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
-import type { QueueOptions } from "../entities/description.ts";
-import { type Route, type Target, UNLIMITED_ROUTE } from "../entities/target.ts";
+import type { QueueOptions } from "../descriptions/description.ts";
 import { readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
@@ -23,6 +22,7 @@ import { QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { ACK_WAIT_MARGIN_MS, Settlement } from "./settlement.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
 /** How long a message may be in transit from NATS without shortening its lock. */
 export const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;

@@ -4,11 +4,11 @@ import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
 import { replacing } from "../../nats/stream/overdue.ts";
 import { MessageState } from "../annotations.ts";
-import type { Target } from "../entities/target.ts";
 import { withState } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
+import type { Target } from "./target.ts";
 
 const EMPTY = new Uint8Array(0);
 

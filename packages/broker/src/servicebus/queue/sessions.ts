@@ -7,8 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
-import type { QueueOptions } from "../entities/description.ts";
-import { type Route, type Target, UNLIMITED_ROUTE } from "../entities/target.ts";
+import type { QueueOptions } from "../descriptions/description.ts";
 import { readMessage } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { StoredMessage } from "../nats/browse.ts";
@@ -18,6 +17,7 @@ import type { Duplicates } from "./duplicates.ts";
 import { FREE_SESSION_POLL_MS, FreeSessions } from "./free-sessions.ts";
 import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
+import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
 /** A longer list of sessions is reused for a while, because clients read it in many pages. */
 const MAX_FRESH_LIST_SESSIONS = 1_000;

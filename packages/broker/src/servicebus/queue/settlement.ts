@@ -6,8 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { PulledMessage } from "../../core/ports/jetstream.ts";
 import { atMost } from "../../util/at-most.ts";
-import type { QueueOptions } from "../entities/description.ts";
-import { routed, type Target } from "../entities/target.ts";
+import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
@@ -17,6 +16,7 @@ import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
 import type { Locks } from "./locks.ts";
 import type { MessageRecord, Records } from "./records.ts";
 import type { Removals } from "./removals.ts";
+import { routed, type Target } from "./target.ts";
 
 /** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
 export const ACK_WAIT_MARGIN_MS = 5_000;

@@ -1,7 +1,7 @@
 // Converts between AMQP messages and those of Azure's REST interface.
 import { encodeMessage, fields, lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
-import { toOperand } from "../entities/rule-operands.ts";
-import { comparableOf, toValue } from "../entities/rule-values.ts";
+import { toOperand } from "../descriptions/rule-operands.ts";
+import { comparableOf, toValue } from "../descriptions/rule-values.ts";
 import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, PARTITION_KEY, timeToLive } from "../message.ts";
 import { RestError } from "./errors.ts";
 

@@ -3,15 +3,15 @@
 import { CodecError, Message } from "@amqp/codec10";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { Fetch } from "../../core/storage/fetch.ts";
-import { withoutNamespace } from "../entities/addresses.ts";
+import { withoutNamespace } from "../descriptions/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
-import { LOCK_LOST_TEXT } from "../links/consumer.ts";
 import { applyTo, findOrRelay } from "../lock-requests.ts";
 import type { LockAction } from "../nats/announcements.ts";
 import { TooLargeError } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Taken } from "../queue/held-message.ts";
+import { LOCK_LOST_TEXT } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
 import { refusalOf, toBatches, toCopies, toSent } from "../sending.ts";
 import { RestError } from "./errors.ts";

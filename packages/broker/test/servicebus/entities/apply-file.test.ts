@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import type { EntityDescription } from "../../../src/servicebus/descriptions/description.ts";
 import { changesOf } from "../../../src/servicebus/entities/apply-file.ts";
-import type { EntityDescription } from "../../../src/servicebus/entities/description.ts";
 import { parseEntityFile } from "../../../src/servicebus/entities/file.ts";
 import type { EntityRecord } from "../../../src/servicebus/entities/records.ts";
 

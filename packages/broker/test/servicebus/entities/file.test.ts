@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { readOptions } from "../../../src/servicebus/entities/description.ts";
-import { parseDuration } from "../../../src/servicebus/entities/duration.ts";
+import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
+import { parseDuration } from "../../../src/servicebus/descriptions/duration.ts";
 import { EntityFileError, parseEntityFile } from "../../../src/servicebus/entities/file.ts";
 
 function fileOf(...queues: readonly object[]): string {

@@ -4,7 +4,7 @@ import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../../../e2e/harness/owned.ts";
-import { pathOf } from "../../../src/servicebus/entities/addresses.ts";
+import { pathOf } from "../../../src/servicebus/descriptions/addresses.ts";
 import { Entities } from "../../../src/servicebus/entities/entities.ts";
 import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../../src/servicebus/entities/idle.ts";
 import { type EntityRecord, EntityRecords } from "../../../src/servicebus/entities/records.ts";

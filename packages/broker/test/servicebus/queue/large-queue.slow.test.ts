@@ -2,7 +2,7 @@
 import { encodeMessage, Message } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { LARGE_PAYLOADS, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { readOptions } from "../../../src/servicebus/entities/description.ts";
+import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import { Queue } from "../../../src/servicebus/queue/queue.ts";
 import { Sessions } from "../../../src/servicebus/queue/sessions.ts";

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { needs } from "../../../../../e2e/harness/platform.ts";
 import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
-import { readOptions } from "../../../src/servicebus/entities/description.ts";
+import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
 import { Consumer } from "../../../src/servicebus/links/consumer.ts";
 import { Store } from "../../../src/servicebus/nats/store.ts";
 import type { HeldMessage, Taken } from "../../../src/servicebus/queue/held-message.ts";

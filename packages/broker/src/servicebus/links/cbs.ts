@@ -1,9 +1,10 @@
 // The node $cbs: clients put a token there before they use an entity (claims-based security).
 import { type Entries, lookup, textOf } from "@amqp/codec10";
-import { inNamespace, parseAddress, withoutNamespace } from "../entities/addresses.ts";
-import type { Answer, Request, RequestNode } from "../links/requests.ts";
-import type { Authorizations } from "./authorizations.ts";
-import { type Authorization, appliesTo } from "./sas.ts";
+import type { Authorizations } from "../auth/authorizations.ts";
+import { type Authorization, appliesTo } from "../auth/sas.ts";
+import { inNamespace, parseAddress, withoutNamespace } from "../descriptions/addresses.ts";
+import type { Answer } from "../operations/operation.ts";
+import type { Request, RequestNode } from "./requests.ts";
 
 export const CBS = "$cbs";
 

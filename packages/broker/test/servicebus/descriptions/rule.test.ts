@@ -11,9 +11,9 @@ import {
 import { EvaluationError } from "@amqp/selector";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { DescriptionError } from "../../../src/servicebus/entities/description-error.ts";
-import { type CorrelationFilter, checkRule, compileRule } from "../../../src/servicebus/entities/rule.ts";
-import { toComparable, toPropertyValue } from "../../../src/servicebus/entities/rule-values.ts";
+import { DescriptionError } from "../../../src/servicebus/descriptions/description-error.ts";
+import { type CorrelationFilter, checkRule, compileRule } from "../../../src/servicebus/descriptions/rule.ts";
+import { toComparable, toPropertyValue } from "../../../src/servicebus/descriptions/rule-values.ts";
 import { timeToLive } from "../../../src/servicebus/message.ts";
 
 const MESSAGE: Omit<MessageInput, "body"> = {

@@ -1,7 +1,11 @@
 // The shared access keys of one queue or topic, and their validation.
-import { RIGHTS, type Right } from "../auth/sas.ts";
 import type { EntityKind } from "./description.ts";
 import { DescriptionError } from "./description-error.ts";
+
+/** The rights of an Azure Service Bus shared access key. */
+export const RIGHTS = ["Listen", "Send", "Manage"] as const;
+/** A right of a key's holder. Manage includes the others. */
+export type Right = (typeof RIGHTS)[number];
 
 /** A pair of shared access keys for one Azure Service Bus queue, or for one topic and its subscriptions. */
 export interface AuthorizationRule {

@@ -1,8 +1,8 @@
 // A queue or topic, as the destination of sends and of forwarding.
 import type { Message } from "@amqp/codec10";
+import type { EntityOptions } from "../descriptions/description.ts";
 import type { ClaimRoom, NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
-import type { EntityOptions } from "./description.ts";
 
 export interface Target {
   readonly name: string;
