@@ -120,6 +120,7 @@ const STATES: Readonly<Record<string, State>> = {
     properties: SMALL,
     enter: fill,
     reason: "ForwardingTargetFull",
+    leave: (target) => admin.update(target, {}),
   },
   disabled: {
     enter: (target) => admin.update(target, { Status: "Disabled" }),
@@ -179,7 +180,7 @@ describe.each(Object.entries<Source>(SOURCES))("a message from a %s", (kind, sou
     const arrived = reason === undefined || (isDeadLetter && leave !== undefined) ? 1 : 0;
     await expect
       .poll(() => admin.counts(target))
-      .toMatchObject({ active: state === "full" ? 2 : arrived, deadLetter: 0 });
+      .toMatchObject({ active: arrived + (state === "full" ? 2 : 0), deadLetter: 0 });
     if (arrived === 1 && isDeadLetter) await expect.poll(() => admin.counts(name)).toMatchObject({ deadLetter: 0 });
   });
 });

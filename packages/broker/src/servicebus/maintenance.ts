@@ -6,7 +6,7 @@ import type { Queue } from "./queue/queue.ts";
 
 const RECOVERY_INTERVAL_MS = 30_000;
 /** Also the time after which a large write that makes no progress is taken over. */
-const JOURNAL_INTERVAL_MS = 2_500;
+const JOURNAL_INTERVAL_MS = 5_000;
 
 /** Returns the timers, which the caller clears on close. */
 export function startMaintenance({
@@ -16,7 +16,11 @@ export function startMaintenance({
   log,
 }: Pick<Shared, "entities" | "idle" | "store" | "log">): readonly NodeJS.Timeout[] {
   const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
-  const journal = new TaskStatus({ name: "servicebus-journal", failure: "a large write was not finished", log });
+  const journal = new TaskStatus({
+    name: "servicebus-journal",
+    failure: "the check for unfinished large writes failed",
+    log,
+  });
   const recovery = { name: "servicebus-recovery", failure: "the check for skipped messages failed", log };
   // One status per queue, so that healthy queues do not hide one that keeps failing.
   const recoveries = new WeakMap<Queue, TaskStatus>();

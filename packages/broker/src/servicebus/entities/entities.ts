@@ -112,7 +112,7 @@ export class Entities {
     return this.#byToken.has(token) || this.#byToken.has(token.replace(/\$dlq(\$transfer)?$/, ""));
   }
 
-  /** Forwards the stored messages of all entities that forward, and from now on whenever their target returns. */
+  /** Forwards the stored messages of all entities that forward, and from now on whenever their target returns or grows. */
   async startForwarding(): Promise<void> {
     this.#isForwarding = true;
     for (const queue of this.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
@@ -139,7 +139,7 @@ export class Entities {
   update(path: string): void {
     const record = this.#records.get(path);
     const present = this.#entities.get(path);
-    const wasAway = this.#findEnabled(path) === undefined;
+    const roomBefore = this.#findEnabled(path)?.options.maxBytes ?? 0;
     if (present === undefined) {
       if (record !== undefined) this.#add(path, record);
     } else if (record === undefined) this.#remove(path, present);
@@ -149,7 +149,8 @@ export class Entities {
     } else if (present.record !== record) this.#change(present, record);
     // Their messages live no longer than their topic says.
     if (record?.kind === "topic") for (const each of this.#records.subscriptions(path)) this.#limit(each);
-    if (this.#isForwarding && wasAway && this.#findEnabled(path) !== undefined) this.#resumeForwardingTo(path);
+    const hasMoreRoom = (this.#findEnabled(path)?.options.maxBytes ?? 0) > roomBefore;
+    if (this.#isForwarding && hasMoreRoom) this.#resumeForwardingTo(path);
   }
 
   /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
