@@ -198,7 +198,8 @@ function consumerColumns(vhost: string): readonly Column<Consumer>[] {
     { title: "User", cell: ({ channel_details: channel }) => channel.user },
     {
       title: "Connection",
-      cell: ({ channel_details: { connection_name: name } }) => <ConnectionLink vhost={vhost} name={name} />,
+      cell: ({ channel_details: { connection_name: name } }) =>
+        name.startsWith("shovel:") ? "a shovel" : <ConnectionLink vhost={vhost} name={name} />,
     },
     { title: "Unacknowledged", isNumber: true, cell: (consumer) => count(consumer.messages_unacknowledged) },
     { title: "Prefetch", isNumber: true, cell: ({ prefetch_count: most }) => (most === 0 ? "unlimited" : count(most)) },

@@ -47,7 +47,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET overview  GET overview/history  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
     GET connections  GET connections/*  GET connections/*/channels  GET vhosts/*/connections
     GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*
-    GET queues  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
+    GET queues  GET queues/detailed  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
     GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route
     GET exchanges/*/*/bindings/source  GET exchanges/*/*/bindings/destination
     GET bindings  GET bindings/*  GET bindings/*/e/*/q/*  GET bindings/*/e/*/q/*/*
@@ -70,7 +70,8 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
     GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart`),
   "the tag monitoring": routes(`
-    GET nodes  GET nodes/*  GET storage  GET status  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
+    GET nodes  GET nodes/*  GET nodes/*/memory  GET nodes/*/memory/relative
+    GET storage  GET status  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
   "the tag administrator": routes(`
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable

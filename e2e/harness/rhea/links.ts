@@ -13,6 +13,7 @@ import rhea, {
   type SenderOptions,
 } from "rhea";
 import { afterTest } from "../owned.ts";
+import { hasProfile } from "../reference.ts";
 
 const open: Set<Connection> = new Set();
 
@@ -36,6 +37,11 @@ export async function connectTo(port: number, options: object = {}): Promise<Con
   refused.catch(() => undefined);
   await Promise.race([once(connection, "connection_open"), refused]);
   return connection;
+}
+
+/** What {@link connectTo} throws if its open is refused with this error. Under the profile the socket ends without a frame. */
+export function refusedOpen(error: object): object {
+  return hasProfile() ? { message: "disconnected" } : error;
 }
 
 /** A link on which messages are sent; throws the error where it is refused. */

@@ -364,6 +364,23 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await stop();
   });
 
+  it("leaves out an AMQP 1.0 shovel, and keeps the key of a message whose exchange is gone", async () => {
+    const channel = await onRabbit(GUEST);
+    await channel.assertExchange("gone", "fanout");
+    await channel.assertQueue("orphans");
+    await channel.bindQueue("orphans", "gone", "");
+    await publish(channel, "gone", "order.paid", "m");
+    await channel.deleteExchange("gone");
+    const source = { "src-protocol": "amqp10", "src-uri": other.url, "src-address": "/queues/absent" };
+    const value = { ...source, "dest-uri": "amqp://", "dest-queue": "orphans" };
+    expect((await tellRabbit("PUT", "parameters/shovel/%2F/ten", { value })).status).toBe(201);
+    const { out, err } = await migrate("--run", "--until-empty", "--vhost", "/", "--queues", "^orphans$").end;
+    await rabbit.ask("DELETE", "parameters/shovel/%2F/ten");
+    expect(out + err).toMatch(/stays: shovel ten/);
+    const here = await channelOf(await login(other.port, GUEST));
+    expect(await here.get("orphans")).toMatchObject({ fields: { routingKey: "order.paid" } });
+  });
+
   const shovel = (queue: string, more = {}) =>
     http.ask("PUT", `parameters/shovel/%2F/${queue}`, {
       value: { "src-uri": rabbitUrl, "src-queue": queue, "dest-uri": "amqp://", "dest-queue": queue, ...more },
@@ -456,4 +473,25 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await expect.poll(() => received).toEqual(["back"]);
     expect(await drain(here, "federated")).toEqual([]);
   });
+
+  it.for(["topic", "direct", "fanout", "headers"])(
+    "federates a %s exchange from the gateway, within its hops",
+    async (type) => {
+      const [here, channel] = [await channelOf(await login(other.port, GUEST)), await onRabbit(GUEST)];
+      const name = `events-${type}`;
+      for (const each of [here, channel]) await each.assertExchange(name, type);
+      await channel.assertQueue(name);
+      await channel.bindQueue(name, name, "paid", { kind: "paid" });
+      await tellRabbit("PUT", "parameters/federation-upstream/%2F/gateway", { value: { uri: other.url } });
+      const definition = { "federation-upstream": "gateway" };
+      await tellRabbit("PUT", `policies/%2F/${name}`, { pattern: `^${name}$`, "apply-to": "exchanges", definition });
+      await expect.poll(() => http.get(`exchanges/%2F/${name}/bindings/source`)).toHaveLength(1);
+      const received: string[] = [];
+      await channel.consume(name, (message) => received.push(String(message?.content)), { noAck: true });
+      const hops = { "x-received-from": [{ "cluster-name": "third", vhost: "/" }] };
+      here.publish(name, "paid", Buffer.from("second hop"), { headers: { kind: "paid", ...hops } });
+      for (const n of numbers(20)) here.publish(name, "paid", Buffer.from(n), { headers: { kind: "paid" } });
+      await expect.poll(() => received).toEqual(numbers(20));
+    },
+  );
 });

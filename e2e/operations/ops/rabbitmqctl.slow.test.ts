@@ -195,6 +195,8 @@ it("refuses other commands and options by name, before it connects", () => {
   ] as const)
     expect(ctl(line)).toMatchObject({ status: 64, stderr: expect.stringContaining(name) });
   expect(ctl("list_users").status).toBe(69);
+  // A negative number is a value, so this command gets as far as the missing gateway.
+  expect(ctl(`set_policy --priority -1 low . '{"max-length":1}'`).status).toBe(69);
 });
 
 it("runs through a symbolic link, and names the setting that a health check lacks", () => {

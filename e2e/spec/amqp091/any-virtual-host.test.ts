@@ -5,7 +5,7 @@ import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { hasProfile } from "../../harness/reference.ts";
-import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
+import { connectTo, openReceiver, openSender, refusedOpen, send } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;
 beforeAll(async () => {
@@ -39,5 +39,5 @@ it.each(["a.b", "*", "a b", "x".repeat(64)])("has the name %s only under the pro
   }
   await expect(enter(vhost)).rejects.toThrow(/ConnectionClose/);
   const refused = connectTo(gateway.port, { hostname: `vhost:${vhost}` });
-  await expect(refused).rejects.toMatchObject({ condition: "amqp:not-allowed" });
+  await expect(refused).rejects.toMatchObject(refusedOpen({ condition: "amqp:not-allowed" }));
 });

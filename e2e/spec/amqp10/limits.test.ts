@@ -10,7 +10,7 @@ import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { hasProfile } from "../../harness/reference.ts";
-import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
+import { connectTo, openReceiver, openSender, refusedOpen } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;
 
@@ -30,7 +30,9 @@ const DYNAMIC = { source: { dynamic: true } };
 it("connections of both protocols are counted together", async () => {
   const [first] = [await connectTo(gateway.port), await connectTo(gateway.port)];
   await login(gateway.port, { user: "guest", password: "guest" });
-  await expect(connectTo(gateway.port)).rejects.toMatchObject({ description: expect.stringMatching(/connections/) });
+  await expect(connectTo(gateway.port)).rejects.toMatchObject(
+    refusedOpen({ description: expect.stringMatching(/connections/) }),
+  );
   first.close();
   await until(async () => (await connectTo(gateway.port).catch(() => undefined)) !== undefined);
 });

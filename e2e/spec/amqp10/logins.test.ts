@@ -18,7 +18,7 @@ import { startGateway } from "../../harness/gateway.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
+import { connectTo, openReceiver, openSender, refusedOpen, send } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { Authority, missingOpenssl } from "../../security/authority.ts";
 
@@ -59,10 +59,8 @@ describe("where anybody may connect", () => {
 
   it("another virtual host is refused", async () => {
     const refused = connectTo(open.port, { hostname: "vhost:other" });
-    await expect(refused).rejects.toMatchObject({
-      condition: "amqp:not-allowed",
-      description: expect.stringMatching(/^vhost other not found; .*AMQP_VHOSTS/),
-    });
+    const description = expect.stringMatching(/^vhost other not found; .*AMQP_VHOSTS/);
+    await expect(refused).rejects.toMatchObject(refusedOpen({ condition: "amqp:not-allowed", description }));
   });
 });
 

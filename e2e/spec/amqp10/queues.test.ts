@@ -150,7 +150,7 @@ describe("an address", () => {
     ["/queues/missing", "amqp:not-found"],
     ["missing", "amqp:not-found"],
     ["/exchanges/missing/key", "amqp:not-found"],
-    ["/queue/old", "amqp:invalid-field"],
+    ["/unknown/form", "amqp:invalid-field"],
     ["/queues/not.one.word", "amqp:not-found"],
   ])("%s is refused, and the connection goes on", async (address, condition) => {
     const connection = await connect10();

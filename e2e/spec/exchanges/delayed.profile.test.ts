@@ -112,7 +112,6 @@ it("validates, compares, exports and imports a delayed exchange", async () => {
   await declareDelayed(channel, "declared");
   await declareDelayed(channel, "declared");
   await channel.bindQueue((await channel.assertQueue("exported")).queue, "declared", "k");
-  await expect(declareDelayed(await open(), "declared", "topic")).rejects.toThrow(/406.*x-delayed-type/);
   await expect((await open()).assertExchange("declared", "direct")).rejects.toThrow(/406.*'x-delayed-message'/);
   const exported = (await http().get("definitions/%2F")) as { readonly exchanges: readonly object[] };
   expect(exported.exchanges).toContainEqual(

@@ -3,11 +3,13 @@
 import type { CompositeName, DESCRIBED, FieldRow, PROVIDERS, Provided } from "./types.ts";
 import type { Entries, Value } from "./values.ts";
 
-/** What a message-id or correlation-id may be (AMQP 3.2.11 to 3.2.14). */
+/** What a message-id or correlation-id may be (AMQP 3.2.11 to 3.2.14), and the signed integers that some clients send. */
 export type MessageId =
   | string
   | Uint8Array
   | { readonly type: "ulong"; readonly value: bigint }
+  | { readonly type: "long"; readonly value: bigint }
+  | { readonly type: "int"; readonly value: number }
   | { readonly type: "uuid"; readonly value: string };
 
 /** What a field of each type holds, as it is read. */

@@ -112,6 +112,9 @@ export function readMessageId(reader: Reader): MessageId | undefined {
   const id = reader.anyField();
   if (id === undefined || typeof id === "string" || id instanceof Uint8Array) return id;
   if (typeof id === "object" && id !== null && "type" in id && (id.type === "ulong" || id.type === "uuid")) return id;
+  // Beyond the standard: Go writes its plain integers as signed ones, and RabbitMQ takes them.
+  if (typeof id === "bigint") return { type: "long", value: id };
+  if (typeof id === "number" && Number.isInteger(id)) return { type: "int", value: id };
   throw decodeError("a message-id is a ulong, uuid, binary or string");
 }
 

@@ -1,6 +1,6 @@
 // Sessions, links and deliveries as the host uses them. They lead to each other, so their interfaces stand together;
 // session.ts, sender.ts and receiver.ts implement them.
-import type { Attach, Begin, DeliveryState, Input, Payload, Role } from "@amqp/codec10";
+import type { Attach, Begin, DeliveryState, Entries, Input, Payload, Role } from "@amqp/codec10";
 import type { ErrorInput, StateInput } from "./inputs.ts";
 import type { LinkRegistry } from "./registry.ts";
 
@@ -119,6 +119,8 @@ export interface Sender extends LinkBase {
   fitsWindow(bytes: number): boolean;
   /** There is nothing more to send for now: gives the credit back to a peer that drains the link. */
   drained(): void;
+  /** Sends a flow with these link state properties (AMQP 2.7.4). */
+  announce(properties: Entries): void;
 }
 
 /** A link on which this side receives. */

@@ -18,7 +18,6 @@ import type {
   LinkBase,
   OutgoingDelivery,
   Receiver,
-  Sender,
   SendOptions,
   Session,
 } from "./endpoints.ts";
@@ -27,6 +26,7 @@ import { type ErrorInput, errorOf, type StateInput } from "./inputs.ts";
 import type { Limits } from "./limits.ts";
 import type { Outbox } from "./outbox.ts";
 import type { LinkRegistry } from "./registry.ts";
+import type { LinkFlow } from "./transmission.ts";
 
 /** Has a flow to write at the end of the turn. */
 export interface FlowDue {
@@ -58,7 +58,7 @@ export interface LinkSession extends Session {
   readonly outbox: Pick<Outbox, "when" | "recheck">;
   fitsWindow(bytes: number): boolean;
   transmit(delivery: OutgoingDelivery, message: Payload, settled: boolean, options: SendOptions): void;
-  transmitFlow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void;
+  transmitFlow(flow: LinkFlow): void;
   updateOutgoing(delivery: OutgoingDelivery, state: StateInput): void;
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void;
 

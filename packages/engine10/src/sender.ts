@@ -1,6 +1,6 @@
 // The sending end of a link: credit, drain, and the deliveries that it has sent (AMQP 2.6.7 to 2.6.12).
 // The host sends while there is credit; session.ts takes the transfers to the wire in their order.
-import { DELIVERY_TAG_MAX, type Payload, Role, SenderSettleMode } from "@amqp/codec10";
+import { DELIVERY_TAG_MAX, type Entries, type Payload, Role, SenderSettleMode } from "@amqp/codec10";
 import type { AttachFields, OutgoingDelivery, Sender, SendOptions } from "./endpoints.ts";
 import type { EndedBy } from "./events.ts";
 import type { ErrorInput, StateInput } from "./inputs.ts";
@@ -121,6 +121,10 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     else this.afterTransfers(() => super.finish(by, error, closed));
   }
 
+  announce(properties: Entries): void {
+    if (this.attached) this.#transmitFlow(properties);
+  }
+
   /** The peer's flow (AMQP 2.6.7). */
   flowed(deliveryCount: number | undefined, linkCredit: number | undefined, drain: boolean, echo: boolean): void {
     if (linkCredit !== undefined)
@@ -175,6 +179,11 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
 
   #sendFlow(): void {
     if (this.#reserved > 0) this.#isFlowPostponed = true;
-    else this.session.transmitFlow(this, this.#deliveryCount, this.#credit, this.available, this.#drain);
+    else this.#transmitFlow();
+  }
+
+  #transmitFlow(properties?: Entries): void {
+    const state = { deliveryCount: this.#deliveryCount, credit: this.#credit, drain: this.#drain };
+    this.session.transmitFlow({ link: this, ...state, available: this.available, properties });
   }
 }

@@ -37,7 +37,7 @@ import { ReceiverEndpoint } from "./receiver.ts";
 import { SenderEndpoint } from "./sender.ts";
 import { inOrder } from "./serial.ts";
 import { Settlements } from "./settlements.ts";
-import { OUTGOING_WINDOW, Transmission } from "./transmission.ts";
+import { type LinkFlow, OUTGOING_WINDOW, Transmission } from "./transmission.ts";
 import { Windows } from "./windows.ts";
 
 /** What a session needs of its connection. */
@@ -275,8 +275,8 @@ export class SessionEndpoint implements LinkSession {
     this.#connection.held.add(this);
   }
 
-  transmitFlow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void {
-    this.#transmission.flow(link, deliveryCount, credit, available, drain);
+  transmitFlow(flow: LinkFlow): void {
+    this.#transmission.flow(flow);
   }
 
   assemble(octets: number): boolean {
@@ -382,6 +382,9 @@ export class SessionEndpoint implements LinkSession {
       this.#connection.fail(ErrorCondition.FRAMING_ERROR, `handle ${handle} where handle-max is ${links - 1}`);
       return;
     }
+    // RabbitMQ frees a handle when it detaches, so its clients use one again without answering that detach.
+    if (this.#peerLinks[handle]?.detached === true)
+      this.#detached({ type: "detach", handle, closed: true, error: undefined });
     if (this.#peerLinks[handle] !== undefined) {
       this.#fail(ErrorCondition.HANDLE_IN_USE, `handle ${handle} is attached already`);
       return;

@@ -1,7 +1,7 @@
 // Writes a session's transfers and flows (AMQP 2.5.6, 2.6.7, 2.7.5). Messages leave in the order in which they were sent, cut
 // to the peer's frames, as far as its session window allows; the rest waits here. The flow of a sender waits behind its
 // messages: an answer to drain must not overtake them.
-import { type Payload, TRANSFER_HEAD_MAX } from "@amqp/codec10";
+import { type Entries, type Payload, TRANSFER_HEAD_MAX } from "@amqp/codec10";
 import type { Deliveries } from "./deliveries.ts";
 import type { Link, OutgoingDelivery, Sender, SendOptions } from "./endpoints.ts";
 import type { Outbox } from "./outbox.ts";
@@ -25,7 +25,8 @@ interface Message {
 }
 
 /** A sender's flow as it stood when it was due. */
-interface LinkFlow {
+export interface LinkFlow {
+  readonly properties?: Entries | undefined;
   readonly link: Sender;
   readonly delivery?: undefined;
   readonly deliveryCount: number;
@@ -75,9 +76,9 @@ export class Transmission {
   }
 
   /** A flow of a link that sends. */
-  flow(link: Sender, deliveryCount: number, credit: number, available: number, drain: boolean): void {
-    if (this.waiting > 0) this.#queue.push({ link, deliveryCount, credit, available, drain });
-    else this.writeFlow(link.handle, deliveryCount, credit, available, drain);
+  flow(flow: LinkFlow): void {
+    if (this.waiting > 0) this.#queue.push(flow);
+    else this.#writeLinkFlow(flow);
   }
 
   /** Sends the queued frames that the window now allows. */
@@ -85,10 +86,8 @@ export class Transmission {
     if (this.waiting === 0) return;
     while (this.#head < this.#queue.length) {
       const next = this.#queue[this.#head] as Message | LinkFlow;
-      if (next.delivery === undefined) {
-        const { link, deliveryCount, credit, available, drain } = next;
-        this.writeFlow(link.handle, deliveryCount, credit, available, drain);
-      } else if (!this.#write(next)) break;
+      if (next.delivery === undefined) this.#writeLinkFlow(next);
+      else if (!this.#write(next)) break;
       this.#head++;
     }
     if (this.#head < this.#queue.length && this.#head * 2 < this.#queue.length) return;
@@ -126,6 +125,17 @@ export class Transmission {
       available,
       drain,
     );
+  }
+
+  #writeLinkFlow({ link: { handle }, deliveryCount, credit, available, drain, properties }: LinkFlow): void {
+    if (properties === undefined) {
+      this.writeFlow(handle, deliveryCount, credit, available, drain);
+      return;
+    }
+    const { nextIncomingId, incoming: incomingWindow, nextOutgoingId } = this.#windows;
+    const windows = { nextIncomingId, incomingWindow, nextOutgoingId, outgoingWindow: OUTGOING_WINDOW };
+    const state = { handle, deliveryCount, linkCredit: credit, available, drain, properties };
+    this.#outbox.frame(this.#channel, { type: "flow", ...windows, ...state });
   }
 
   /** Writes a message's frames; false where the window has closed before the last one. */

@@ -12,11 +12,13 @@ import { escapeOctets, textFault, unescapeOctets } from "./words.ts";
 export type ExchangeKind = "direct" | "fanout" | "topic" | RoutedKind;
 
 /** The exchange kinds whose bindings have no filters. {@link checkKind} refuses them. */
-export type RoutedKind = "headers" | "x-consistent-hash" | "x-modulus-hash";
+export type RoutedKind = "headers" | "x-consistent-hash" | "x-modulus-hash" | "x-federation-upstream";
 
 /** Whether the text is a {@link RoutedKind}. */
 export function isRoutedKind(kind: unknown): kind is RoutedKind {
-  return kind === "headers" || kind === "x-consistent-hash" || kind === "x-modulus-hash";
+  return (
+    kind === "headers" || kind === "x-consistent-hash" || kind === "x-modulus-hash" || kind === "x-federation-upstream"
+  );
 }
 
 /** What a name belongs to. */

@@ -53,6 +53,23 @@ async function readQueues(management: Management): Promise<readonly QueueItem[]>
   return items.toSorted(byName);
 }
 
+/** The settings in force that differ from the queue's arguments, by the names of arguments. */
+function appliedSettings(queue: QueueItem): JsonObject {
+  const { maxLength, maxBytes, retainedBytes, overflow, consumerTimeoutMs } = queue.policy ?? {};
+  const merged: JsonObject = {
+    "max-length": maxLength,
+    "max-length-bytes": maxBytes ?? retainedBytes,
+    overflow,
+    "consumer-timeout": consumerTimeoutMs,
+  };
+  const ofPolicy = Object.entries(queue.applied?.definition ?? {}).flatMap(([key, value]) => {
+    const declared = queue.arguments[`x-${key}`];
+    const inForce = merged[key] ?? (queue.type === "stream" ? value : (declared ?? value));
+    return inForce === declared ? [] : [[`x-${key}`, inForce]];
+  });
+  return { ...Object.fromEntries(ofPolicy), ...queuePolicy(queue) };
+}
+
 function queueToJson(queue: QueueItem): object {
   return {
     name: queue.name,
@@ -60,7 +77,7 @@ function queueToJson(queue: QueueItem): object {
     auto_delete: queue.autoDelete,
     exclusive: queue.exclusive,
     arguments: queue.arguments,
-    effective_policy_definition: queuePolicy(queue),
+    effective_policy_definition: appliedSettings(queue),
     messages_ready: queue.ready,
     messages_unacknowledged: queue.unacked,
     consumers: queue.consumers,
@@ -77,7 +94,7 @@ function printQueues(queues: readonly QueueItem[]): void {
         Number.isNaN(ready) ? "unknown" : ready,
         unacked,
         consumers,
-        features(queue, { ...queue.arguments, ...queuePolicy(queue) }),
+        features(queue, { ...queue.arguments, ...appliedSettings(queue) }),
       ];
     }),
   );

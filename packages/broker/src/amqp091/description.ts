@@ -1,6 +1,6 @@
 /** The fields of an AMQP 0-9-1 connection that the management API shows. */
 import type { FieldTable } from "@amqp/codec";
-import type { DescribedConnection } from "../core/ports/virtual-host.ts";
+import type { DescribedConnection, VirtualHost } from "../core/ports/virtual-host.ts";
 import { tableToJson } from "../message/json.ts";
 import { type Refusal, refuseByOperator } from "../refusals.ts";
 import type { Transport } from "../server/transport.ts";
@@ -14,6 +14,8 @@ export interface Describable {
   readonly login: { readonly mechanism: string | undefined };
   readonly remote: string;
   readonly traffic: Traffic;
+  readonly virtualHost: Pick<VirtualHost, "consumerTimeoutOf">;
+  readonly limits: { readonly ackTimeout: number };
   readonly tuning: Tuning;
   readonly clientProperties: FieldTable;
   readonly openChannels: readonly Channel[];
@@ -48,7 +50,10 @@ export function describing(connection: Describable, transport: Transport): Descr
       })),
     consumers: () =>
       connection.openChannels.flatMap(({ number, consumers }) =>
-        [...consumers.values()].map((consumer) => ({ channel: number, ...consumer.describe() })),
+        [...consumers.values()].map((consumer) => {
+          const own = consumer.timeoutMs ?? connection.virtualHost.consumerTimeoutOf?.(consumer.queue);
+          return { channel: number, ...consumer.describe(), timeoutMs: own ?? connection.limits.ackTimeout };
+        }),
       ),
   };
 }

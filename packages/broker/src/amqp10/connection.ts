@@ -11,7 +11,7 @@ import type { Credit } from "../core/ports/credit.ts";
 import { MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
-import { type Refusal, refuse } from "../refusals.ts";
+import { type Refusal, refuse, textIn } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
@@ -207,10 +207,14 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   #close(error: ErrorInput): void {
     // A close needs an open before it. This property makes the client wait for the error instead of reporting success.
-    // Without a version, RabbitMQ's Java client would report that in place of the error.
+    // RabbitMQ's clients fail on an open without a product and a version, before they see the error.
     if (this.#engine.peer !== undefined)
       this.#engine.open({
-        properties: fields({ "amqp:connection-establishment-failed": true, version: RABBITMQ_VERSION }),
+        properties: fields({
+          "amqp:connection-establishment-failed": true,
+          product: this.#services.product,
+          version: RABBITMQ_VERSION,
+        }),
       });
     this.#engine.close(error);
     this.#handleEvents();
@@ -464,7 +468,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);
     if (refusal !== undefined) {
-      this.fail(refusal);
+      if (this.#services.profile === "rabbitmq" && !this.#login.isServiceBusOnly) this.#dropRefused(refusal);
+      else this.fail(refusal);
       return;
     }
     // On Service Bus, the connections that share a subscription have the same client id.
@@ -479,9 +484,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const close = (reason: string): void => this.fail(refuse("forced", { text: reason }));
     const described = describing(this.#engine, this.traffic, opened, close);
     this.#opened = { virtualHost, client: virtualHost.openClient(described) };
-    const { clusterName, version } = this.#services;
+    const { clusterName, product, version } = this.#services;
     const platform = `Node.js ${process.versions.node}`;
-    const properties = { product: "amqp", version: RABBITMQ_VERSION, "product-version": version, platform };
+    const properties = { product, version: RABBITMQ_VERSION, "product-version": version, platform };
     this.#engine.open({
       properties: [
         ...fields({ ...properties, cluster_name: clusterName, node: NODE_NAME }),
@@ -496,6 +501,14 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#services.log.info(this.#fields(), "connection opened");
     this.#tick();
     this.#handleEvents();
+  }
+
+  /** As RabbitMQ does: its clients for Python and Go take an open for success, and then reconnect without end. */
+  #dropRefused(refusal: Refusal): void {
+    const reason = textIn(refusal, this.vhost);
+    this.#services.refused(refusal.name);
+    this.#services.log.warn({ ...this.#fields(), reason }, "connection refused");
+    this.drop(reason);
   }
 
   /** Microsoft's SDKs, which name their framework, use ANONYMOUS too. Changes and limits of the user guest must not affect them. */

@@ -18,6 +18,7 @@ import {
   findConsumerArgument,
   type Policy,
   type QueueType,
+  toInteger,
   typeFault,
 } from "./table.ts";
 
@@ -86,12 +87,17 @@ function queueType(queue: string, field: FieldValue | undefined, rules: Argument
   return refuse("invalid-queue-type", { queue, wanted });
 }
 
-const HASH_SOURCES: readonly string[] = ["hash-header", "hash-property"];
+/** The arguments by which these types of exchange route. */
+const OWN_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  "x-consistent-hash": ["hash-header", "hash-property"],
+  "x-federation-upstream": ["x-max-hops", "x-downstream-name", "x-downstream-vhost"],
+};
 const HASH_PROPERTIES: readonly unknown[] = ["message_id", "correlation_id", "timestamp"];
 
 export interface ExchangeArguments {
   readonly alternate: string | undefined;
   readonly canonical: string;
+  readonly faultIfNew?: ExchangeSpec["faultIfNew"];
 }
 
 /** The arguments of exchange.declare. A kind that is not implemented is refused before the arguments that go with it. */
@@ -103,13 +109,10 @@ export function exchangeArguments(
   const isDelayed = kind === DELAYED_KIND && rules.profile === "rabbitmq";
   const delayedType = isDelayed ? getField(table, "x-delayed-type") : undefined;
   const known = checkExchangeKind(delayedType?.type === "longstr" ? toText(delayedType.value) : kind, rules.profile);
-  if (isFault(known)) return isDelayed ? refuse("invalid-delayed-type") : refuseFault(known);
-  const hashed = new Map(known === "x-consistent-hash" ? table.filter(([name]) => HASH_SOURCES.includes(name)) : []);
-  for (const [name, { type, value }] of hashed) {
-    const isKnown = name === "hash-header" ? type === "longstr" : HASH_PROPERTIES.includes(value);
-    if (!isKnown || hashed.size > 1) return refuse("invalid-hash-source");
-  }
-  const compared = new Map<string, FieldValue>(hashed);
+  if (isFault(known) && !isDelayed) return refuseFault(known);
+  const own = OWN_ARGUMENTS[isFault(known) ? "" : known] ?? [];
+  const compared = new Map<string, FieldValue>(table.filter(([name]) => own.includes(name)));
+  const faultIfNew = isFault(known) ? refuse("invalid-delayed-type") : checkOwnArguments(exchange, known, compared);
   if (delayedType !== undefined) compared.set("x-delayed-type", delayedType);
   const foreign = table.filter(
     ([name]) => !compared.has(name) && findArgument(name, rules.profile)?.appliesTo !== "exchange",
@@ -125,7 +128,24 @@ export function exchangeArguments(
       return refuse("invalid-type", { argument, wanted, exchange: toWord("exchange", exchange) });
     compared.set(argument, field);
   }
-  return { ...settings, canonical: canonical([...compared], ignored) };
+  return { ...settings, canonical: canonical([...compared], ignored), ...(faultIfNew && { faultIfNew }) };
+}
+
+function checkOwnArguments(exchange: string, kind: string, own: ReadonlyMap<string, FieldValue>): Refusal | undefined {
+  if (kind === "x-federation-upstream") {
+    const hops = own.get("x-max-hops") ?? ({ type: "void", value: null } as const);
+    if (toInteger(hops) !== undefined) return undefined;
+    return refuse("invalid-type", {
+      argument: "x-max-hops",
+      wanted: hops.type,
+      exchange: toWord("exchange", exchange),
+    });
+  }
+  for (const [name, { type, value }] of own) {
+    const isKnown = name === "hash-header" ? type === "longstr" : HASH_PROPERTIES.includes(value);
+    if (!isKnown || own.size > 1) return refuse("invalid-hash-source");
+  }
+  return undefined;
 }
 
 /** The arguments of basic.consume. */

@@ -253,7 +253,7 @@ function readInteger(
   return undefined;
 }
 
-function toInteger({ type, value }: FieldValue): number | undefined {
+export function toInteger({ type, value }: FieldValue): number | undefined {
   const isInteger = type !== "timestamp" && (typeof value === "bigint" || Number.isInteger(value));
   return isInteger ? Number(value) : undefined;
 }

@@ -69,8 +69,8 @@ export function toExchangeSpec(
     rules,
   );
   if (isRefusal(applied)) return applied;
-  const { alternate } = applied;
-  return { name, kind, durable, autoDelete, internal, arguments: declared.canonical, alternate };
+  const { alternate, faultIfNew } = applied;
+  return { name, kind, durable, autoDelete, internal, arguments: declared.canonical, alternate, faultIfNew };
 }
 
 /** An empty name asks for a generated one. */

@@ -38,6 +38,7 @@ import type { JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { applyEdit, type StoredContent } from "./edit.ts";
 import { propertiesToJson, typedHeadersOf } from "./properties.ts";
+import { shownRoute } from "./shown-route.ts";
 
 const MAX_BATCH_MESSAGES = 256;
 const MAX_BATCH_BYTES: number = 4 * 1024 * 1024;
@@ -339,9 +340,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const tooLarge = checkSize(this.#virtualHost, properties.length, body.length);
     if (tooLarge !== undefined) return tooLarge.text;
     // Only the target queue gets the copy, but its consumers see the exchange and key that they dispatch on.
-    const shown = target.kind === "exchange" ? route : this.#virtualHost.route(address.exchange, address.routingKey);
+    const shown = target.kind === "exchange" ? route : shownRoute(this.#virtualHost, address, route);
     // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
-    const routed = { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter: delivery.isDeadLetter === true };
+    const routed = { origin: shown.subject, isDeadLetter: delivery.isDeadLetter === true };
     return { delivery, copy: { ...content, route, routed, mandatory: true } };
   }
 }

@@ -5,7 +5,7 @@
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault } from "@amqp/translator";
 import type { ExchangeReport, Inspector, QueueReport } from "../core/monitoring/reports.ts";
-import { firstDifference } from "../core/ports/difference.ts";
+import { comparedArguments, firstDifference } from "../core/ports/difference.ts";
 import {
   type BindingSpec,
   checkQuorum,
@@ -55,10 +55,9 @@ export class Previewer {
     const refusal = this.#virtualHost.checkNew("exchange", name);
     if (refusal !== undefined) return refusal;
     const present = this.#exchanges.get(name);
-    if (present === undefined) return "new";
-    return (
-      exchangeDifference(spec, this.#hasLivePolicies ? { ...present, alternate: spec.alternate } : present) ?? "present"
-    );
+    if (present === undefined) return spec.faultIfNew ?? "new";
+    const compared = this.#hasLivePolicies ? { ...present, alternate: spec.alternate } : present;
+    return exchangeDifference(spec, compared, this.#virtualHost.profile) ?? "present";
   }
 
   queue(name: string, declaration: QueueDeclaration): Preview {
@@ -68,7 +67,8 @@ export class Previewer {
     if (refusal !== undefined) return refusal;
     const present = this.#queues.get(name);
     if (present === undefined) return "new";
-    return queueDifference(spec, this.#hasLivePolicies ? { ...present, policy: spec.policy } : present) ?? "present";
+    const compared = this.#hasLivePolicies ? { ...present, policy: spec.policy } : present;
+    return queueDifference(spec, compared, this.#virtualHost.profile) ?? "present";
   }
 
   /** `type` is that of the exchange, which need not exist yet. */
@@ -91,24 +91,24 @@ function toKey(spec: BindingSpec | ExchangeBindingSpec): string {
   return JSON.stringify(toRoutedPlace(spec));
 }
 
-function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport): Refusal | undefined {
+function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport, profile?: string): Refusal | undefined {
   const different = firstDifference([
     ["type", spec.kind, present.kind],
     ["durable", spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],
     ["internal", spec.internal, present.internal],
-    ["arguments", spec.arguments, present.arguments],
+    comparedArguments(spec.arguments, present.arguments, spec.kind, profile),
     ["alternate-exchange", spec.alternate ?? "", present.alternate ?? ""],
   ]);
   return different && refuse("inequivalent-exchange", { exchange: spec.name, ...different });
 }
 
-function queueDifference(spec: QueueSpec, present: QueueReport): Refusal | undefined {
+function queueDifference(spec: QueueSpec, present: QueueReport, profile?: string): Refusal | undefined {
   const different = firstDifference([
     ["durable", spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],
     ["x-queue-type", spec.type, present.type],
-    ["arguments", spec.arguments, present.arguments],
+    comparedArguments(spec.arguments, present.arguments, spec.type, profile),
     ["policy", sorted(spec.policy), sorted(present.policy)],
   ]);
   return different && refuse("inequivalent-queue", { queue: spec.name, ...different });

@@ -7,6 +7,7 @@ import { checkSize, type Delivery } from "../core/ports/message.ts";
 import {
   type Client,
   type CommitOutcome,
+  type ConsumerReport,
   permittedRoute,
   type RoutedMessage,
   type Subscriber,
@@ -19,6 +20,7 @@ import { byFilterValue } from "../message/stream-filter.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { toTable } from "./declarations.ts";
 import { propertiesFromJson } from "./properties.ts";
+import { shownRoute } from "./shown-route.ts";
 
 /** A message between two brokers. */
 export interface RelayedMessage {
@@ -33,7 +35,7 @@ export interface RelayedMessage {
 export interface OutgoingMessage extends RelayedMessage {
   /** It counts as stored only if a queue takes it. */
   readonly mandatory: boolean;
-  /** The address that consumers on this broker see, if its exchange exists. A dead letter then also stays one. */
+  /** The address that consumers on this broker see: see {@link shownRoute}. A dead letter then also stays one. */
   readonly origin?: Pick<RelayedMessage, "exchange" | "routingKey">;
 }
 
@@ -121,8 +123,25 @@ export class Relay {
         check: (type) => checkConsumerArguments(queue, table, type),
       }),
     );
-    credit.grant(options.prefetch);
+    const { prefetch, arguments: args } = options;
+    const described = {
+      channel: 0,
+      tag: "shovel",
+      queue,
+      acknowledge: true,
+      exclusive: false,
+      prefetch,
+      arguments: args,
+    };
+    const describe = (): Omit<ConsumerReport, "connection"> => ({
+      ...described,
+      unacked: held.size,
+      activity: subscription.activity?.(),
+    });
+    this.#client.consumers?.add(describe);
+    credit.grant(prefetch);
     return async () => {
+      this.#client.consumers?.delete(describe);
       const cancelled = subscription.cancel();
       const unacked = [...held];
       held.clear();
@@ -154,9 +173,8 @@ export class Relay {
     if (refusal !== undefined) return refusal;
     const message = { route, mandatory, properties, body: [body], format: "amqp-0-9-1" } as const;
     if (origin === undefined) return message;
-    const shown = virtualHost.route(origin.exchange, origin.routingKey);
     const isDeadLetter = getField(peekProperty(properties, "headers") ?? [], "x-death") !== undefined;
-    return { ...message, routed: { origin: (isRefusal(shown) ? route : shown).subject, isDeadLetter } };
+    return { ...message, routed: { origin: shownRoute(virtualHost, origin, route).subject, isDeadLetter } };
   }
 
   /** A batch is atomic, so a failure leaves no gap in the order. */

@@ -7,14 +7,16 @@
 //   <name>                           the queue of that name, else the exchange
 //   <exchange>/<key>                 an exchange
 //
-// The parts of the forms with a slash in front are percent-encoded.
+// The parts of the forms with a slash in front are percent-encoded. The RabbitMQ profile also has the addresses of RabbitMQ 3:
+// /amq/queue/<queue>, /queue/<queue>, /queue, /exchange/<exchange>[/<key>] and /topic/<key>.
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import type { VirtualHost } from "../core/ports/virtual-host.ts";
+import type { Profile, VirtualHost } from "../core/ports/virtual-host.ts";
 
 export type Address =
-  | { readonly type: "queue"; readonly queue: string }
+  /** `declares`: a link creates the queue if it is missing. */
+  | { readonly type: "queue"; readonly queue: string; readonly declares?: true }
   /** Without a key each message's subject is its key. */
   | { readonly type: "exchange"; readonly exchange: string; readonly key: string | undefined }
   /** A bare name: the queue if it exists, otherwise the exchange. */
@@ -24,7 +26,7 @@ export type Address =
 const FORMS = "use /queues/<queue>, /exchanges/<exchange>/<key>, or the name of a queue";
 
 /** Reads an address; an error where it has none of the forms. */
-export function parseAddress(address: string): Address | ErrorInput {
+export function parseAddress(address: string, profile?: Profile): Address | ErrorInput {
   if (address === "/management") return { type: "management" };
   // A client of Azure Service Bus, which is served only where it is configured.
   if (address === "$cbs")
@@ -35,12 +37,25 @@ export function parseAddress(address: string): Address | ErrorInput {
     if (slash < 0) return { type: "name", name: address };
     return { type: "exchange", exchange: address.slice(0, slash), key: address.slice(slash + 1) };
   }
+  const former = profile === "rabbitmq" ? parseVersion1(address) : undefined;
+  if (former !== undefined) return former;
   const [, kind, ...parts] = address.split("/");
   const [name, key = "", more] = parts.map(decode);
   if (name === undefined || name === "" || more !== undefined) return invalid(address);
   if (kind === "queues" && parts.length === 1) return { type: "queue", queue: name };
   if (kind === "exchanges" && !parts.map(decode).includes(undefined)) return { type: "exchange", exchange: name, key };
   return invalid(address);
+}
+
+/** In these addresses only the slash is escaped. */
+function parseVersion1(address: string): Address | undefined {
+  if (address === "/queue") return { type: "exchange", exchange: "", key: undefined };
+  const [, kind, ...parts] = /^\/(amq\/queue|queue|topic|exchange)\/([^/]+)(?:\/([^/]*))?$/.exec(address) ?? [];
+  const [name = "", key] = parts.map((part) => part?.replaceAll("%2F", "/"));
+  if (kind === "exchange") return { type: "exchange", exchange: name, key: key || undefined };
+  if (kind === undefined || key !== undefined) return undefined;
+  if (kind === "topic") return { type: "exchange", exchange: "amq.topic", key: name };
+  return { type: "queue", queue: name, ...(kind === "queue" && { declares: true }) };
 }
 
 export function isAddress(parsed: Address | ErrorInput): parsed is Address {

@@ -9,7 +9,7 @@ import {
   type PropertyCodec,
 } from "../core/ports/message.ts";
 import { toTable } from "./convert.ts";
-import { openStored } from "./stored-message.ts";
+import { headerOf, openStored } from "./stored-message.ts";
 
 type Stored = Pick<Delivery, "properties" | "format" | "body">;
 
@@ -27,7 +27,9 @@ function withAnnotations({ properties, body }: Stored, added: Entries, deliveryC
   if (opened === undefined) return undefined;
   const names = new Set(added.map(([key]) => textOf(key)));
   const kept = (opened.front.messageAnnotations ?? []).filter(([key]) => !names.has(textOf(key)));
-  const header = deliveryCount > 0 ? { ...opened.front.header, deliveryCount } : undefined;
+  // The decoded header has the default priority where the publisher gave none.
+  const { priority } = headerOf(properties) ?? {};
+  const header = deliveryCount > 0 ? { ...opened.front.header, priority, deliveryCount } : undefined;
   // The last piece is the payload, which is not part of the head.
   return Buffer.concat([
     ...opened.front.patched({ header, messageAnnotations: [...kept, ...added] }),

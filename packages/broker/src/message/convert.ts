@@ -40,8 +40,10 @@ export interface Content {
 /** The type of a 0-9-1 message whose body is AMQP 1.0's encoding of a value or of sequences. */
 const ENCODED_BODY = "amqp-1.0";
 /** Annotations that say where a message was published by AMQP 0-9-1. */
-const EXCHANGE = "x-exchange";
-const ROUTING_KEY = "x-routing-key";
+export const EXCHANGE = "x-exchange";
+export const ROUTING_KEY = "x-routing-key";
+/** The annotation for the header `CC`. */
+export const COPIES = "x-cc";
 /** The annotation for `type`, beside the subject. */
 const BASIC_TYPE = "x-basic-type";
 /** Application properties hold no lists and maps (AMQP 3.2.5): such headers become annotations, percent-encoded behind it. */
@@ -329,6 +331,7 @@ export function toAmqp091(stored: StoredMessage): Content {
     else if (name.startsWith(NESTED_HEADER_PREFIX))
       headers.push([decodePercent(name.slice(NESTED_HEADER_PREFIX.length)), field]);
     else if (name.startsWith("x-") && name !== EXCHANGE && name !== ROUTING_KEY) headers.push([name, field]);
+    if (name === COPIES && field.type === "array") headers.push(["CC", field]);
   }
   headers.push(...toTable(message.applicationProperties ?? []));
   if (headers.length > 0) properties.headers = firstOfEach(headers);
@@ -360,7 +363,10 @@ export function toAnnotated(stored: StoredMessage): Annotated | undefined {
       const kept = messageAnnotations.filter(([key]) => isKept(textOf(key) ?? ""));
       const annotations = [...kept, ...added.map(([name, field]) => [symbol(name), toValue(field)] as const)];
       const patch = {
-        header: header?.ttl === undefined ? undefined : { ...header, ttl: undefined },
+        header:
+          header?.ttl === undefined
+            ? undefined
+            : { ...header, priority: headerOf(stored.head)?.priority, ttl: undefined },
         messageAnnotations: annotations.length === 0 ? null : annotations,
       };
       // The last piece is the payload, which is not part of the head.

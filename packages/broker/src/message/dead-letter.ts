@@ -13,7 +13,7 @@ import {
 import { fields } from "@amqp/codec10";
 import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/ports/message.ts";
 import { annotate } from "./annotate.ts";
-import { type Annotated, toAnnotated } from "./convert.ts";
+import { type Annotated, COPIES, toAnnotated } from "./convert.ts";
 
 const DEATHS_HEADER = "x-death";
 const DELIVERY_COUNT_HEADER = "x-delivery-count";
@@ -31,7 +31,8 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
   const { body } = message;
   const { format, headers, expiration, withHeaders } = open(message);
   const before = message.isDeadLetter ? getField(headers, DEATHS_HEADER) : undefined;
-  const copies = textsOf(getField(headers, "CC"));
+  const copiesHeader = format === "amqp-1.0" ? COPIES : "CC";
+  const copies = textsOf(getField(headers, copiesHeader));
   const earlier = before?.type === "array" ? before.value.flatMap(tableOf) : [];
   const deaths = withDeath(earlier, death, copies, expiration);
   const sinceMove = message.isDeadLetter ? countSinceMove(headers, earlier, death) : undefined;
@@ -42,7 +43,7 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
     name !== ACQUIRED_COUNT_HEADER &&
     name !== SINCE_MOVE_HEADER &&
     !DEATH_SUMMARY_HEADER.test(name) &&
-    !(isRerouted && name === "CC");
+    !(isRerouted && name === copiesHeader);
   const history: FieldTable = [
     [DEATHS_HEADER, { type: "array", value: deaths.map((value) => ({ type: "table", value })) }],
     ...(first.length === 3 ? first : summary("first", death)),
@@ -84,7 +85,7 @@ function countSinceMove(headers: FieldTable, earlier: readonly FieldTable[], dea
 export const withDeliveryCount: PropertyCodec["withDeliveryCount"] = (message, failures, returns) => {
   const counts = fields({
     [ACQUIRED_COUNT_HEADER]: BigInt(returns),
-    ...(failures > 0 && message.format !== "amqp-1.0" && { [DELIVERY_COUNT_HEADER]: BigInt(failures) }),
+    ...(failures > 0 && { [DELIVERY_COUNT_HEADER]: BigInt(failures) }),
   });
   return annotate(message, counts, failures) ?? message.properties;
 };

@@ -1,8 +1,9 @@
 /** What would not work here, or cannot move as it is, by a snapshot of a running RabbitMQ. */
 import type { User } from "@amqp/broker";
 import { permissionIn } from "@amqp/broker/internal";
-import { parseShovel, urisOf } from "../../shovels/definition.ts";
+import { isObject } from "../../config/named-file.ts";
 import { SHOVEL } from "../../shovels/store.ts";
+import { parseUri } from "../../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
 import type { LiveQueue, Snapshot } from "./rabbitmq.ts";
 
@@ -40,11 +41,15 @@ export function whyItStays({ name, type, exclusive, auto_delete: autoDelete }: L
 
 /** A shovel that connects somewhere would do so from both brokers. One that cannot be read is left to the import to refuse. */
 export function isRemoteShovel({ component, value }: ParameterDefinition): boolean {
-  try {
-    return component === SHOVEL && urisOf(parseShovel(value)).some(({ host }) => host !== "");
-  } catch {
-    return false;
-  }
+  if (component !== SHOVEL || !isObject(value)) return false;
+  // Only its addresses are read, because RabbitMQ has shovels that this broker cannot run, such as those for AMQP 1.0.
+  return [value["src-uri"], value["dest-uri"]].flat().some((uri) => {
+    try {
+      return parseUri(String(uri), "uri").host !== "";
+    } catch {
+      return typeof uri === "string" && (URL.parse(uri)?.host ?? "") !== "";
+    }
+  });
 }
 
 /** The lower of the queue's argument and its policy's value. A negative value, which turns a limit off, yields to the other. */

@@ -19,7 +19,12 @@ process.stdout.on("error", () => undefined);
 await main().catch(fail);
 
 async function main(): Promise<void> {
-  const parsing = { options: OPTIONS, allowPositionals: true, allowNegative: true } as const;
+  const parsing = {
+    args: withNegativeValues(process.argv.slice(2)),
+    options: OPTIONS,
+    allowPositionals: true,
+    allowNegative: true,
+  } as const;
   // An unknown command is named first, not one of its options.
   const [name = "help"] = parseArgs({ ...parsing, strict: false }).positionals;
   if (name === "help") return print(COMMANDS.map(({ usage }) => usage).join("\n"));
@@ -45,6 +50,14 @@ async function main(): Promise<void> {
   if (!isBare && command.banner !== "") print(fill(command.banner, options, args));
   const result = await command.run(options, ...args);
   if (typeof result === "string") print(result);
+}
+
+/** `parseArgs` takes the number in `--priority -1` for an option. */
+function withNegativeValues(args: readonly string[]): string[] {
+  const isPair = (at: number): boolean =>
+    /^-\d+$/.test(args[at + 1] ?? "") &&
+    Object.entries(OPTIONS).some(([name, { type }]) => type === "string" && args[at] === `--${name}`);
+  return args.flatMap((arg, at) => (isPair(at - 1) ? [] : isPair(at) ? `${arg}=${args[at + 1]}` : arg));
 }
 
 function validate({ usage }: Command, options: Options, args: readonly string[]): void {

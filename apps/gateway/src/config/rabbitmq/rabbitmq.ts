@@ -31,6 +31,8 @@ const LOAD_DEFINITIONS = /-rabbit(?:mq_management)?\s+load_definitions\s+['"\\]*
 const RESTRICTING_TERMS =
   /\b(auth_backends|auth_mechanisms|default_user|default_pass|default_permissions|default_user_tags|tcp_listeners|ssl_listeners)\b/;
 
+/** They are always served. */
+const OLD_ADDRESSES = "deprecated_features.permit.amqp_address_v1";
 const DEFINITIONS_KEYS = ["load_definitions", "definitions.local.path", "management.load_definitions"];
 
 /** Keys with a number, their settings, and the conversion into the setting's unit and range. */
@@ -67,6 +69,7 @@ export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { give
       );
     if (value !== undefined && given[name]?.isDefault) given[name] = { ...value, text: `${convert(toNumber(value))}` };
   }
+  if (conf.get(OLD_ADDRESSES)?.text === "true") conf.delete(OLD_ADDRESSES);
   applyListeners(given, conf, warnings);
   const perObject = take(conf, "prometheus.return_per_object_metrics");
   if (perObject !== undefined && given.perObjectMetrics?.isDefault) given.perObjectMetrics = perObject;

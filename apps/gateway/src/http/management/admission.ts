@@ -4,7 +4,7 @@ import type { Management } from "@amqp/broker/internal";
 import { checkRight } from "@amqp/broker/internal";
 import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
-import { type Body, parseBody } from "./body.ts";
+import { type Body, parseBody, uploadedFile } from "./body.ts";
 import type { Route } from "./route.ts";
 import type { Session } from "./sessions.ts";
 
@@ -41,9 +41,10 @@ export async function readJson({ carries }: Route, request: IncomingMessage, tim
     if (hasLargeStructure(bytes)) throw tooLarge(`a message's properties have at most ${MAX_ITEM_BYTES} bytes`);
     return parseBody(bytes, false);
   }
-  if (countValues(bytes) > MAX_DEFINITIONS_VALUES)
+  const file = await uploadedFile(bytes, request.headers["content-type"]);
+  if (countValues(file) > MAX_DEFINITIONS_VALUES)
     throw tooLarge(`definitions have at most ${MAX_DEFINITIONS_VALUES} values: import them in parts`);
-  const body = parseBody(bytes, true);
+  const body = parseBody(file, true);
   for (const [section, items] of Object.entries(body))
     if (Array.isArray(items) && items.some((item) => JSON.stringify(item).length > MAX_ITEM_BYTES))
       throw tooLarge(`an item of ${section} has at most ${MAX_ITEM_BYTES} bytes`);

@@ -37,6 +37,20 @@ export class Failure extends Error {
   }
 }
 
+/** RFC 9110, 15.5.6. */
+export class MethodNotAllowed extends Failure {
+  readonly #allow: string;
+
+  constructor(methods: readonly string[]) {
+    super(405, "method_not_allowed", `use ${methods.join(", ")}`);
+    this.#allow = methods.flatMap((method) => (method === "GET" ? ["GET", "HEAD"] : method)).join(", ");
+  }
+
+  override get answer(): Answer {
+    return { ...super.answer, headers: { allow: this.#allow } };
+  }
+}
+
 export function notFound(reason = "Not Found"): Failure {
   return new Failure(404, "Object Not Found", reason);
 }

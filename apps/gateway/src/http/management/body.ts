@@ -22,6 +22,15 @@ export function parseBody(bytes: Buffer, isFile: boolean): Body {
   return isFile || !LONG_NUMBER.test(text) ? body : withExactTables(body, text);
 }
 
+/** The field `file` of a form, as RabbitMQ's page and `curl -F` send it; any other body as it is. @throws Failure */
+export async function uploadedFile(bytes: Buffer, type = ""): Promise<Buffer> {
+  if (!/^multipart\/form-data\b/i.test(type)) return bytes;
+  const form = await new Response(bytes, { headers: { "content-type": type } }).formData().catch(() => undefined);
+  const file = form?.get("file");
+  if (file === undefined || file === null) throw badRequest("the form is malformed, or has no field named file");
+  return typeof file === "string" ? Buffer.from(file) : Buffer.from(await file.arrayBuffer());
+}
+
 /** Integers beyond 2^53 in `arguments` and `properties.headers` become bigints, which field tables carry as 64-bit integers. */
 function withExactTables(body: Body, text: string): Body {
   const exact: Body = JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) => {

@@ -10,11 +10,13 @@ const MAX_PAGE_SIZE = 500;
 /** Together they tell an item of a list from any other; the last three are those of bindings. */
 const IDENTITY_FIELDS = ["vhost", "name", "source", "destination", "routing_key"];
 
-/** A field that is slow to compute, and so is added only if the query names it. */
+/** Fields that are slow to compute, and so are added only to the items that are shown or sorted by them. */
 export interface Costly {
-  readonly field: string;
-  /** Returns the same items in the same order, with the field. */
-  readonly add: (items: readonly Item[]) => Promise<readonly Item[]>;
+  readonly fields: readonly string[];
+  /** Those that are shown if the query names no columns. */
+  readonly defaults: readonly string[];
+  /** Returns the same items in the same order, with these fields. */
+  readonly add: (items: readonly Item[], fields: readonly string[]) => Promise<readonly Item[]>;
 }
 
 /** An array, or an object with one page of it where the query asks for a page. */
@@ -22,11 +24,14 @@ export async function toList(all: readonly Item[], query: URLSearchParams, costl
   const page = integerOf(query, "page");
   const matching = page === undefined ? all : await filter(all, query);
   const by = query.get("sort");
-  const found = costly !== undefined && by === costly.field ? await costly.add(matching) : matching;
-  const sorted = sort(found, by, query.get("sort_reverse") === "true");
   const columns = query.get("columns")?.split(",").filter(Boolean) ?? [];
+  const shown = columns.length === 0 ? costly?.defaults : columns;
+  const slow = costly?.fields.filter((field) => field === by || shown?.includes(field)) ?? [];
+  const isSortedBySlow = slow.includes(by ?? "");
+  const found = costly !== undefined && isSortedBySlow ? await costly.add(matching, slow) : matching;
+  const sorted = sort(found, by, query.get("sort_reverse") === "true");
   const complete = async (items: readonly Item[]): Promise<readonly Item[]> =>
-    costly !== undefined && by !== costly.field && columns.includes(costly.field) ? await costly.add(items) : items;
+    costly !== undefined && slow.length > 0 && !isSortedBySlow ? await costly.add(items, slow) : items;
   const pick = (items: readonly Item[]): readonly Item[] =>
     columns.length === 0 ? items : items.map((item) => pickColumns(item, columns));
   if (page === undefined) return pick(await complete(sorted));

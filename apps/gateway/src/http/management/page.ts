@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { gzipSync } from "node:zlib";
 import { PACKAGE } from "../../version.ts";
-import { Failure, notFound } from "./answer.ts";
+import { MethodNotAllowed, notFound } from "./answer.ts";
 
 /** By their paths. */
 export const FILES: Readonly<Record<string, readonly [string, string]>> = {
@@ -47,7 +47,7 @@ const read: Map<string, PageFile> = new Map<string, PageFile>();
 /** @throws Failure */
 export function findFile(method: string, path: string, headers: IncomingHttpHeaders): FileAnswer {
   const file = read.get(path) ?? readFile(path);
-  if (method !== "GET" && method !== "HEAD") throw new Failure(405, "method_not_allowed", "use GET");
+  if (method !== "GET" && method !== "HEAD") throw new MethodNotAllowed(["GET"]);
   const common = {
     etag: file.tag,
     "cache-control": "no-cache",

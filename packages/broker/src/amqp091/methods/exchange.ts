@@ -42,8 +42,8 @@ async function declare(
   const { exchange: name, type: kind, durable, autoDelete, internal } = fields;
   const args = exchangeArguments({ name, kind }, fields.arguments, channel.virtualHost);
   if (isRefusal(args)) return args;
-  const { alternate, canonical } = args;
-  const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate };
+  const { alternate, canonical, faultIfNew } = args;
+  const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate, faultIfNew };
   return channel.virtualHost.declareExchange(spec);
 }
 

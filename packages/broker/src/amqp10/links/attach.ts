@@ -13,7 +13,7 @@ import type { LinkConnection } from "../link-connection.ts";
 import { Requests, Responses } from "../management-node/management.ts";
 import { attachSubscription, recoverSubscription } from "../subscriptions/attach-subscription.ts";
 import { Coordinator } from "../transactions/coordinator.ts";
-import { createIfMissing } from "./auto-create.ts";
+import { createNode } from "./auto-create.ts";
 import { BrowsingLink } from "./browsing-link.ts";
 import { Consumer } from "./consumer.ts";
 import { DELAYED_DELIVERY } from "./delay.ts";
@@ -66,13 +66,11 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
   const named = made ?? target.address;
   let node: Node | undefined;
   if (named !== undefined) {
-    const address = parseAddress(named);
+    const address = parseAddress(named, connection.virtualHost.profile);
     if (!isAddress(address)) return address;
     if (address.type === "management") return attachRequests(link, connection);
-    if (address.type === "name") {
-      const refusal = await createIfMissing(address.name, target.capabilities, connection, "write");
-      if (refusal !== undefined) return refusal;
-    }
+    const refusal = await createNode(address, target, connection, "write");
+    if (refusal !== undefined) return refusal;
     const found = await find(address, connection, target.capabilities);
     const denied = checkTarget(isRefusal(found) ? address : found, connection);
     if (denied !== undefined) return denied;
@@ -111,17 +109,15 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
   }
   const made = source.dynamic ? await declareDynamic(link, connection, source.capabilities) : undefined;
   if (typeof made === "object") return made;
-  const address = parseAddress(made ?? source.address ?? "");
+  const address = parseAddress(made ?? source.address ?? "", connection.virtualHost.profile);
   if (!isAddress(address)) return address;
   if (address.type === "management") return attachResponses(link, connection);
   // A binding key may have wildcards, which a routing key has not.
   const [key, sought] =
     address.type === "exchange" ? [address.key, { ...address, key: undefined }] : [undefined, address];
   const overQuota = connection.quota.forConsumer();
-  if (address.type === "name" && overQuota === undefined) {
-    const refused = await createIfMissing(address.name, source.capabilities, connection, "read");
-    if (refused !== undefined) return refused;
-  }
+  const uncreated = overQuota === undefined ? await createNode(address, source, connection, "read") : undefined;
+  if (uncreated !== undefined) return uncreated;
   const node = overQuota ?? (await find(sought, connection, source.capabilities));
   if (isRefusal(node)) {
     // As in RabbitMQ, a missing right is reported before a missing queue.
@@ -175,7 +171,7 @@ async function findStream(
   connection: LinkConnection,
 ): Promise<string | undefined> {
   if (dynamic || connection.virtualHost.profile !== "rabbitmq") return undefined;
-  const parsed = parseAddress(address ?? "");
+  const parsed = parseAddress(address ?? "", connection.virtualHost.profile);
   if (!isAddress(parsed) || (parsed.type !== "queue" && parsed.type !== "name")) return undefined;
   const node = await find(parsed, connection, capabilities);
   const queue = !isRefusal(node) && node.type === "queue" ? node.queue : undefined;

@@ -1,5 +1,7 @@
 // Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The node is
 // declared through the connection's own virtual host, so the login's rights and limits apply.
+import type { Source, Target } from "@amqp/codec10";
+import type { Address } from "../../message/addresses.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
@@ -14,10 +16,32 @@ const GENERATED_NAME = /^(amq|client)[.-](gen|topic)-/;
 export async function createIfMissing(
   name: string,
   capabilities: readonly string[] = [],
-  { autoCreate, virtualHost, client, quota }: LinkConnection,
+  connection: LinkConnection,
   right: "read" | "write",
 ): Promise<Refusal | undefined> {
-  if (!autoCreate || GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"))) return;
+  const isTemporary = GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"));
+  return connection.autoCreate && !isTemporary ? await create(name, capabilities, true, connection, right) : undefined;
+}
+
+/** As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as the terminus. */
+export async function createNode(
+  address: Address,
+  { capabilities, durable }: Source | Target,
+  connection: LinkConnection,
+  right: "read" | "write",
+): Promise<Refusal | undefined> {
+  if (address.type === "name") return await createIfMissing(address.name, capabilities, connection, right);
+  if (address.type !== "queue" || address.declares !== true) return undefined;
+  return await create(address.queue, ["queue"], Boolean(durable), connection, right);
+}
+
+async function create(
+  name: string,
+  capabilities: readonly string[],
+  durable: boolean,
+  { virtualHost, client, quota }: LinkConnection,
+  right: "read" | "write",
+): Promise<Refusal | undefined> {
   const isTopic = capabilities.includes("topic");
   const exists = (): boolean => {
     const isExchange = !isRefusal(virtualHost.route(name, ""));
@@ -35,7 +59,7 @@ export async function createIfMissing(
       ? rights?.check(right, "exchange", isTopic ? name : "")
       : rights?.check(right, "queue", name);
   if (refused !== undefined) return refused;
-  const common = { name, durable: true, autoDelete: false, arguments: "" };
+  const common = { name, durable, autoDelete: false, arguments: "" };
   if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false });
   const declared =
     quota.forQueue(name) ?? (await virtualHost.declareQueue(client, { ...common, exclusive: false, type: "classic" }));

@@ -13,7 +13,7 @@ const TARGET_READ_BYTES = 1024 * 1024;
 
 export class BrowsingLink implements OutgoingLink {
   readonly #link: Sender;
-  readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
+  readonly #encoder: DeliveryEncoder;
   readonly #connection: LinkConnection;
   readonly #browser: Browser;
   /** The link's selector. */
@@ -31,6 +31,7 @@ export class BrowsingLink implements OutgoingLink {
     this.#accepts = accepts;
     this.#link = link;
     this.#connection = connection;
+    this.#encoder = new DeliveryEncoder(connection.virtualHost.profile);
     this.#browser = browser;
   }
 

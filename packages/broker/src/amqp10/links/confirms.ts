@@ -1,6 +1,7 @@
 // Tracks the messages of a sending client until JetStream confirms them. A message is settled when it is stored, and only then is
 // its credit returned.
 
+import { fields, symbol } from "@amqp/codec10";
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
 import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
 import { refuse, UNCONFIRMED_LOSS } from "../../refusals.ts";
@@ -11,10 +12,6 @@ import { inTransaction } from "../transactions/transactions.ts";
 /** Messages that a client may send before the first of them is stored. */
 const LINK_CREDIT = 1_000;
 
-const QUEUE_FULL: StateInput = {
-  type: "rejected",
-  error: { condition: "amqp:resource-limit-exceeded", description: "a queue is at its length limit" },
-};
 export const ACCEPTED: StateInput = { type: "accepted" };
 export const RELEASED: StateInput = { type: "released" };
 
@@ -64,7 +61,7 @@ export class Confirms implements PublishSink {
       this.#connection.fail(refuse("forced", { text: UNCONFIRMED_LOSS }));
     else if (outcome === "unknown") this.settle(delivery, RELEASED);
     // A full queue drops a settled message without ending its link.
-    else if (outcome === "rejected") this.settle(delivery, QUEUE_FULL);
+    else if (outcome === "rejected") this.settle(delivery, queueFull(subject));
     else if (outcome === "denied") this.reject(delivery, this.#notStored.deniedOn?.(subject) ?? this.#notStored.denied);
     else this.reject(delivery, this.#notStored[outcome]);
   }
@@ -94,4 +91,11 @@ export class Confirms implements PublishSink {
   #failTransaction({ state }: IncomingDelivery, reason: string): void {
     if (state?.type === "transactional-state") this.#connection.failTransaction(state.txnId, reason);
   }
+}
+
+/** RabbitMQ's clients read the queue and the reason from `info`. */
+function queueFull(queue: string): StateInput {
+  const description = `queue '${queue}' exceeded maximum length`;
+  const info = fields({ queue, reason: symbol("maxlen") });
+  return { type: "rejected", error: { condition: "amqp:resource-limit-exceeded", description, info } };
 }

@@ -1,7 +1,7 @@
 // A link on which a client receives from a queue. The client's credit is the subscription's, so that many links, and
 // consumers of AMQP 0-9-1 beside them, share the queue fairly.
 
-import { ACCEPTED, type DeliveryState } from "@amqp/codec10";
+import { ACCEPTED, type DeliveryState, fields } from "@amqp/codec10";
 import { type DetachEvent, type ErrorInput, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
 import { Credit } from "../../core/ports/credit.ts";
 import type { Delivery, Outcome } from "../../core/ports/message.ts";
@@ -20,7 +20,7 @@ const ANNOTATIONS_MAX_BYTES = 2_048;
 
 export class Consumer implements OutgoingLink, Subscriber {
   readonly #link: Sender;
-  readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
+  readonly #encoder: DeliveryEncoder;
   readonly #connection: LinkConnection;
   /** The client's remaining credit; zero while the link drains. */
   readonly credit: Credit = new Credit(0);
@@ -29,6 +29,10 @@ export class Consumer implements OutgoingLink, Subscriber {
   #isDraining: boolean = false;
   #isOver: boolean = false;
   #delivered = 0;
+  #hasAsked: boolean = false;
+  /** Whether it is the single active consumer, and what the client was last told. */
+  #isActive: boolean | undefined;
+  #wasActive: boolean | undefined;
 
   readonly #queue: () => string;
 
@@ -37,6 +41,7 @@ export class Consumer implements OutgoingLink, Subscriber {
     this.#queue = queue;
     this.#link = link;
     this.#connection = connection;
+    this.#encoder = new DeliveryEncoder(connection.virtualHost.profile);
   }
 
   /** The link is attached: deliveries may follow. */
@@ -58,6 +63,8 @@ export class Consumer implements OutgoingLink, Subscriber {
 
   credited(): void {
     if (this.#subscription === undefined || this.#isDraining) return;
+    this.#hasAsked ||= this.#link.credit > 0;
+    this.#announceActivity();
     if (this.#link.draining) void this.#drain(this.#subscription);
     else this.#syncCredit();
   }
@@ -84,6 +91,12 @@ export class Consumer implements OutgoingLink, Subscriber {
     traffic[this.#link.presettled ? "deliveredConsumeAutoAck" : "deliveredConsumeManualAck"]++;
     if (delivery.redelivered) traffic.redelivered++;
     if (!this.#isDraining) this.#syncCredit();
+  }
+
+  /** Subscriber. */
+  activated(isActive: boolean): void {
+    if (this.#connection.virtualHost.profile === "rabbitmq") this.#isActive = isActive;
+    this.#announceActivity();
   }
 
   /** Subscriber: the queue is gone. */
@@ -130,6 +143,13 @@ export class Consumer implements OutgoingLink, Subscriber {
     const outcome = by === "transport" ? "requeue" : "release";
     for (const { context } of unsettled) (context as Delivery).settle(outcome);
     this.#connection.quota.consuming(-1);
+  }
+
+  /** As RabbitMQ, not before the first credit: until then a client may not listen. */
+  #announceActivity(): void {
+    if (!this.#hasAsked || this.#isActive === undefined || this.#isActive === this.#wasActive) return;
+    this.#wasActive = this.#isActive;
+    this.#link.announce(fields({ "rabbitmq:active": this.#isActive }));
   }
 
   /** An outcome cannot be refused, so a delay that is not possible ends the link. */

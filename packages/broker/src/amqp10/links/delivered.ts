@@ -1,10 +1,12 @@
 // Encodes a queue's message, published in either protocol, for an AMQP 1.0 receiver, with a header that describes this delivery
 // (AMQP 3.2.1). The body is passed on unchanged.
 
-import { dataSectionHead, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
+import { dataSectionHead, type Entries, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
 import { errorOf, type Sender } from "@amqp/engine10";
 import type { Delivery } from "../../core/ports/message.ts";
+import type { Profile } from "../../core/ports/profile.ts";
 import { toAmqp10 } from "../../message/convert.ts";
+import { withRabbitMqAnnotations } from "../../message/rabbitmq-annotations.ts";
 import { type OpenedMessage, openStored } from "../../message/stored-message.ts";
 
 const DEFAULT_PRIORITY = 4;
@@ -15,7 +17,12 @@ const NO_BYTES = new Uint8Array(0);
  * properties object.
  */
 export class DeliveryEncoder {
+  readonly #isRabbitMq: boolean;
   #latest: CachedHead | undefined;
+
+  constructor(profile?: Profile) {
+    this.#isRabbitMq = profile === "rabbitmq";
+  }
 
   /** The octets of a transfer, in pieces. */
   encode(delivery: Delivery): readonly Uint8Array[] {
@@ -23,17 +30,21 @@ export class DeliveryEncoder {
     const { front, rest } = open(delivery);
     const { durable = false, priority = DEFAULT_PRIORITY, ttl, deliveryCount: carried = 0 } = headerOf(front) ?? {};
     const { properties, format, exchange, routingKey, deliveryCount, redelivered, time, body } = delivery;
+    const { isDeadLetter = false, formerFailures } = delivery;
+    const wasAcquired = isDeadLetter && delivery.isRetained !== true;
+    // Without the profile, a dead letter shows the failures in its former queue until it fails in this one.
+    const failures = formerFailures ? formerFailures + deliveryCount : deliveryCount || (wasAcquired ? carried : 0);
     const header = {
       durable: durable || undefined,
       priority: priority === DEFAULT_PRIORITY ? undefined : priority,
       // The time that it has waited here is taken off.
       ttl: ttl === undefined ? undefined : Math.max(0, ttl - Math.max(0, Date.now() - time)),
-      firstAcquirer: !redelivered,
-      // A dead letter shows the failures in its former queue until it fails in this one.
-      deliveryCount: deliveryCount || (delivery.isDeadLetter === true ? carried : 0),
+      firstAcquirer: !redelivered && !(this.#isRabbitMq && wasAcquired),
+      deliveryCount: failures,
     };
-    const pieces = [...front.patched({ header, deliveryAnnotations: null }), ...rest];
-    if (ttl === undefined && carried === 0 && pieces.at(-1) === body) {
+    const messageAnnotations = this.#isRabbitMq ? withRabbitMqAnnotations(annotationsOf(front), delivery) : undefined;
+    const pieces = [...front.patched({ header, deliveryAnnotations: null, messageAnnotations }), ...rest];
+    if (ttl === undefined && carried === 0 && !isDeadLetter && pieces.at(-1) === body) {
       const head = Buffer.concat(pieces.slice(0, -1));
       const { length } = body;
       this.#latest = { properties, format, exchange, routingKey, deliveryCount, redelivered, length, head };
@@ -72,7 +83,8 @@ function isAlike(one: Delivery, other: CachedHead): boolean {
     one.redelivered === other.redelivered &&
     one.routingKey === other.routingKey &&
     one.exchange === other.exchange &&
-    one.format === other.format
+    one.format === other.format &&
+    one.isDeadLetter !== true
   );
 }
 
@@ -102,5 +114,13 @@ function headerOf(front: Message): Header | undefined {
     return front.header;
   } catch {
     return undefined;
+  }
+}
+
+function annotationsOf(front: Message): Entries {
+  try {
+    return front.messageAnnotations ?? [];
+  } catch {
+    return [];
   }
 }

@@ -14,6 +14,7 @@ import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { createIfMissing } from "./auto-create.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
 import { dueTimeOf } from "./delay.ts";
+import { furtherRoutes, NO_ROUTES } from "./further-routes.ts";
 
 /** Topic and TemporaryTopic, in the annotation `x-opt-jms-dest` and as capabilities of a target. */
 const JMS_TOPIC_TYPES: readonly unknown[] = [1, 3];
@@ -25,6 +26,7 @@ const NOT_STORED: NotStored = {
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the broker's log says why"),
 };
 
+const DELETED = "amqp:resource-deleted";
 const DELAYED_REPLY = errorOf(ErrorCondition.NOT_IMPLEMENTED, "a direct reply cannot be delayed; reply to a queue");
 
 export class Publisher implements IncomingLink {
@@ -103,14 +105,33 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, route);
       return true;
     }
+    const others = furtherRoutes(message, route, delivery, virtualHost);
+    // A queue that is not known yet would not be reached by these routes.
+    if (others !== NO_ROUTES && !isCurrent) return false;
+    if (Array.isArray(others)) return this.#publishRouted(delivery, message, stored, route, others, isCurrent);
+    if (isRefusal(others)) this.#refuse(delivery, others);
+    else this.#confirms.reject(delivery, others);
+    return true;
+  }
+
+  /** Returns as {@link #publish} does. */
+  #publishRouted(
+    delivery: IncomingDelivery,
+    message: Message,
+    stored: StoredMessage,
+    route: Route,
+    others: readonly Route[],
+    isCurrent: boolean,
+  ): boolean {
+    const { virtualHost } = this.#connection;
     const dueAt = dueTimeOf(message, virtualHost);
-    if (typeof dueAt === "object" || (dueAt !== undefined && route.isReply === true)) {
+    if (typeof dueAt === "object" || (dueAt !== undefined && [route, ...others].some(({ isReply }) => isReply))) {
       this.#confirms.reject(delivery, typeof dueAt === "object" ? dueAt : DELAYED_REPLY);
       return true;
     }
     // A topic's subscribers are those of the time when the message is due.
     const mayBeUnbound = dueAt !== undefined && route.exchange !== "";
-    if (!(mayBeUnbound || this.#isRoutable(route, stored)) || !(isCurrent || virtualHost.isCurrent)) {
+    if (!(mayBeUnbound || this.#isRoutable(route, others, stored)) || !(isCurrent || virtualHost.isCurrent)) {
       if (!isCurrent) return false;
       const isDropped = isForTopic(this.#link, message);
       this.#count(delivery, isDropped ? "unroutableDropped" : "unroutableReturned");
@@ -123,8 +144,13 @@ export class Publisher implements IncomingLink {
       return true;
     }
     this.#count(delivery, "routed");
-    if (dueAt !== undefined) route = { ...route, dueAt };
-    this.#store(delivery, message, route, stored, mayBeUnbound);
+    const first = dueAt === undefined ? route : { ...route, dueAt };
+    if (others.length === 0) this.#store(delivery, message, first, stored, mayBeUnbound);
+    else {
+      const tag = this.#confirms.expect(delivery);
+      virtualHost.publishToAll([first, ...others], stored.head, [stored.payload], this.#confirms, tag, "amqp-1.0");
+      this.#connection.published();
+    }
     return true;
   }
 
@@ -157,10 +183,10 @@ export class Publisher implements IncomingLink {
     if (!settled) traffic.receivedConfirm++;
   }
 
-  #isRoutable(route: Route, { head, payload }: StoredMessage): boolean {
+  #isRoutable(route: Route, others: readonly Route[], { head, payload }: StoredMessage): boolean {
     const { virtualHost } = this.#connection;
-    if (route.readsProperties === true)
-      return virtualHost.routable(route, { properties: head, body: [payload], format: "amqp-1.0" });
+    if (route.readsProperties === true || others.length > 0)
+      return virtualHost.routable(route, { properties: head, body: [payload], format: "amqp-1.0" }, others);
     const version = virtualHost.topologyVersion;
     if (this.#latest?.route !== route || this.#latest.version !== version) {
       this.#latest = { route, isRoutable: virtualHost.routable(route), version };
@@ -171,7 +197,7 @@ export class Publisher implements IncomingLink {
   /** Where a message goes. A refusal is provisional. */
   #routeOf(message: Message, to: string | undefined, subject: string | undefined): Route | Refusal | ErrorInput {
     if (this.#target === undefined) {
-      const address = parseAddress(to ?? "");
+      const address = parseAddress(to ?? "", this.#connection.virtualHost.profile);
       return isAddress(address) ? this.#routeTo(address, subject, message) : address;
     }
     const isFixed = this.#target.type !== "exchange" || this.#target.key !== undefined;
@@ -264,7 +290,10 @@ export class Publisher implements IncomingLink {
     const { vhost, virtualHost } = this.#connection;
     // RabbitMQ reports a deleted exchange as not found.
     const saysDeleted = isTargetDeleted && (refusal.name === "no-queue" || virtualHost.profile !== "rabbitmq");
-    const error = saysDeleted ? errorOf("amqp:resource-deleted", textIn(refusal, vhost)) : toError(refusal, vhost);
+    // Its .NET client expects no description.
+    const deleted =
+      virtualHost.profile === "rabbitmq" ? { condition: DELETED } : errorOf(DELETED, textIn(refusal, vhost));
+    const error = saysDeleted ? deleted : toError(refusal, vhost);
     this.#confirms.reject(delivery, error, isTargetDeleted);
   }
 }

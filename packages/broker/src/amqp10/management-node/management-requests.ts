@@ -201,6 +201,7 @@ async function putExchange(
     internal: booleanOf(fields, "internal", false),
     arguments: args.canonical,
     alternate: args.alternate,
+    faultIfNew: args.faultIfNew,
   });
   return refusal ?? NO_CONTENT;
 }

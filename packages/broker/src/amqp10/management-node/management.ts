@@ -13,6 +13,8 @@ const LINK_CREDIT = 100;
 /** All gateways keep queue arguments in memory, so requests are limited, as the frame size limits them in AMQP 0-9-1. */
 const MAX_REQUEST_BYTES = 128 * 1024;
 
+const NULL_BODY = [0x00, 0x53, 0x77, 0x40];
+
 /** The link on which requests come. */
 export class Requests implements IncomingLink {
   readonly #link: Receiver;
@@ -43,7 +45,7 @@ export class Requests implements IncomingLink {
     let id: MessageId | undefined;
     let answered: Answer;
     try {
-      const request = new Message(octets);
+      const request = new Message(withoutLeadingNull(octets));
       const { messageId, subject: method, to: target } = request.properties ?? {};
       id = messageId;
       const body = request.body;
@@ -93,6 +95,11 @@ export class Responses implements OutgoingLink, ResponseLink {
     this.#answers.drop();
     if (this.#connection.responses.get(this.#link.name) === this) this.#connection.responses.delete(this.#link.name);
   }
+}
+
+/** RabbitMQ's Python client overwrites the header of a request that has no body with an empty body. */
+function withoutLeadingNull(request: Uint8Array): Uint8Array {
+  return NULL_BODY.every((byte, at) => request[at] === byte) ? request.subarray(NULL_BODY.length) : request;
 }
 
 function toResponse(correlationId: MessageId | undefined, { status, body }: Answer): Uint8Array {

@@ -194,8 +194,9 @@ export class GuardedVirtualHost implements Host, UserRights {
     else queueMicrotask(() => sink.published(tag, "denied", route.subject));
   }
 
-  publishToAll(...[routes, properties, body, sink, tag]: Args<"publishToAll">): void {
-    const held = { routes, sink, tag, publish: () => this.#host.publishToAll(routes, properties, body, sink, tag) };
+  publishToAll(...args: Args<"publishToAll">): void {
+    const [routes, , , sink, tag] = args;
+    const held = { routes, sink, tag, publish: () => this.#host.publishToAll(...args) };
     if (this.#mustHold) this.#hold(held);
     else this.#release(held);
   }
@@ -216,6 +217,7 @@ export class GuardedVirtualHost implements Host, UserRights {
     const observed: typeof subscriber = {
       deliver: subscriber.deliver.bind(subscriber),
       ...(subscriber.mayDelay && { mayDelay: subscriber.mayDelay.bind(subscriber) }),
+      activated: (isActive) => subscriber.activated?.(isActive),
       cancelled: ending(() => subscriber.cancelled()),
       displaced: ending(() => subscriber.displaced?.()),
     };

@@ -396,7 +396,8 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   routable(route: Route, content?: MessageContent, others?: readonly Route[]): boolean {
-    return route.isReply === true || this.#routing.takes(route, content, others);
+    const isReply = route.isReply === true || others?.some((other) => other.isReply) === true;
+    return isReply || this.#routing.takes(route, content, others);
   }
 
   queuesReached(route: Route, content: MessageContent): readonly string[] {
@@ -430,9 +431,12 @@ export class LocalVirtualHost implements VirtualHost {
     body: readonly Uint8Array[],
     sink: PublishSink,
     tag: number,
+    format?: MessageFormat,
   ): void {
+    const replies = new Map(routes.filter(({ isReply }) => isReply).map((route) => [route.routingKey, route]));
+    for (const route of replies.values()) this.#reply({ route, properties, format: format ?? "amqp-0-9-1", body });
     const told = this.#tracer === undefined ? sink : traced(this.#tracer, routes[0], properties, sink);
-    this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format: undefined });
+    this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format });
   }
 
   openReplies(subscriber: Subscriber): { readonly address: string; close(): void } {

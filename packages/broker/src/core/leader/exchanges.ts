@@ -9,8 +9,8 @@ import { hasOpen } from "@amqp/topology";
 import { checkName, isFault, isWord } from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { exchangeLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
-import { firstDifference } from "../ports/difference.ts";
-import { checkExchangeKind, declaredKind, delayedTypeOf } from "../ports/profile.ts";
+import { comparedArguments, firstDifference } from "../ports/difference.ts";
+import { checkExchangeKind, declaredKind, delayedTypeOf, type Profile } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { ExchangeSpec } from "../ports/virtual-host.ts";
 import type { Bindings } from "./bindings.ts";
@@ -27,7 +27,13 @@ export class Exchanges {
 
   async declare(spec: ExchangeSpec): Promise<Refusal | undefined> {
     if (spec.name === "") return refuse("default-exchange");
-    const kind = checkExchangeKind(delayedTypeOf(spec.arguments) ?? spec.kind, this.#context.profile);
+    const { topology, profile } = this.#context;
+    if (spec.faultIfNew !== undefined) {
+      await topology.sync();
+      const present = topology.exchange(spec.name);
+      return present?.state === "ready" ? difference(spec, present, profile) : spec.faultIfNew;
+    }
+    const kind = checkExchangeKind(delayedTypeOf(spec.arguments) ?? spec.kind, profile);
     if (isFault(kind)) return refuseFault(kind);
     // Replicas of earlier versions leave this check to the leader.
     const fault = isWord("exchange", spec.name) ? undefined : checkName("exchange", spec.name);
@@ -44,7 +50,7 @@ export class Exchanges {
     return this.#locked(spec.name, (unbound) =>
       retryConflicts(this.#context, async () => {
         const present = this.#context.topology.exchange(spec.name);
-        if (present?.state === "ready") return difference(spec, present);
+        if (present?.state === "ready") return difference(spec, present, profile);
         if (present !== undefined) unbound.push(...(await this.#finishDeletion(present)));
         const written = await this.#context.topology.createExchange(spec.name, record);
         return written === "conflict" ? written : undefined;
@@ -140,13 +146,13 @@ export class Exchanges {
 }
 
 /** In RabbitMQ's order: type, durable, auto_delete, internal, arguments. */
-function difference(spec: ExchangeSpec, present: Exchange): Refusal | undefined {
+function difference(spec: ExchangeSpec, present: Exchange, profile: Profile): Refusal | undefined {
   const different = firstDifference([
     ["type", spec.kind, declaredKind(present)],
     ["durable", spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],
     ["internal", spec.internal, present.internal],
-    ["arguments", spec.arguments, present.arguments],
+    comparedArguments(spec.arguments, present.arguments, spec.kind, profile),
   ]);
   return different && refuse("inequivalent-exchange", { exchange: spec.name, ...different });
 }

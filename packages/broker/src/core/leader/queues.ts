@@ -13,7 +13,7 @@ import { forEachConcurrently } from "../../util/concurrently.ts";
 import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
-import { firstDifference } from "../ports/difference.ts";
+import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { isReplicated } from "../ports/replicated-queues.ts";
 import { shownName } from "../ports/shown-name.ts";
@@ -71,7 +71,8 @@ export class Queues {
     return mutex.run(queueLock(name), () =>
       retryConflicts(this.#context, async () => {
         const present = topology.queue(name);
-        if (present?.state === "ready") return difference(asker, spec, present) ?? { made: false };
+        if (present?.state === "ready")
+          return difference(asker, spec, present, this.#context.profile) ?? { made: false };
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
         return await this.#createWithinLimits(asker, spec);
@@ -408,7 +409,7 @@ export class Queues {
 }
 
 /** In RabbitMQ's order: exclusive owner, then durable, auto_delete, arguments. */
-function difference(asker: Owner, spec: QueueSpec, present: Queue): Refusal | undefined {
+function difference(asker: Owner, spec: QueueSpec, present: Queue, profile: string): Refusal | undefined {
   const queue = present.name;
   if (isForeign(asker.connection, present) || spec.exclusive !== (present.exclusive !== null))
     return refuse("queue-locked", { queue });
@@ -417,7 +418,7 @@ function difference(asker: Owner, spec: QueueSpec, present: Queue): Refusal | un
     ["durable", spec.exclusive ? present.durable : spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],
     ["x-queue-type", spec.type, present.type],
-    ["arguments", spec.arguments, present.arguments],
+    comparedArguments(spec.arguments, present.arguments, spec.type, profile),
   ]);
   return different && refuse("inequivalent-queue", { queue, ...different });
 }

@@ -20,6 +20,7 @@ export class OpenClient implements Client {
   readonly openedAt: number = Date.now();
   /** Undefined for an in-process client. */
   readonly connection: DescribedConnection | undefined;
+  readonly consumers: NonNullable<Client["consumers"]> = new Set();
   readonly #clients: Clients;
 
   constructor(clients: Clients, connection: DescribedConnection | undefined) {
@@ -64,6 +65,11 @@ export class Clients {
   /** The oldest first. */
   connected(): ConnectedClient[] {
     return [...this.#open.values()].filter((client): client is ConnectedClient => client.connection !== undefined);
+  }
+
+  /** The clients without a connection that consume. */
+  consuming(): OpenClient[] {
+    return [...this.#open.values()].filter(({ consumers }) => consumers.size > 0);
   }
 
   /** The total traffic of all clients, including closed ones. */

@@ -20,7 +20,7 @@ import type { Routing } from "../routing/routing.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
-import type { Clients } from "./clients.ts";
+import type { Clients, OpenClient } from "./clients.ts";
 import type {
   ChannelReport,
   ConnectionReport,
@@ -349,7 +349,7 @@ export class ReplicaInspector implements Inspector {
       case "queues":
         return this.#uses(queue);
       case "connections":
-        return this.#ofClients((client) => {
+        return this.#ofClients(this.#clients.connected(), (client) => {
           const { id, openedAt, connection } = client;
           const { traffic } = connection;
           const channels = connection.channels();
@@ -360,12 +360,18 @@ export class ReplicaInspector implements Inspector {
           ] satisfies ConnectionReport[];
         });
       case "channels":
-        return this.#ofClients(({ id, connection }) =>
+        return this.#ofClients(this.#clients.connected(), ({ id, connection }) =>
           connection.channels().map((channel) => ({ connection: id, ...channel }) satisfies ChannelReport),
         );
       case "consumers":
-        return this.#ofClients(({ id, connection }) =>
-          connection.consumers().map((consumer) => ({ connection: id, ...consumer }) satisfies ConsumerReport),
+        return this.#ofClients(
+          [...this.#clients.connected(), ...this.#clients.consuming()].sort((a, b) => a.serial - b.serial),
+          ({ id, connection, consumers }) => {
+            const own = [...consumers].map((describe) => ({ ...describe(), gateway: this.#context.replicas.self }));
+            return (connection?.consumers() ?? own).map(
+              (each) => ({ connection: id, ...each }) satisfies ConsumerReport,
+            );
+          },
         );
       default:
         if (!kind.startsWith("shared:")) return undefined;
@@ -373,10 +379,11 @@ export class ReplicaInspector implements Inspector {
     }
   }
 
-  *#ofClients(
-    toItems: (client: ReturnType<Clients["connected"]>[number]) => readonly object[],
+  *#ofClients<C extends OpenClient>(
+    clients: readonly C[],
+    toItems: (client: C) => readonly object[],
   ): Generator<readonly [Place, object]> {
-    for (const client of this.#clients.connected())
+    for (const client of clients)
       for (const [place, item] of toItems(client).entries()) yield [[client.serial, place], item];
   }
 
@@ -405,7 +412,7 @@ export class ReplicaInspector implements Inspector {
       isFull: this.#context.jetstream.isFull === true,
       connections: connections.length,
       channels: count(({ connection }) => connection.channels()),
-      consumers: count(({ connection }) => connection.consumers()),
+      consumers: count(({ connection }) => connection.consumers()) + this.#clients.consuming().length,
       traffic: this.#clients.traffic(),
       refusals: this.#clients.refusals,
     };

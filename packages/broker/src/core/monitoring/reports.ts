@@ -28,6 +28,10 @@ export interface ConsumerReport {
   readonly arguments?: Readonly<Record<string, unknown>> | undefined;
   /** `up` if absent. */
   readonly activity?: ConsumerActivity | undefined;
+  /** The time limit for its acknowledgements; none if absent or 0. */
+  readonly timeoutMs?: number | undefined;
+  /** Only of a consumer without a connection, such as a shovel: the gateway in which it runs. */
+  readonly gateway?: string | undefined;
 }
 
 /** A channel of AMQP 0-9-1, or a session of AMQP 1.0. */

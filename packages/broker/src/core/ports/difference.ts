@@ -20,6 +20,27 @@ export function firstDifference(pairs: readonly Compared[]): Difference | undefi
   return undefined;
 }
 
+const OF_BOTH =
+  "dead-letter-exchange|dead-letter-routing-key|expires|max-length|message-ttl|overflow|single-active-consumer";
+const OF_ALL = "max-length-bytes|queue-leader-locator";
+/** The arguments that RabbitMQ compares, by the type of the queue or exchange. */
+const COMPARED: Readonly<Record<string, RegExp>> = {
+  classic: new RegExp(`^x-(${OF_ALL}|${OF_BOTH}|max-priority|queue-(mode|version|master-locator))$`),
+  quorum: new RegExp(
+    `^x-(${OF_ALL}|${OF_BOTH}|dead-letter-strategy|quorum-initial-group-size|delivery-limit|consumer-timeout|delayed-retry-.*)$`,
+  ),
+  stream: new RegExp(`^x-(${OF_ALL}|max-age|stream-.*|initial-cluster-size)$`),
+  "x-federation-upstream": /^(alternate-exchange|x-max-hops)$/,
+};
+
+/** The pair of canonical arguments for {@link firstDifference}. `type` is that of the queue or exchange. */
+export function comparedArguments(wanted: string, present: string, type: string, profile?: string): Compared {
+  if (profile !== "rabbitmq" || wanted === present) return ["arguments", wanted, present];
+  const pattern = COMPARED[type] ?? /^alternate-exchange$/;
+  const compared = (args: string): string => JSON.stringify(readEntries(args).filter(([name]) => pattern.test(name)));
+  return ["arguments", compared(wanted), compared(present)];
+}
+
 /** The names of the arguments that are stored, but have no effect and are not compared. */
 export function ignoredArguments(canonical: string): readonly string[] {
   return readEntries(canonical).flatMap(([name, , marker]) => (marker === undefined ? [] : [name]));

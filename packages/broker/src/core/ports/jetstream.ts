@@ -20,7 +20,7 @@ export interface PublishSink {
   readonly publisher?: unknown;
   /** The client cannot be told of a refusal, and is blocked while the stream is full. Its last messages may use the reserve. */
   readonly blocksWhenFull?: boolean | undefined;
-  /** `subject` is given if it was `denied`. */
+  /** `subject` is the forbidden subject if it was `denied`, and the name of a full queue if it was `rejected`. */
   published(tag: number, outcome: PublishOutcome, subject?: string): void;
 }
 
@@ -46,6 +46,8 @@ export interface Routed {
   readonly isDeadLetter: boolean;
   /** For a message that returns to its queue after a delay: how many of its earlier deliveries failed. */
   readonly failures?: number | undefined;
+  /** For a dead letter: how many deliveries failed in its earlier queues. They count toward no limit. */
+  readonly formerFailures?: number | undefined;
 }
 
 /** A message as JetStream delivered it. */

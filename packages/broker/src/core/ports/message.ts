@@ -136,6 +136,8 @@ export interface Delivery {
   readonly deliveryCount: number;
   /** A queue has dead-lettered it. */
   readonly isDeadLetter?: boolean;
+  /** How many deliveries failed in the queues that dead-lettered it, under the RabbitMQ profile. */
+  readonly formerFailures?: number | undefined;
   /** From a stream queue: the message stays there, however the delivery ends. */
   readonly isRetained?: true;
   /** Whether it can still be settled: false once it is settled, or its queue or this replica's lease is lost. */

@@ -15,10 +15,7 @@ export function checkExchangeKind(kind: string, profile: Profile | undefined): E
   if (isRoutedKind(kind)) return kind;
   const checked = checkKind(kind);
   if (!isFault(checked)) return checked;
-  const remedy =
-    kind === "x-federation-upstream"
-      ? "federate a queue, or use a shovel"
-      : "use direct, fanout, topic, headers or x-consistent-hash";
+  const remedy = "use direct, fanout, topic, headers or x-consistent-hash";
   return { ...checked, text: checked.text.replace(/use direct, fanout or topic$/, remedy) };
 }
 

@@ -15,6 +15,8 @@ export interface ExchangeSpec {
   readonly arguments: string;
   /** The exchange that gets the messages which no queue of this exchange takes. */
   readonly alternate?: string | undefined;
+  /** The arguments would be refused for a new exchange. RabbitMQ does not check them for one that exists. */
+  readonly faultIfNew?: Refusal | undefined;
 }
 
 /** A queue as a client declares it. */

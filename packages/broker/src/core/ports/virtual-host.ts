@@ -10,6 +10,7 @@ import type { ExchangeKind, Named } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type {
   ConsumerActivity,
+  ConsumerReport,
   DelayedQuery,
   DelayedReport,
   DescribedConnection,
@@ -43,6 +44,8 @@ export interface Client {
   readonly id: string;
   /** Records a refusal that the client has received, for monitoring. */
   refused(refusal: Refusal): void;
+  /** A client without a connection describes its consumers here, for monitoring. */
+  readonly consumers?: Set<() => Omit<ConsumerReport, "connection">>;
 }
 
 /** How a queue was declared, and its bindings to exchanges other than the default one. */
@@ -113,6 +116,8 @@ export interface Subscriber {
   cancelled(): void;
   /** Another subscription took its {@link SubscribeOptions.name}: nothing more comes. */
   displaced?(): void;
+  /** In a quorum queue with a single active consumer: whether this subscription is that one. The same value may be repeated. */
+  activated?(isActive: boolean): void;
 }
 
 export type { Published };
@@ -326,6 +331,7 @@ export interface VirtualHost {
     body: readonly Uint8Array[],
     sink: PublishSink,
     tag: number,
+    format?: MessageFormat,
   ): void;
   /**
    * An address on the default exchange at which the subscriber receives replies, at most once, until it is closed. They are

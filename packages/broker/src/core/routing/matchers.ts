@@ -35,9 +35,32 @@ export function toMatcher(kind: ExchangeKind, args: string, bindings: readonly R
       return toConsistentHash(args, bindings);
     case "x-modulus-hash":
       return (key) => [bindings[hash(key) % bindings.length] as RoutedPlace];
+    case "x-federation-upstream": {
+      const forwards = toHopTest(args);
+      return (_, fields) => (forwards(fields()) ? bindings : []);
+    }
     default:
       return (key) => bindings.filter((binding) => keyMatches(kind, binding.key, key));
   }
+}
+
+type Canonical = readonly [type?: string, value?: unknown];
+
+/** A downstream RabbitMQ gets no message that has made its last hop, or has been in its virtual host before. */
+function toHopTest(args: string): (fields: RoutingFields) => boolean {
+  const table = readArguments(args);
+  const [maxHops, name, vhost] = ["max-hops", "downstream-name", "downstream-vhost"].map(
+    (key) => table.get(`x-${key}`)?.[1],
+  );
+  const isDownstream = ([type, entries]: Canonical): boolean => {
+    const hop = new Map(type === "table" ? (entries as readonly (readonly [string, Canonical])[]) : []);
+    return name !== undefined && hop.get("cluster-name")?.[1] === name && hop.get("vhost")?.[1] === vhost;
+  };
+  return (fields) => {
+    const [type, value] = JSON.parse(fields.header("x-received-from") ?? "[]") as Canonical;
+    const hops = value as readonly Canonical[];
+    return type !== "array" || (hops.length < Number(maxHops) && !hops.some(isDownstream));
+  };
 }
 
 function toHeadersTest(args: string): (fields: RoutingFields) => boolean {

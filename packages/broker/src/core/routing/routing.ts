@@ -39,6 +39,8 @@ import { type Wait, WaitingPublishes } from "./waiting-publishes.ts";
 interface Message extends MessageContent {
   /** The message was dead-lettered from a queue. */
   readonly isDeadLetter?: true;
+  /** As in `Routed`. Stored only under the RabbitMQ profile. */
+  readonly formerFailures?: number | undefined;
   /** Queues that must not receive it, and the {@link delayTarget} of each exchange that holds it already. */
   readonly excluded?: ReadonlySet<string>;
   /** Of a delayed message that is due. `hasWaited`: for its `x-delay`. The other fields are as in `Routed`. */
@@ -281,12 +283,13 @@ export class Routing {
     }
     const { origin = routes[0].subject, failures } = publish.due ?? NOT_DUE;
     const isMarked = isDeadLetter || failures !== undefined;
+    const formerFailures = (this.#options.profile === "rabbitmq" && publish.formerFailures) || undefined;
     const { accepted } = publish;
     const stored = accepted && ((index: number): void => accepted(targetsOf(plan, index), NONE));
     const tracked = this.#inFlight.track(sink, tag, copies, stored);
     let copy = 0;
     for (const subject of subjects) {
-      const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures } : undefined;
+      const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures, formerFailures } : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
     }
     for (const { stream, directSubject } of streams) {
@@ -320,7 +323,11 @@ export class Routing {
     publish.accepted?.(NONE, names);
     return {
       published: (tag, outcome, subject) => {
-        void letters.then(() => publish.sink.published(tag, outcome === "stored" ? "rejected" : outcome, subject));
+        void letters.then(() =>
+          outcome === "stored"
+            ? publish.sink.published(tag, "rejected", toName(names[0] ?? ""))
+            : publish.sink.published(tag, outcome, subject),
+        );
       },
     };
   }

@@ -272,6 +272,7 @@ class StreamDelivery implements Delivery {
   readonly time: number;
   readonly redelivered: boolean = false;
   readonly deliveryCount: number = 0;
+  readonly isDeadLetter: boolean;
   readonly isRetained: true = true;
   isSettled: boolean = false;
   #settled: (() => void) | undefined;
@@ -289,6 +290,7 @@ class StreamDelivery implements Delivery {
     this.routingKey = address.routingKey;
     this.properties = properties;
     this.format = message.format;
+    this.isDeadLetter = message.routed?.isDeadLetter === true;
     this.body = message.body;
     this.time = message.time;
     this.#settled = settled;

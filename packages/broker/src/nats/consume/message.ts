@@ -248,8 +248,10 @@ function encode(properties: Uint8Array, format: MessageFormat): Buffer {
 }
 
 /** Puts the origin before the properties, so that a reader can rule it out by checking one byte. */
-function withRouted(block: Buffer, { origin, isDeadLetter, failures }: Routed): Buffer {
-  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${failures === undefined ? "" : FAILURES + failures}\r\n`;
+function withRouted(block: Buffer, { origin, isDeadLetter, failures, formerFailures }: Routed): Buffer {
+  // Earlier releases read all that follows FAILURES as one number, and take anything else for 0.
+  const counts = `${failures ?? ""}${formerFailures === undefined ? "" : `/${formerFailures}`}`;
+  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${counts === "" ? "" : FAILURES + counts}\r\n`;
   return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE_BYTES)]);
 }
 
@@ -264,7 +266,13 @@ export function readRouted(block: Buffer): Routed | undefined {
   const value = retried < 0 ? line : line.slice(0, retried);
   const isDeadLetter = value.endsWith(DEAD_LETTER);
   const routed = { origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value, isDeadLetter };
-  return retried < 0 ? routed : { ...routed, failures: Number(line.slice(retried + FAILURES.length)) >>> 0 };
+  if (retried < 0) return routed;
+  const [failures, former] = line.slice(retried + FAILURES.length).split("/");
+  return {
+    ...routed,
+    ...(failures && { failures: Number(failures) >>> 0 }),
+    ...(former && { formerFailures: Number(former) >>> 0 }),
+  };
 }
 
 function equal(a: Uint8Array, b: Uint8Array): boolean {

@@ -34,3 +34,15 @@ export const ERLANG_NODE: object = {
   ...{ applications: [], enabled_plugins: [], exchange_types: [], auth_mechanisms: [], contexts: [] },
   ...{ log_files: [], config_files: [], cluster_links: [], ra_open_file_metrics: {}, metrics_gc_queue_length: {} },
 };
+
+const MEMORY_KINDS =
+  `connection_readers connection_writers connection_channels connection_other queue_procs quorum_queue_procs
+  quorum_queue_dlx_procs stream_queue_procs stream_queue_replica_reader_procs stream_queue_coordinator_procs plugins metadata_store
+  other_proc metrics mgmt_db mnesia quorum_ets metadata_store_ets other_ets binary msg_index code atom allocated_unused
+  reserved_unallocated`.split(/\s+/);
+
+/** A node's memory by use. None of it is Erlang's, so all is `other_system`. */
+export function erlangMemory(rss: number): object {
+  const unused = Object.fromEntries(MEMORY_KINDS.map((kind) => [kind, 0]));
+  return { ...unused, other_system: rss, strategy: "rss", total: { erlang: rss, rss, allocated: rss } };
+}

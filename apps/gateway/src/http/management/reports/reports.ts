@@ -99,14 +99,22 @@ export async function showQueue(
       message_bytes_ready: ready * bodyBytes,
       message_bytes_unacknowledged: unacked * bodyBytes,
     }),
-    // Seconds, as RabbitMQ has it.
-    head_message_timestamp: oldest === undefined ? null : Math.floor(oldest / 1000),
+    head_message_timestamp: toSeconds(oldest),
     consumer_details: consumers,
     exclusive_consumer_tag: consumers.find(({ exclusive }) => exclusive)?.consumer_tag ?? null,
     single_active_consumer_tag:
       consumers.find((each) => each.activity_status === "single_active")?.consumer_tag ?? null,
     ...ERLANG_PROCESS,
   };
+}
+
+function toSeconds(time: number | undefined): number | null {
+  return time === undefined ? null : Math.floor(time / 1000);
+}
+
+/** RabbitMQ shows a void value as this word. */
+function shownArguments(args: Readonly<Item>): Item {
+  return Object.fromEntries(Object.entries(args).map(([name, value]) => [name, value ?? "undefined"]));
 }
 
 /** RabbitMQ's clients compare the reason with its own. */
@@ -124,7 +132,7 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     durable,
     auto_delete: autoDelete,
     exclusive,
-    arguments: { "x-queue-type": type, ...queue.arguments },
+    arguments: { "x-queue-type": type, ...shownArguments(queue.arguments) },
     state: "running",
     ...ERLANG_QUEUE,
     node: nodes.leader,
@@ -150,28 +158,33 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
 /** Message ages are looked up for at most this many queues: the longest ones. */
 const MAX_AGE_LOOKUPS = 500;
 
-/** `message_age`: how long the oldest message has been in the queue, seconds. Absent where there is none. */
-export function agesOf(session: Session): Costly {
-  const add = async (queues: readonly Item[]): Promise<readonly Item[]> => {
+/** When the oldest message was stored, and as `message_age` how long ago, both in seconds. An empty queue has no age. */
+export function agesOf(session: Session, query: URLSearchParams): Costly {
+  const add: Costly["add"] = async (queues, fields) => {
     const longest = queues
       .filter(({ messages }) => Number(messages) > 0)
       .sort((a, b) => Number(b.messages) - Number(a.messages))
       .slice(0, MAX_AGE_LOOKUPS);
     const now = Date.now();
-    const ages = new Map<Item, number>();
+    const times = new Map<Item, number>();
     const ofVhost = async (vhost: string): Promise<void> => {
       const own = longest.filter((queue) => queue.vhost === vhost);
       const { inspector } = await session.manage(vhost);
       const oldest = await inspector.oldest(own.map(({ name }) => String(name)));
       for (const queue of own) {
         const time = oldest.get(String(queue.name));
-        if (time !== undefined) ages.set(queue, Math.max(0, Math.round((now - time) / 1000)));
+        if (time !== undefined) times.set(queue, time);
       }
     };
     await Promise.all([...new Set(longest.map(({ vhost }) => String(vhost)))].map(ofVhost));
-    return queues.map((queue) => (ages.has(queue) ? { ...queue, message_age: ages.get(queue) } : queue));
+    return queues.map((queue) => {
+      const time = times.get(queue);
+      const age = time !== undefined && fields.includes("message_age") && Math.max(0, Math.round((now - time) / 1000));
+      return { ...queue, head_message_timestamp: toSeconds(time), ...(age !== false && { message_age: age }) };
+    });
   };
-  return { field: "message_age", add };
+  const defaults = query.get("disable_stats") === "true" ? [] : ["head_message_timestamp"];
+  return { fields: ["message_age", "head_message_timestamp"], defaults, add };
 }
 
 // --- exchanges and bindings ---
@@ -194,7 +207,7 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
       durable: exchange.durable,
       auto_delete: exchange.autoDelete,
       internal: exchange.internal,
-      arguments: exchange.arguments,
+      arguments: shownArguments(exchange.arguments),
       policy: exchange.applied?.policy ?? null,
       alternate_exchange: exchange.alternate,
     }));
@@ -238,6 +251,7 @@ export function listBindings(filter: BindingFilter & { session: Session; vhost?:
       source,
       vhost: name,
       ...binding,
+      arguments: shownArguments(binding.arguments),
       properties_key: propertiesKey(binding.routing_key, binding.arguments),
     }));
   });
@@ -289,11 +303,11 @@ async function connectedTo(session: Session, management: Management, vhost: stri
   return { management, vhost, connections: connections.items.filter(({ user }) => session.maySee(user)), nodes };
 }
 
-function connectionName({ peer, gateway }: ConnectionReport, { nodes }: Connected): string {
+function connectionName({ peer, gateway }: Pick<ConnectionReport, "gateway" | "peer">, { nodes }: Connected): string {
   return `${peer} -> ${nodes.get(gateway) ?? gateway}`;
 }
 
-function peerOf({ peer }: ConnectionReport): Item {
+function peerOf({ peer }: Pick<ConnectionReport, "peer">): Item {
   const colon = peer.lastIndexOf(":");
   return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
 }
@@ -394,6 +408,9 @@ export function listConsumers(session: Session, vhost?: string): Listed<shown.Co
     const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
     return items.flatMap((consumer) => {
       const connection = byId.get(consumer.connection);
+      const { gateway } = consumer;
+      if (gateway !== undefined && session.maySee(undefined))
+        return [toConsumer(consumer, { gateway, peer: "shovel:0", user: "" }, connected)];
       return connection === undefined ? [] : [toConsumer(consumer, connection, connected)];
     });
   });
@@ -401,7 +418,7 @@ export function listConsumers(session: Session, vhost?: string): Listed<shown.Co
 
 function toConsumer(
   consumer: ConsumerReport,
-  connection: ConnectionReport,
+  connection: Pick<ConnectionReport, "gateway" | "peer" | "user">,
   connected: Connected,
 ): Item & shown.Consumer {
   const name = connectionName(connection, connected);
@@ -410,7 +427,8 @@ function toConsumer(
     queue: { name: consumer.queue, vhost: connected.vhost },
     active: consumer.activity !== "waiting",
     activity_status: consumer.activity ?? "up",
-    arguments: consumer.arguments ?? {},
+    arguments: shownArguments(consumer.arguments ?? {}),
+    consumer_timeout: consumer.timeoutMs ?? 0,
     ack_required: consumer.acknowledge,
     exclusive: consumer.exclusive,
     prefetch_count: consumer.prefetch,

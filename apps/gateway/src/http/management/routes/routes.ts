@@ -1,4 +1,4 @@
-import { badRequest, Failure, notFound } from "../answer.ts";
+import { badRequest, MethodNotAllowed, notFound } from "../answer.ts";
 import type { Route } from "../route.ts";
 import { CONNECTION_ROUTES } from "./connections.ts";
 import { DEFINITIONS_ROUTES } from "./definitions.ts";
@@ -49,10 +49,8 @@ export function findRoute(method: string, path: string): { route: Route; params:
   );
   // HEAD is GET without its body.
   const found = fitting.find((route) => route.method === (method === "HEAD" ? "GET" : method));
-  if (found === undefined && fitting.length > 0) {
-    const allowed = fitting.map((route) => route.method).join(", ");
-    throw new Failure(405, "method_not_allowed", `use ${allowed}`);
-  }
+  if (found === undefined && fitting.length > 0)
+    throw new MethodNotAllowed([...new Set(fitting.map((route) => route.method))]);
   if (found === undefined) throw notFound("Not Found: /api/openapi.json lists what is served");
   try {
     const params: Record<string, string> = {};

@@ -4,8 +4,9 @@ import { readHealth, unready } from "../../../admin/health/deployment.ts";
 import { hasTenants } from "../../../config/auth/tenants.ts";
 import { readFreeBytes } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, MONITOR, OBSERVER } from "../access.ts";
-import { type Answer, ok } from "../answer.ts";
+import { type Answer, found, ok } from "../answer.ts";
 import { named, toItem } from "../lists.ts";
+import { erlangMemory } from "../reports/neutral.ts";
 import * as reports from "../reports/reports.ts";
 import type { Api, ApiRequest } from "../request.ts";
 import type * as shown from "../responses.ts";
@@ -46,6 +47,14 @@ export const STATUS_ROUTES: readonly Route[] = [
   ),
   list("GET nodes", MONITOR, listNodes),
   route("GET nodes/:name", MONITOR, async (request, api) => named(await listNodes(request, api), request)),
+  route("GET nodes/:name/memory", MONITOR, async (request, api) => {
+    const { mem_used: rss } = found((await listNodes(request, api)).find(({ name }) => name === request.name));
+    return ok({ memory: erlangMemory(Number(rss)) });
+  }),
+  route("GET nodes/:name/memory/relative", MONITOR, async (request, api) => {
+    found((await listNodes(request, api)).find(({ name }) => name === request.name));
+    return ok({ memory: { ...erlangMemory(100), total: 100 } });
+  }),
   route("GET storage", STORAGE, {
     summary: "Lists the streams with their sizes, limits and replicas",
     run: showStorage,

@@ -8,7 +8,7 @@ import { type Access, MEMBER, USER, userWith } from "../access.ts";
 import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
 import { toItem, toList } from "../lists.ts";
 import * as reports from "../reports/reports.ts";
-import type { Api } from "../request.ts";
+import type { Api, ApiRequest } from "../request.ts";
 import { ListOptions, list, type RequestTo, type Route, route } from "../route.ts";
 
 const { exchangeNamed, listBindings, propertiesKey, toListedKey } = reports;
@@ -21,19 +21,8 @@ const condition = v.pipe(
 );
 
 export const TOPOLOGY_ROUTES: readonly Route[] = [
-  route("GET queues/:vhost?", MEMBER, {
-    options: ListOptions,
-    run: async ({ session, vhost, query }, { sampler }) => {
-      const queues = await reports.listQueues(session, sampler, vhost, query);
-      return ok(
-        await toList(
-          queues.map((queue) => withAskedStats(queue, query)),
-          query,
-          reports.agesOf(session),
-        ),
-      );
-    },
-  }),
+  route("GET queues/detailed", MEMBER, { options: ListOptions, run: listQueues }),
+  route("GET queues/:vhost?", MEMBER, { options: ListOptions, run: listQueues }),
   route("GET queues/:vhost/:queue", MEMBER, async ({ session, vhost, queue, query }, { sampler }) =>
     ok(toItem(await reports.showQueue(session, sampler, vhost, queue, query), query)),
   ),
@@ -99,6 +88,16 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   ...bindingRoutes("bindings/:vhost/e/:exchange/q/:queue", userWith({ queue: "write", exchange: "read" })),
   ...bindingRoutes("bindings/:vhost/e/:exchange/e/:destination", userWith({ destination: "write", exchange: "read" })),
 ];
+
+async function listQueues(
+  { session, vhost, query }: Pick<ApiRequest, "session" | "query"> & { readonly vhost?: string },
+  { sampler }: Api,
+): Promise<Answer> {
+  const queues = (await reports.listQueues(session, sampler, vhost, query)).map((queue) =>
+    withAskedStats(queue, query),
+  );
+  return ok(await toList(queues, query, reports.agesOf(session, query)));
+}
 
 /** `disable_stats` leaves out the figures, and `enable_queue_totals` brings back the three counts of messages. */
 function withAskedStats(queue: reports.Item, query: URLSearchParams): reports.Item {

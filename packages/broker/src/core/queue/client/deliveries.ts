@@ -82,8 +82,9 @@ export class Deliveries implements Settler {
     const isRedelivered =
       event.isRedelivered || (event.isReturned && this.unacked.isLate(event.level, message.sequence));
     const delivery = new UnackedDelivery(event, isRedelivered, address, staysPending ? this : undefined);
-    if (this.#isQuorum && failures + releases > 0)
-      delivery.properties = this.#context.codec.withDeliveryCount(message, failures, failures + releases);
+    const failed = failures + (delivery.formerFailures ?? 0);
+    if (this.#isQuorum && failed + releases > 0)
+      delivery.properties = this.#context.codec.withDeliveryCount(message, failed, failed + releases);
     this.unacked.add(delivery);
     this.traffic.countDelivery(delivery.redelivered);
     this.#context.tracer?.delivered(this.visibleName, delivery);

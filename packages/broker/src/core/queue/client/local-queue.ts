@@ -285,7 +285,10 @@ export class LocalQueue implements OwnerListener {
 
   activated(consumer: number, isActive: boolean): void {
     const subscription = this.#subscriptions.get(consumer);
-    if (subscription !== undefined) subscription.isActive = isActive;
+    if (subscription === undefined) return;
+    subscription.isActive = isActive;
+    const { type, policy } = this.record;
+    if (type === "quorum" && policy?.isSingleActive === true) subscription.subscriber.activated?.(isActive);
   }
 
   /** False if the delivery is ignored. */

@@ -28,6 +28,7 @@ export class UnackedDelivery implements Delivery {
   readonly redelivered: boolean;
   readonly deliveryCount: number;
   readonly isDeadLetter: boolean;
+  readonly formerFailures: number | undefined;
   readonly consumer: number;
   readonly group: string | undefined;
   /** Its part of the memory budget; 0 if it needs no acknowledgement. */
@@ -59,6 +60,7 @@ export class UnackedDelivery implements Delivery {
     this.redelivered = isRedelivered;
     this.deliveryCount = failures;
     this.isDeadLetter = message.routed?.isDeadLetter === true;
+    this.formerFailures = message.routed?.formerFailures;
     this.consumer = consumer;
     this.group = group;
     this.memoryBytes =

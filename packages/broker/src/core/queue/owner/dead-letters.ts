@@ -23,6 +23,8 @@ const WARNING_INTERVAL_MS = 60_000;
 
 type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body"> & {
   readonly isDeadLetter: boolean;
+  /** Its failed deliveries in this queue and in earlier ones. */
+  readonly formerFailures?: number;
 };
 
 export class DeadLetters {
@@ -68,7 +70,13 @@ export class DeadLetters {
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });
     }
     const { properties, format, body } = letter;
-    const content = { properties, format, body: [body], isDeadLetter: true } as const;
+    const content = {
+      properties,
+      format,
+      body: [body],
+      isDeadLetter: true,
+      formerFailures: message.formerFailures,
+    } as const;
     const cycle = circles(letter.deaths);
     const excluded = new Set(cycle);
     const accepted = (queues: readonly string[]): void => {

@@ -54,12 +54,16 @@ export class Letters {
       const { format, body, routed } = message;
       const own = entry.properties ?? message.properties;
       const failures = entry.failures + (reason === "rejected" || reason === "delivery_limit" ? 1 : 0);
-      // Only the header of AMQP 1.0 takes the count to the next queue.
+      // Without the profile, only the header of AMQP 1.0 takes the count to the next queue.
       const isCounted = this.#type === "quorum" && format === "amqp-1.0" && failures > 0;
       const properties = isCounted
         ? codec.withDeliveryCount({ properties: own, format, body }, failures, failures)
         : own;
-      const dying = { ...address, properties, format, body, isDeadLetter: routed?.isDeadLetter === true };
+      const history = {
+        isDeadLetter: routed?.isDeadLetter === true,
+        formerFailures: (routed?.formerFailures ?? 0) + failures,
+      };
+      const dying = { ...address, properties, format, body, ...history };
       if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, parked))) return;
     }
     if (isHeld()) state.deadLettered(entry);

@@ -18,6 +18,7 @@ export interface ConsumerRules {
 export class Consumers {
   readonly turns: Turns<Consumer> = new Turns();
   readonly #all: Set<Consumer> = new Set();
+  readonly #unranked: Set<Consumer> = new Set();
   readonly #rules: ConsumerRules;
   readonly #activated: (consumer: Consumer, isActive: boolean) => void;
   readonly #groups: Map<string, Group> = new Map();
@@ -50,6 +51,7 @@ export class Consumers {
     consumer.gateway.consumers.set(consumer.spec.id, consumer);
     this.#all.add(consumer);
     this.turns.add(consumer);
+    if (this.#rules.isSingleActive) this.#unranked.add(consumer);
     this.#count(consumer, 1);
   }
 
@@ -58,6 +60,7 @@ export class Consumers {
     consumer.isEligible = false;
     consumer.isCancelled = true;
     this.#all.delete(consumer);
+    this.#unranked.delete(consumer);
     this.turns.remove(consumer);
     this.#count(consumer, -1);
     if (this.#active === consumer) this.#active = undefined;
@@ -133,6 +136,10 @@ export class Consumers {
     const isActive = (consumer: Consumer): number => Number(consumer === this.#active);
     [this.#best] = all.sort((a, b) => rank(b) - rank(a) || isActive(b) - isActive(a) || a.spec.since - b.spec.since);
     for (const consumer of all) consumer.isEligible = false;
+    // A new consumer learns that it waits. The best one is told when it becomes active.
+    for (const consumer of this.#unranked)
+      if (consumer !== this.#best && consumer !== this.#active) this.#activated(consumer, false);
+    this.#unranked.clear();
     if (this.#best !== undefined && this.#best === this.#active) this.#admit(this.#best);
   }
 

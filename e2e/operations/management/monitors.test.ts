@@ -1,0 +1,100 @@
+// Answers that RabbitMQ's monitors and tools read.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { start } from "../cli/run.ts";
+
+let gateway: BootedGateway;
+let http: Http;
+let nats: NatsServer;
+const open = async () => await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
+
+beforeAll(async () => {
+  nats = await startNats();
+  gateway = await bootGateway({
+    args: ["--profile=rabbitmq", "--user=guest:guest", "--management-port=0"],
+    env: { NATS_URL: nats.url, AMQP_CONSUMER_TIMEOUT: "1800" },
+  });
+  http = new Http(managementUrl(gateway));
+});
+afterAll(releaseAll);
+
+it("a consumer has the time limit that applies to it", async () => {
+  const channel = await open();
+  await channel.assertQueue("plain");
+  await channel.assertQueue("timed", { arguments: { "x-consumer-timeout": 60_000 } });
+  await channel.consume("plain", () => undefined);
+  await channel.consume("timed", () => undefined);
+  await channel.consume("timed", () => undefined, { arguments: { "x-consumer-timeout": 90_000 } });
+  const timeouts = [1_800_000, 60_000, 90_000].map((each) => ({ consumer_timeout: each }));
+  expect(await http.get("consumers")).toMatchObject(timeouts);
+});
+
+it("a local shovel is listed as the consumer that is counted", async () => {
+  const value = { "src-uri": "amqp://", "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to" };
+  await http.ask("PUT", "parameters/shovel/%2F/local", { value });
+  const source = async () => (await http.ask("GET", "queues/%2F/from")).body;
+  await expect.poll(source).toMatchObject({ consumers: 1, consumer_details: [{ consumer_tag: "shovel" }] });
+  await http.ask("DELETE", "parameters/shovel/%2F/local");
+  await expect.poll(source).toMatchObject({ consumers: 0, consumer_details: [] });
+});
+
+it("a node has its memory by use", async () => {
+  const [{ name }] = await http.get("nodes");
+  const { memory } = await http.get(`nodes/${name}/memory`);
+  expect(memory).toMatchObject({ binary: 0, other_system: memory.total.rss, strategy: "rss" });
+  expect(memory.total.rss).toBeGreaterThan(2 ** 20);
+  expect((await http.get(`nodes/${name}/memory/relative`)).memory).toMatchObject({ other_system: 100, total: 100 });
+  expect((await http.ask("GET", "nodes/other/memory")).status).toBe(404);
+});
+
+it.each(["queues", "queues/%2F", "queues/detailed"])("%s has the time of each oldest message", async (path) => {
+  const channel = await open();
+  await channel.assertQueue("empty");
+  await channel.assertQueue("filled");
+  await publish(channel, "", "filled", "m");
+  const { head_message_timestamp: time } = await http.get("queues/%2F/filled");
+  expect(time).toBeGreaterThan(0);
+  const expected = [
+    ["empty", null],
+    ["filled", time],
+  ].map(([name, at]) => expect.objectContaining({ name, head_message_timestamp: at }));
+  await expect.poll(() => http.get(path)).toEqual(expect.arrayContaining(expected));
+});
+
+it("a void argument is shown as RabbitMQ's word for it", async () => {
+  const channel = await open();
+  await channel.assertQueue("void", { arguments: { note: null } });
+  await channel.assertExchange("void", "headers", { arguments: { note: null } });
+  await channel.bindQueue("void", "void", "", { note: null });
+  const shown = { arguments: { note: "undefined" } };
+  for (const path of ["queues/%2F/void", "exchanges/%2F/void"]) expect(await http.get(path)).toMatchObject(shown);
+  expect(await http.get("bindings/%2F/e/void/q/void")).toMatchObject([shown]);
+});
+
+it("definitions can be uploaded as a form", async () => {
+  const upload = async (field: string): Promise<number> => {
+    const body = new FormData();
+    body.set(field, new Blob([JSON.stringify({ queues: [{ name: "uploaded", vhost: "/" }] })]), "definitions.json");
+    const headers = { authorization: `Basic ${btoa("guest:guest")}` };
+    return (await fetch(`${http.url}/api/definitions`, { method: "POST", headers, body })).status;
+  };
+  expect([await upload("other"), await upload("file")]).toEqual([400, 204]);
+  expect(await http.get("queues/%2F/uploaded")).toMatchObject({ name: "uploaded" });
+});
+
+it("topology shows the limits of a policy", async () => {
+  await (await open()).assertQueue("limited", { maxLength: 5 });
+  const definition = { "max-length": 9, "max-length-bytes": 100, overflow: "reject-publish" };
+  await http.ask("PUT", "policies/%2F/limits", { pattern: "^limited$", definition });
+  const { out } = await start(["topology"], { NATS_URL: nats.url }).end;
+  expect(out).toMatch(/limited .*x-max-length=5 x-max-length-bytes=100 x-overflow=reject-publish/);
+});
+
+it("a 405 lists the allowed methods", async () => {
+  expect((await http.ask("POST", "queues/%2F/any")).headers.get("allow")).toBe("GET, HEAD, PUT, DELETE");
+  expect((await fetch(http.url, { method: "POST" })).headers.get("allow")).toBe("GET, HEAD");
+});

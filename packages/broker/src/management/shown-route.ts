@@ -1,0 +1,13 @@
+import type { Published, Route, VirtualHost } from "../core/ports/virtual-host.ts";
+import { isRefusal } from "../refusals.ts";
+
+/** The route that consumers see of a message that is moved by the route `taken`. Its key stays even if its exchange is gone. */
+export function shownRoute(
+  virtualHost: VirtualHost,
+  { exchange, routingKey }: Pick<Published, "exchange" | "routingKey">,
+  taken: Route,
+): Route {
+  const own = virtualHost.route(exchange, routingKey);
+  const shown = isRefusal(own) ? virtualHost.route("", routingKey) : own;
+  return isRefusal(shown) ? taken : shown;
+}
