@@ -21,6 +21,7 @@ import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_MEMORY } from "./own/idle-memory.ts";
 import { IDLE_QUEUES } from "./own/idle-queues.ts";
+import { IMAGE_START } from "./own/image-start.ts";
 import { OVERLOAD } from "./own/overload.ts";
 import { OWNER_ROWS } from "./own/owner.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
@@ -92,6 +93,7 @@ const OWN: readonly OwnRow[] = [
   SERVICE_BUS,
   SERVICE_BUS_DUE,
   SERVICE_BUS_RESET,
+  IMAGE_START,
   ...SERVICE_BUS_LENGTHS,
   BOTH_PROTOCOLS,
   UNUSED_PROFILE,

@@ -13,8 +13,9 @@ RUN npm install --global "$(node -p 'require("./package.json").packageManager')"
 FROM node:24-bookworm-slim
 COPY --from=nats /nats-server /usr/local/bin/nats-server
 COPY --from=build /opt/amqp /opt/amqp
-RUN install --directory --owner=node --group=node /data
-# The ports are open to other containers. Set AMQP_AUTH, or AMQP_ALLOW_ANONYMOUS=1 where only trusted ones reach them.
+# A new volume gets the owner of its folder in the image. The gateway also uses a volume that was meant for RabbitMQ.
+RUN install --directory --owner=node --group=node /data /var/lib/rabbitmq /var/lib/rabbitmq/mnesia
+# The ports are open to other containers. docs/users/testing.md says which settings admit whom.
 ENV NODE_ENV=production AMQP_HOST=0.0.0.0 AMQP_OPS_HOST=0.0.0.0 AMQP_OPS_PORT=15692 AMQP_DATA_DIR=/data
 # For rabbitmqctl. /dev/shm is writable even where the root file system is not.
 ENV AMQP_CONTROL_SOCKET=/dev/shm/amqp-control.sock

@@ -1,6 +1,6 @@
 /** RabbitMQ's variables and rabbitmq.conf as settings. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { delimiter, join, resolve, sep } from "node:path";
+import { join, resolve, sep } from "node:path";
 import { expect, it } from "vitest";
 import { gatherSettings } from "../src/config/gather.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
@@ -71,7 +71,6 @@ it("refuses a broken file, and keeps the login on an external NATS", () => {
   expect(config([], environment("default_user = a", { NATS_URL: "nats://a" })).auth.kind).toBe("users");
 });
 
-const DEFAULTS = join(import.meta.dirname, "../../../deploy/docker/rabbitmq-defaults.conf");
 const TLS = "listeners.ssl.default = 5671\nssl_options.certfile = /c.pem\nssl_options.keyfile = /k.pem\n";
 const CLIENTS = `${TLS}ssl_options.verify = verify_peer\nssl_options.cacertfile = /ca.pem\n`;
 const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nmanagement.ssl.keyfile = /m.key\n";
@@ -79,7 +78,7 @@ const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nma
 /** With the variables and the defaults of the image. */
 function inImage(conf: string, more: Env = {}): Env {
   const env = environment(conf, { AMQP_HOST: "0.0.0.0", AMQP_OPS_HOST: "0.0.0.0", ...more });
-  return { ...env, RABBITMQ_CONFIG_FILE: `${DEFAULTS}${delimiter}${env.RABBITMQ_CONFIG_FILE}` };
+  return { ...env, AMQP_IMAGE_DEFAULTS: "1", ETC_RABBITMQ: join(import.meta.dirname, "absent") };
 }
 
 it.each<[string, object]>([

@@ -36,7 +36,7 @@ it.each([
   [users({ tag: "x" }), "unknown key tag"],
   [users({ permissions: { "/": { read: "^a-.*" } } }), "read pattern '^a-.*'"],
   [["--auth", "keys"], "AMQP_SERVICEBUS_KEYS"],
-  [[...LAN, "--servicebus"], "AMQP_ALLOW_ANONYMOUS"],
+  [[...LAN, "--servicebus"], "AMQP_SERVICEBUS_EMULATOR=1"],
   [[...LAN, ...KEYS, "--management-port", "0"], "AMQP_USER"],
 ])("%j is refused", (args, reason) => {
   expect(error(args)).toContain(reason);

@@ -43,6 +43,8 @@ export interface Gateway extends Ports {
   readonly embedded: boolean;
   /** The port for health checks and metrics; undefined if they are not served. */
   readonly opsPort: number | undefined;
+  /** At the start, clients had to log in as one of the stored users, also if the settings define none. */
+  readonly hasUsers?: boolean | undefined;
   /** How many processes serve the port. */
   readonly workers: number;
   /**
@@ -149,7 +151,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   if (config.defaultQueueType !== undefined) await steps.take(() => storeDefaultQueueType(config, broker));
   if (definitions !== undefined && !told.afterRollback)
     await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
-  const ports = await openPorts(config, broker, log, steps);
+  const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers: broker.users !== undefined };
   if (config.profile === "rabbitmq" && hasShovels) await startShovels(config, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");

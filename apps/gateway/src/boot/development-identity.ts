@@ -29,8 +29,10 @@ export function announceIdentity(
     ([name, value]) => `${name}=${/^[\w:/.-]+$/.test(value) ? value : JSON.stringify(value)}`,
   );
   const namespace = `${address}:${tlsPort}`;
+  // With a credential, the SDK for .NET ignores the namespace's port.
+  const dotNet = `sb://${namespace}${tlsPort === 5671 ? "" : ", also as CustomEndpointAddress"}`;
   log.info(
     { namespace },
-    `DefaultAzureCredential reaches the namespace ${namespace} (in .NET sb://${namespace}) with ${assignments.join(" ")}`,
+    `DefaultAzureCredential reaches the namespace ${namespace} (in .NET ${dotNet}) with ${assignments.join(" ")}`,
   );
 }

@@ -35,6 +35,8 @@ export interface Ports {
 export interface Served extends Ports {
   /** Resolves when the gateway can no longer serve although no stop was requested. */
   readonly lost: Promise<Error>;
+  /** Clients must log in as one of the stored users. */
+  readonly hasUsers?: boolean | undefined;
   /** For health checks and metrics. */
   readonly reporting: Reporting;
 }

@@ -48,7 +48,7 @@ async function run(log: Logger): Promise<number> {
     return 1;
   }
   log.info({ pid: process.pid }, `worker ${name} serves`);
-  await say({ kind: "serving" });
+  await say({ kind: "serving", hasUsers: gateway.hasUsers });
   const lost = gateway.lost.then((error) => {
     log.fatal(`this worker stopped serving: ${error.message}`);
     return 1;

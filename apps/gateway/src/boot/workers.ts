@@ -22,7 +22,7 @@ import type { Steps } from "./steps.ts";
 /** A worker's messages to its parent. */
 export type FromWorker =
   | { readonly kind: "ready" }
-  | { readonly kind: "serving" }
+  | { readonly kind: "serving"; readonly hasUsers: boolean | undefined }
   | { readonly kind: "report"; readonly id: number; readonly report: Report | undefined }
   | { readonly kind: "refused"; readonly text: string };
 
@@ -80,6 +80,7 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
     managementPort: management?.isTlsOnly ? undefined : management?.port,
     managementTlsPort: management?.tls?.port,
     reload,
+    hasUsers: first?.hasUsers,
     lost: new Promise(() => {}),
     reporting: { reports: (detail) => gather(workers, detail), isSeparate: true },
   };
@@ -100,6 +101,8 @@ async function gather(workers: readonly WorkerSupervisor[], detail: Detail): Ret
 
 /** Supervises one worker: its current process, and each replacement. */
 class WorkerSupervisor {
+  /** See {@link Served.hasUsers}. */
+  hasUsers: boolean | undefined;
   readonly name: string;
   #config: ConfigOnNats;
   readonly #log: Logger;
@@ -202,7 +205,10 @@ class WorkerSupervisor {
         if (message.kind === "ready") {
           worker.send({ kind: "serve", config: this.#config, name: this.name } satisfies ToWorker);
         } else if (message.kind === "report") this.#pendingReports.get(message.id)?.(message.report);
-        else resolve(message.kind === "serving" ? undefined : new BootError(message.text));
+        else if (message.kind === "serving") {
+          this.hasUsers = message.hasUsers;
+          resolve(undefined);
+        } else resolve(new BootError(message.text));
       });
       void exited.then((how) => resolve(new BootError(`worker ${this.name} ${how} before it served`)));
     });

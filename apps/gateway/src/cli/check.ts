@@ -6,6 +6,7 @@ import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
 import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
+import { withImageDefaults } from "../config/image/image.ts";
 import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
 import { read } from "../config/values.ts";
@@ -15,7 +16,8 @@ import { printJson, render } from "./output.ts";
 import { type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
-export async function check(place: Place, given: Gathered, machine: Machine, isJson: boolean): Promise<boolean> {
+export async function check(place: Place, own: Gathered, machine: Machine, isJson: boolean): Promise<boolean> {
+  const { given } = withImageDefaults(own, machine.env);
   const [replicas, maxBytes] = [read(given, "streamReplicas"), read(given, "streamMaxBytes")];
   const wanted = {
     replicas,
@@ -47,7 +49,7 @@ export async function check(place: Place, given: Gathered, machine: Machine, isJ
     }
   }
   try {
-    await noteRisks(readConfig(given, machine), (state, what, text) => findings.push({ state, what, text }));
+    await noteRisks(readConfig(own, machine), (state, what, text) => findings.push({ state, what, text }));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     // Only a warning: the command may run with other settings than the gateways have.

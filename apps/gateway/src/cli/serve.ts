@@ -50,9 +50,10 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
     else log.fatal({ err: error }, "a bug: the gateway does not start");
     return 1;
   }
-  // Testcontainers waits for these words.
-  if (config.profile === "rabbitmq") log.info("Server startup complete; the RabbitMQ profile is on");
-  if (config.serviceBus !== undefined) log.info("Emulator Service is Successfully Up!");
+  // Testcontainers waits for these words, so the image logs them at every level.
+  const readiness = config.isImage ? log.child({}, { level: "info" }) : log;
+  if (config.profile === "rabbitmq") readiness.info("Server startup complete; the RabbitMQ profile is on");
+  if (config.serviceBus !== undefined) readiness.info("Emulator Service is Successfully Up!");
   announce(gateway, log);
   onReady?.(gateway);
   const lost = gateway.lost.then((error) => {

@@ -22,6 +22,7 @@ import { readNats } from "../config/auth/auth-config.ts";
 import type { LogLevel } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings, unknownVariables } from "../config/gather.ts";
+import { withRabbitMqVolume } from "../config/image/volume.ts";
 import type { NamedFile } from "../config/named-file.ts";
 import { type NatsConfig, readNatsConfig } from "../config/nats-config.ts";
 import { nearest } from "../config/nearest.ts";
@@ -100,7 +101,7 @@ export function readPlace(command: Command, machine: Machine): Place {
 
 function locate(command: Command, machine: Machine): Place {
   for (const warning of unknownVariables(machine.env)) warn(warning);
-  const gathered = gatherSettings(settingFlags(command), machine.env);
+  const gathered = withRabbitMqVolume(gatherSettings(settingFlags(command), machine.env));
   const [stream, bucket] = [read(gathered, "stream"), read(gathered, "bucket")];
   // A gateway's start and stop messages would be noise in a command's output.
   const logLevel = gathered.logLevel?.isDefault ? "warn" : read(gathered, "logLevel");

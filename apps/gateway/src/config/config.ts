@@ -9,6 +9,7 @@ import { readLoopbackUsers } from "./auth/loopback.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, unknownVariables } from "./gather.ts";
+import { withImageDefaults } from "./image/image.ts";
 import { readLimits } from "./limits.ts";
 import {
   type OpsConfig,
@@ -110,6 +111,8 @@ export interface Config {
   /** Bytes of unconfirmed publishes above which the gateway stops reading from publishers. */
   readonly unconfirmed: number;
   readonly logLevel: LogLevel;
+  /** The gateway runs in its container image. */
+  readonly isImage?: boolean;
   /** Lines to log as warnings before anything is served. */
   readonly warnings: readonly string[];
 }
@@ -126,16 +129,21 @@ export interface ConfigOnNats extends Config {
   };
 }
 
-/** Adds the settings that follow from the data folder, from other settings, and from those of RabbitMQ and the emulator. @throws BadSetting */
-export function resolveSettings(gathered: Gathered, machine: Machine): { given: Gathered; warnings: string[] } {
-  const rabbitMq = withRabbitMqSettings(withRememberedProfile(gathered, machine), machine.env);
+/** Adds the settings that follow from the data folder, the image, other settings, and those of RabbitMQ and the emulator. @throws BadSetting */
+export function resolveSettings(
+  gathered: Gathered,
+  machine: Machine,
+  isDev: boolean = false,
+): { given: Gathered; warnings: string[] } {
+  const image = withImageDefaults(gathered, machine.env, isDev);
+  const rabbitMq = withRabbitMqSettings(withRememberedProfile(image.given, machine), image.env, image.replacesRabbitMq);
   const { given, warnings } = withEmulatorSettings(withDevelopmentIdentity(rabbitMq.given), machine.env);
-  return { given, warnings: [...unknownVariables(machine.env), ...rabbitMq.warnings, ...warnings] };
+  return { given, warnings: [...unknownVariables(machine.env), ...image.warnings, ...rabbitMq.warnings, ...warnings] };
 }
 
 /** @throws BadSetting */
-export function readConfig(gathered: Gathered, machine: Machine): Config {
-  const { given, warnings: settingWarnings } = resolveSettings(gathered, machine);
+export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean = false): Config {
+  const { given, warnings: settingWarnings } = resolveSettings(gathered, machine, isDev);
   const nats = readNatsConfig(given, machine);
   const auth = readAuth(given);
   const { streamReplicas: replicas } = given;
@@ -185,6 +193,7 @@ export function readConfig(gathered: Gathered, machine: Machine): Config {
     limits: readLimits(given),
     unconfirmed: read(given, "maxUnconfirmed"),
     logLevel: read(given, "logLevel"),
+    ...(read(given, "imageDefaults") && { isImage: true }),
     warnings: [...settingWarnings, ...warnings, ...syncWarnings],
   };
 }

@@ -4,6 +4,7 @@ import { userWarnings } from "./auth/users.ts";
 import type { Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
 import type { ManagementConfig } from "./management.ts";
+import { DEV } from "./presets.ts";
 import { hasServiceBus } from "./servicebus/service-bus-config.ts";
 import type { TlsConfig } from "./tls-config.ts";
 import { bad, isLoopback, list, quoted, read, required } from "./values.ts";
@@ -74,14 +75,19 @@ function exposed(given: Gathered, address: Given, auth: AuthConfig): readonly st
   const isAllowed = read(given, "allowAnonymous");
   if (isLoopback(host) || auth.kind !== "none") return [];
   if (!isAllowed) {
-    throw bad(address, `would serve ${host} to anybody, without authentication`, {
-      instead:
-        "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it",
-    });
+    throw bad(address, `would serve ${host} to anybody, without authentication`, { instead: remedy(given, address) });
   }
   return [
     `${host} is served without authentication (AMQP_ALLOW_ANONYMOUS): every client that reaches it may do everything`,
   ];
+}
+
+function remedy(given: Gathered, address: Given): string {
+  if (address === given.host && hasServiceBus(given) && given.serviceBus?.from !== DEV)
+    return "for tests set AMQP_SERVICEBUS_EMULATOR=1, and otherwise AMQP_SERVICEBUS_KEYS or AMQP_USER";
+  if (address === given.host && read(given, "imageDefaults") && given.allowAnonymous?.isDefault)
+    return "for tests run the command dev, and otherwise set AMQP_USER, or AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it";
+  return "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it";
 }
 
 /** The port without TLS; `none` where there is to be none. @throws BadSetting */

@@ -11,13 +11,16 @@ import type { SettingName } from "./settings.ts";
 /** This empty file marks a data folder whose last gateway had the RabbitMQ profile. */
 const PROFILE_FILE = "rabbitmq.profile";
 
+/** The origin of the defaults of `dev`. */
+export const DEV = "dev";
+
 /** Turns on every protocol and the management page, unless the user's settings rule one out. */
 export function withDevDefaults(given: Gathered, { platform, env }: Machine): Gathered {
   // These log the variables that clients need.
   const logsInstructions = isChosen(given.tlsDevelopment ?? given.serviceBusDevelopmentIdentity);
   // Only `dev` reads this variable: a deployment may share it with its clients, for which it names a proxy's or the TLS port.
   const port = isSet("AMQP_PORT", env.AMQP_PORT) ? { port: env.AMQP_PORT } : {};
-  return withDefaults(withDefaults(given, "AMQP_PORT", port), "dev", {
+  return withDefaults(withDefaults(given, "AMQP_PORT", port), DEV, {
     managementPort: "15672",
     ...(!hasStrictNames(given) && { profile: "rabbitmq" }),
     ...(!hasTenants(given.auth?.text) && { serviceBus: "1" }),
@@ -47,12 +50,12 @@ export function rememberProfile(dataDir: string, profile: Profile | undefined): 
   else rmSync(file, { force: true });
 }
 
-function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered {
+export function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered {
   const open = Object.entries(defaults).filter(([name]) => !isChosen(given[name as SettingName]));
   return { ...given, ...Object.fromEntries(open.map(([name, text]) => [name, { text, from }])) };
 }
 
-function isChosen(setting: Given | undefined): boolean {
+export function isChosen(setting: Given | undefined): boolean {
   return setting !== undefined && setting.isDefault !== true;
 }
 

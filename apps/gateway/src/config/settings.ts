@@ -85,6 +85,13 @@ export const SETTINGS = {
       about:
         "address to listen on (localhost is 127.0.0.1 and ::1); any but a loopback address requires AMQP_USER, AMQP_SERVICEBUS_KEYS, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
     },
+    imageDefaults: {
+      env: "AMQP_IMAGE_DEFAULTS",
+      flag: "--image-defaults",
+      type: SWITCH,
+      about:
+        "1 follows the variables and mounts of RabbitMQ's image and the Service Bus emulator; the image's entry point sets it",
+    },
     workers: {
       env: "AMQP_WORKERS",
       flag: "--workers",
@@ -361,7 +368,7 @@ export const SETTINGS = {
       flag: "--servicebus-emulator",
       type: SWITCH,
       about:
-        "1 serves Service Bus to every address with the emulator's key and default entities, unless a login is set",
+        "1 serves Service Bus to every address as the emulator does, with any key and its default entities, unless a login is set",
     },
     serviceBusDevelopmentIdentity: {
       env: "AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY",

@@ -2,9 +2,11 @@
  * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. They are
  * in the gateway because the packages serve no HTTP (HIP §7).
  */
+import { readFile } from "node:fs/promises";
 import { DEFAULT_LIMITS, type RunningBroker } from "@amqp/broker";
 import type { SharedProtocol } from "@amqp/broker/internal";
 import type { Config } from "../config/config.ts";
+import { CA_PATH } from "../tls/development-ca.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { AdministrationApi } from "./servicebus/administration.ts";
 import { Health } from "./servicebus/health.ts";
@@ -15,7 +17,7 @@ import { webSockets } from "./websocket.ts";
 /** The protocols that share the ports with AMQP. */
 export function otherProtocols(
   { origins }: NonNullable<Config["webSocket"]>,
-  { limits }: Config,
+  { limits, tls }: Config,
   broker: RunningBroker,
   identity?: ManagedIdentity,
 ): readonly SharedProtocol[] {
@@ -29,8 +31,11 @@ export function otherProtocols(
     new HttpProtocol({
       answer: async (request, response, client) => {
         const route = toRestRoute(request);
-        // A queue may also be named "health", but a request for a queue carries a token.
-        if (request.url === "/health" && request.headers.authorization === undefined) await health.answer(response);
+        // A queue may have one of these names too, but a request for a queue carries a token.
+        const publicPath = request.headers.authorization === undefined ? request.url : undefined;
+        if (publicPath === "/health") await health.answer(response);
+        else if (publicPath === CA_PATH && tls?.development !== undefined)
+          response.setHeader("Content-Type", "application/x-pem-file").end(await readFile(tls.development.ca));
         else if (identity?.isAsked(request) === true) identity.answer(request, response);
         else if (route !== undefined) await answerRest(serviceBus, route, request, response, client);
         else await administration.answer(request, response, client);

@@ -19,6 +19,9 @@ import { makeFolder } from "../make-folder.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { writeOnce } from "../write-once.ts";
 
+/** Where the Service Bus ports serve ca.pem over HTTP. */
+export const CA_PATH = "/ca.pem";
+
 const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_DAYS = 3650;
 /** Apple's systems reject certificates with a longer validity. */

@@ -43,8 +43,10 @@ import {
   authorizePassword,
   authorize as authorizeSigned,
   EMULATOR_KEYS,
+  INVALID_SIGNATURE,
   isEmulatorKey,
   type SharedAccessKey,
+  UNCHECKED_EMULATOR_KEYS,
 } from "./auth/sas.ts";
 import { namespaceOf } from "./descriptions/addresses.ts";
 import type { EntityKind } from "./descriptions/description.ts";
@@ -62,6 +64,7 @@ export interface ServiceBusOptions extends StoreOptions {
   /** The keys by which clients sign their tokens; undefined: the emulator's, as far as `emulatorKey` allows. */
   readonly keys: readonly SharedAccessKey[] | undefined;
   readonly emulatorKey?: "local" | "remote" | "always" | undefined;
+  readonly acceptsAnyKey?: boolean | undefined;
   /** The exchanges that topics may read. By default all without logins, and none with them. */
   readonly exchanges?: readonly string[] | "*" | undefined;
   /** The broker's other clients have to log in. */
@@ -79,6 +82,8 @@ const NO_IDENTITIES =
   "tokens of Microsoft Entra are not taken here: connect with a key, or set AMQP_JWT_JWKS, AMQP_JWT_ISSUER and AMQP_JWT_AUDIENCE";
 const NO_KEYS =
   "clients must log in, so the Service Bus emulator's well-known key is refused: set AMQP_SERVICEBUS_KEYS, or AMQP_SERVICEBUS_EMULATOR_KEY=always";
+const LOCAL_KEY = "only the gateway's machine may use the emulator's key: set AMQP_SERVICEBUS_EMULATOR_KEY=remote";
+const WELL_KNOWN_KEY = "the emulator's key is SAS_KEY_VALUE";
 
 export class ServiceBus implements Nodes {
   /** .NET's clients know no other. */
@@ -100,7 +105,8 @@ export class ServiceBus implements Nodes {
   static async open(options: ServiceBusOptions): Promise<ServiceBus> {
     const { emulatorKey = "local", hasLogins, log, exchanges: granted = hasLogins ? [] : "*" } = options;
     const isEverywhere = emulatorKey === "always" || (emulatorKey === "remote" && !hasLogins);
-    const keys = options.keys ?? (isEverywhere ? EMULATOR_KEYS : hasLogins ? [] : undefined);
+    const emulatorKeys = options.acceptsAnyKey === true && !hasLogins ? UNCHECKED_EMULATOR_KEYS : EMULATOR_KEYS;
+    const keys = options.keys ?? (isEverywhere ? emulatorKeys : hasLogins ? [] : undefined);
     const entityKeys = new EntityKeys();
     const first = await EntityStream.open({ ...options, entityKeys });
     const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys });
@@ -117,7 +123,7 @@ export class ServiceBus implements Nodes {
         log.warn({}, "the emulator's well-known key is accepted from everywhere: whoever reaches the port may use it");
       }
       if (options.keys === undefined && keys?.length === 0) log.warn({}, NO_KEYS);
-      const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? EMULATOR_KEYS : []);
+      const keysFor = (remote: string): readonly SharedAccessKey[] => keys ?? (isLocal(remote) ? emulatorKeys : []);
       const isOpenTo = (remote: string): boolean => keysFor(remote).some(isEmulatorKey);
       const exists = (path: string): boolean => {
         const own = streams.of(namespaceOf(path)).entities;
@@ -130,6 +136,8 @@ export class ServiceBus implements Nodes {
           entityKeys: entityKeys.of(path),
           exists,
         });
+        if (authorization === INVALID_SIGNATURE && options.keys === undefined)
+          return `${authorization}; ${isOpenTo(remote) ? WELL_KNOWN_KEY : hasLogins ? NO_KEYS : LOCAL_KEY}`;
         if (typeof authorization !== "string") await open(authorization.namespace);
         return authorization;
       };

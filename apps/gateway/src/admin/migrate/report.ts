@@ -2,6 +2,7 @@
 import type { User } from "@amqp/broker";
 import { permissionIn } from "@amqp/broker/internal";
 import { isObject } from "../../config/named-file.ts";
+import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
 import { SHOVEL } from "../../shovels/store.ts";
 import { parseUri } from "../../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
@@ -16,9 +17,6 @@ export interface Finding {
 /** RabbitMQ's default for `loopback_users`. Its API does not show that setting. */
 export const LOCAL_USER = "guest";
 
-/** Plugins whose function is here, or is not needed here. */
-const COVERED_PLUGINS =
-  /^rabbitmq_(management(_agent)?|web_dispatch|prometheus|amqp1_0|shovel(_\w+)?|consistent_hash_exchange|delayed_message_exchange|peer_discovery_\w+)$/;
 const PLUGIN_ADVICE: readonly (readonly [RegExp, string])[] = [
   [/federation/, "federation is not available: use shovels"],
   [/mqtt/, "MQTT is not available"],
@@ -100,7 +98,7 @@ export function findingsIn(
   const add = (kind: Finding["kind"], text: string): unknown => findings.push({ kind, text });
   if (plugins.length === 0)
     add("unavailable", "RabbitMQ reports no plugins while its statistics are off: check them yourself");
-  for (const plugin of plugins.filter((name) => !COVERED_PLUGINS.test(name)))
+  for (const plugin of plugins.filter((name) => !isBuiltInPlugin(name)))
     add(
       "unavailable",
       `plugin ${plugin}: ${PLUGIN_ADVICE.find(([names]) => names.test(plugin))?.[1] ?? "it is not available"}`,

@@ -21,6 +21,7 @@ export const OPTIONS = {
   ...{ description: TEXT, tags: TEXT, "default-queue-type": TEXT, "pre-hashed-password": FLAG },
   ...{ priority: TEXT, "apply-to": TEXT, user: TEXT, global: FLAG, format: TEXT, pid: { ...TEXT, short: "P" } },
   ...{ "if-empty": { ...FLAG, short: "e" }, "if-unused": { ...FLAG, short: "u" } },
+  ...{ offline: FLAG, online: FLAG },
 } as const;
 
 export type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"] & { readonly vhost: string };

@@ -1,4 +1,4 @@
-/** The program behind the image's `rabbitmqctl` and `rabbitmq-diagnostics`. It loads no broker code, so that it starts quickly. */
+/** The program behind the image's `rabbitmqctl`, `rabbitmq-diagnostics` and `rabbitmq-plugins`. It loads no broker code, to start quickly. */
 import { parseArgs } from "node:util";
 import { print, printError } from "../output.ts";
 import { CommandError, EXIT } from "./api.ts";
@@ -6,8 +6,9 @@ import { CHANGES } from "./changes.ts";
 import { CHECKS } from "./checks.ts";
 import { COMMON_OPTIONS, type Command, OPTIONS, type Options } from "./command.ts";
 import { LISTS } from "./lists.ts";
+import { PLUGINS } from "./plugins.ts";
 
-const COMMANDS: readonly Command[] = [...CHANGES, ...LISTS, ...CHECKS];
+const COMMANDS: readonly Command[] = [...CHANGES, ...LISTS, ...CHECKS, ...PLUGINS];
 const VALUES = [
   ["timeout", /^\d{1,6}$/, "a number of seconds"],
   ["priority", /^-?\d+$/, "a whole number"],

@@ -123,7 +123,15 @@ function toListener(value: Given): Listener {
   return { port: { ...value, text: port }, address: address === undefined ? undefined : { ...value, text: address } };
 }
 
-/** Whether the value is from deploy/docker/rabbitmq-defaults.conf. */
+/** The keys that RabbitMQ's image sets. Mounted files, variables and the gateway's own settings override them. */
+export const IMAGE_DEFAULTS: ReadonlyMap<string, Given> = new Map(
+  Object.entries({
+    "loopback_users.guest": "false",
+    "management.tcp.ip": "0.0.0.0",
+    "management.tcp.port": "15672",
+  }).map(([key, text]) => [key, { text, from: `${key} in the image's defaults` }]),
+);
+
 export function isImageDefault(value: Given | undefined): boolean {
-  return /[\\/]rabbitmq-defaults\.conf:\d+$/.test(value?.from ?? "");
+  return [...IMAGE_DEFAULTS.values()].some(({ from }) => from === value?.from);
 }

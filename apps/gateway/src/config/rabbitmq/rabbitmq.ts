@@ -10,7 +10,7 @@ import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { bad, parseAs } from "../values.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
-import { applyListeners } from "./listeners.ts";
+import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
 import { checkRestrictions, restrictAnonymous, unenforced } from "./restrictions.ts";
 
@@ -27,7 +27,7 @@ const FILE_VARIABLES = ["RABBITMQ_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"];
 const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
 const SUPPORTED: readonly string[] = [...Object.keys(VARIABLES), ...FILE_VARIABLES, ERLANG_ARGUMENTS];
 const LOAD_DEFINITIONS = /-rabbit(?:mq_management)?\s+load_definitions\s+['"\\]*([^'"\\\s]+)['"\\]*/;
-/** deploy/docker/entrypoint.sh looks for the same terms in Erlang's configuration files. */
+/** config/image/rabbitmq.ts looks for the same terms in Erlang's configuration files. */
 const RESTRICTING_TERMS =
   /\b(auth_backends|auth_mechanisms|default_user|default_pass|default_permissions|default_user_tags|tcp_listeners|ssl_listeners)\b/;
 
@@ -47,13 +47,17 @@ const LIMITS: Readonly<Record<string, readonly [SettingName, (value: number) => 
 };
 
 /** @throws BadSetting */
-export function withRabbitMqSettings(own: Gathered, env: Machine["env"]): { given: Gathered; warnings: string[] } {
+export function withRabbitMqSettings(
+  own: Gathered,
+  env: Machine["env"],
+  hasImageDefaults: boolean = false,
+): { given: Gathered; warnings: string[] } {
   if (own.profile?.text !== "rabbitmq") {
     const ignored = SUPPORTED.filter((name) => env[name]);
     return { given: own, warnings: ignored.map((name) => `${name} is ignored without AMQP_PROFILE=rabbitmq`) };
   }
   const warnings: string[] = [];
-  const conf = collect(env, warnings);
+  const conf = collect(env, warnings, hasImageDefaults);
   const given = { ...own };
   for (const key of DEFINITIONS_KEYS) {
     const file = take(conf, key);
@@ -91,8 +95,8 @@ function toNumber(value: Given): number {
   return value.text === "infinity" ? most : parseAs(integer(0, most), value);
 }
 
-function collect(env: Machine["env"], warnings: string[]): Conf {
-  const conf: Conf = new Map();
+function collect(env: Machine["env"], warnings: string[], hasImageDefaults: boolean): Conf {
+  const conf: Conf = new Map(hasImageDefaults ? IMAGE_DEFAULTS : []);
   for (const from of FILE_VARIABLES) {
     const paths = (env[from] ?? "").split(delimiter).filter((path) => path !== "");
     for (const [key, { isFinal, ...value }] of paths.flatMap((text) => readRabbitMqConf({ text, from })))

@@ -21,6 +21,8 @@ export interface ServiceBusConfig {
   readonly keysFile: NamedFile | undefined;
   /** Who may use the emulator's key. If absent, this machine while nobody has to log in. */
   readonly emulatorKey?: "remote" | "always";
+  /** As in Microsoft's emulator, any key under the emulator's key name counts as the emulator's key. */
+  readonly acceptsAnyKey?: boolean;
   /** The exchanges that topics may read. If absent, all without logins, and none with them. */
   readonly exchanges?: readonly string[] | "*";
   /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
@@ -32,6 +34,11 @@ export interface ServiceBusConfig {
 const STANDARD_TIER_MESSAGE_BYTES = 262_144;
 /** An object with a key, possibly after a comment. No path looks like that. */
 const JSON_TEXT = /^\s*(\{|\/[/*][^{]*\{)[^"]*"/;
+
+/** Whether AMQP_SERVICEBUS_CONFIG holds the text of Config.json, not its path. */
+export function isJsonText({ text }: Given): boolean {
+  return JSON_TEXT.test(text);
+}
 
 /** @throws BadSetting */
 export function hasServiceBus({ serviceBus, serviceBusConfig }: Gathered): boolean {
@@ -74,7 +81,7 @@ export function readServiceBusFiles(
     throw bad(tier, `cannot be ${quoted(tier)}`, { instead: "use standard, or unset it for the limit of NATS" });
   }
   const hasTokens = [given.jwtJwks, given.jwtIssuer, given.jwtAudience].some((setting) => setting !== undefined);
-  const isText = entities !== undefined && JSON_TEXT.test(entities.text);
+  const isText = entities !== undefined && isJsonText(entities);
   return {
     entitiesFile: entities && !isText ? toFile(entities) : undefined,
     ...(isText && { entitiesText: entities }),
@@ -82,6 +89,7 @@ export function readServiceBusFiles(
     ...(tier && { tier: "standard", messageSize: STANDARD_TIER_MESSAGE_BYTES }),
     keysFile: keys && toFile(keys),
     ...readEmulatorKey(given, keys),
+    ...(given.serviceBusEmulator && { acceptsAnyKey: true }),
     ...(exchanges && { exchanges: exchanges.text === "*" ? "*" : list(exchanges) }),
     tokens: hasTokens ? readTokens(given, "accepting tokens for Service Bus") : undefined,
     adminPort: read(given, "serviceBusAdminPort"),

@@ -25,7 +25,7 @@ const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] }
 
 const IDENTITY = 'write { "<object id>": { "rights": ["Listen", "Send"] } } into its file, or unset AMQP_JWT_JWKS';
 
-export interface ServiceBusFiles extends Pick<ServiceBusConfig, "emulatorKey" | "exchanges"> {
+export interface ServiceBusFiles extends Pick<ServiceBusConfig, "emulatorKey" | "acceptsAnyKey" | "exchanges"> {
   readonly entities?: EntityFile;
   readonly keys?: readonly SharedAccessKey[];
   readonly tokens?: ServiceBusTokens;
@@ -35,7 +35,7 @@ type Entry = SharedAccessKey | Identity;
 
 /** @throws BootError */
 export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceBusFiles> {
-  const { entitiesFile, entitiesText, keysFile, tokens, emulatorKey, exchanges } = config;
+  const { entitiesFile, entitiesText, keysFile, tokens, emulatorKey, acceptsAnyKey, exchanges } = config;
   const entities =
     entitiesFile === undefined
       ? entitiesText && parseEntities(entitiesText.text, entitiesText.from, "correct its value")
@@ -52,6 +52,7 @@ export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceB
   }
   return {
     ...(emulatorKey && { emulatorKey }),
+    ...(acceptsAnyKey && { acceptsAnyKey }),
     ...(exchanges && { exchanges }),
     ...(entities !== undefined && { entities }),
     ...(entries !== undefined && { keys: entries.filter((entry) => "key" in entry) }),

@@ -23,6 +23,12 @@ const EMULATOR_KEY: SharedAccessKey = {
 
 export const EMULATOR_KEYS: readonly SharedAccessKey[] = [EMULATOR_KEY, { ...EMULATOR_KEY, name: "*" }];
 
+/** Microsoft's emulator does not check the key. The other names still do, because they could be an entity's key or a user's name. */
+const UNCHECKED_KEY: SharedAccessKey = { ...EMULATOR_KEY };
+export const UNCHECKED_EMULATOR_KEYS: readonly SharedAccessKey[] = [UNCHECKED_KEY, ...EMULATOR_KEYS];
+
+export const INVALID_SIGNATURE = "InvalidSignature: no such key, or it did not sign this token";
+
 export function isEmulatorKey({ key }: SharedAccessKey): boolean {
   return key === EMULATOR_KEY.key;
 }
@@ -78,9 +84,9 @@ export function authorize(
   const hasSigned = ({ key }: SharedAccessKey): boolean => isSigned(sr, se, decode(sig), key);
   const isShared = shared !== undefined && hasSigned(shared);
   const entityKey = isShared ? undefined : entityKeys.find((each) => each.name === keyName && hasSigned(each));
-  const key = isShared ? shared : entityKey;
+  const key = isShared ? shared : (entityKey ?? (shared === UNCHECKED_KEY ? shared : undefined));
   // One answer for both cases, so that key names cannot be discovered by guessing.
-  if (key === undefined) return "InvalidSignature: no such key, or it did not sign this token";
+  if (key === undefined) return INVALID_SIGNATURE;
   const expiresAt = Number(se) * 1_000;
   if (!(expiresAt > now)) {
     return `ExpiredToken: The token is expired. Expiration time: '${new Date(expiresAt).toUTCString()}'. Check the client's clock`;
@@ -129,7 +135,7 @@ export function authorizePassword(
   const matches = ({ key }: SharedAccessKey): boolean => given.some((each) => timingSafeEqual(digest(key), each));
   const common = { holder: user, scope: "", expiresAt: Number.POSITIVE_INFINITY };
   const shared = findKey(keys, user);
-  if (shared !== undefined && matches(shared))
+  if (shared !== undefined && (shared === UNCHECKED_KEY || matches(shared)))
     return [{ ...common, rights: shared.rights, namespace: namespaceOfKey(shared, user) }];
   const own = entityKeys.filter((each) => each.name === user && matches(each));
   return own

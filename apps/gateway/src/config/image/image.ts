@@ -1,0 +1,143 @@
+/**
+ * Decides what a start of the container image means. The first of these that is present says who may connect:
+ *
+ *   1. the gateway's own settings: a login, keys, AMQP_ALLOW_ANONYMOUS or a loopback address
+ *   2. the emulator's variables (only Service Bus is open), or its mounted Config.json (everything is open)
+ *   3. RabbitMQ's variables or mounted files (its default user)
+ *   4. `dev`, or the text of Config.json in a variable (everything is open)
+ *
+ * Without any of them, listeners.ts refuses the start.
+ */
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import type { Machine } from "../folders.ts";
+import { BadSetting, type Gathered, type Given } from "../gather.ts";
+import { DEV, isChosen, withDefaults } from "../presets.ts";
+import { isJsonText } from "../servicebus/service-bus-config.ts";
+import { isLoopback, read } from "../values.ts";
+import { findRabbitMqLogin, findRabbitMqSign, ignoredRabbitMqFiles, withRabbitMqFiles } from "./rabbitmq.ts";
+import { withRabbitMqVolume } from "./volume.ts";
+
+type Env = Machine["env"];
+
+export interface ImageStart {
+  readonly given: Gathered;
+  /** With the variables that name RabbitMQ's mounted files. */
+  readonly env: Env;
+  /** The defaults of RabbitMQ's image apply. */
+  readonly replacesRabbitMq: boolean;
+  readonly warnings: readonly string[];
+}
+
+const EMULATOR_CONFIG = "/ServiceBus_Emulator/ConfigFiles/Config.json";
+const EVERY_ADDRESS = "0.0.0.0";
+
+/** Changes nothing outside the image. @throws BadSetting */
+export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = false): ImageStart {
+  if (!read(own, "imageDefaults")) return { given: own, env, replacesRabbitMq: false, warnings: [] };
+  const warnings: string[] = [];
+  let given = withEmulatorSigns(withRabbitMqVolume(own, warnings), env, warnings);
+  const sign = findRabbitMqSign(env);
+  const rabbitMq = findRabbitMqCause(given, env, sign);
+  if (rabbitMq !== undefined) {
+    given = withDefaults(given, rabbitMq, { profile: "rabbitmq" });
+    env = withRabbitMqFiles(env, warnings);
+  } else {
+    warnings.push(...ignoredRabbitMqFiles(env));
+    if (sign === undefined) given = withOpenAccess(given, isDev);
+  }
+  if (read(given, "allowAnonymous"))
+    given = withDefaults(given, given.allowAnonymous?.from ?? "", { serviceBusEmulatorKey: "remote" });
+  if (publishesPage(given, env, isDev)) given = withDefaults(given, "the image", { managementHost: EVERY_ADDRESS });
+  // Most SDKs administer only over TLS. RabbitMQ's files may name a certificate.
+  if (isDev && sign === undefined && (given.tlsCert ?? given.tlsKey) === undefined)
+    given = withDefaults(given, DEV, { tlsDevelopment: "1" });
+  return { given, env, replacesRabbitMq: rabbitMq !== undefined, warnings };
+}
+
+/** Applies the emulator's variables and its mounted Config.json. @throws BadSetting */
+function withEmulatorSigns(own: Gathered, env: Env, warnings: string[]): Gathered {
+  const hasVariables = /^y$/i.test(env.ACCEPT_EULA ?? "") && Boolean(env.SQL_SERVER);
+  const given = hasVariables ? withDefaults(own, "ACCEPT_EULA", { serviceBusEmulator: "1" }) : own;
+  const { serviceBusConfig: named, serviceBusKeys: keys } = given;
+  const path = env.AMQP_SERVICEBUS_CONFIG ? undefined : findEmulatorConfig(env, warnings);
+  if (path === undefined) return given;
+  // As in earlier releases, only variables narrow what the mounted file opens.
+  const isEmulator = read(given, "serviceBusEmulator") && (hasVariables || Boolean(env.AMQP_SERVICEBUS_EMULATOR));
+  const isOpen = keys !== undefined && env.AMQP_SERVICEBUS_KEYS ? hasEmulatorKey(keys) : !isEmulator;
+  const from = "the mounted Config.json";
+  const serviceBusConfig = named?.from.startsWith("--") ? named : { text: path, from };
+  const defaults = { serviceBusEmulatorKey: "remote", ...(isOpen && { allowAnonymous: "1" }) };
+  return withDefaults({ ...given, serviceBusConfig }, from, defaults);
+}
+
+/** @throws BadSetting */
+function findEmulatorConfig(env: Env, warnings: string[]): string | undefined {
+  const path = env.EMULATOR_CONFIG || EMULATOR_CONFIG;
+  const folder = dirname(path);
+  try {
+    if (!existsSync(path)) {
+      const others = existsSync(folder) ? readdirSync(folder) : [];
+      if (others.length > 0) warnings.push(`${path} does not exist, and ${others.join(", ")} beside it is not read`);
+      return undefined;
+    }
+    if (!statSync(path).isDirectory()) return path;
+  } catch (error) {
+    warnings.push(`${folder} is not read: ${String(error)}`);
+    return undefined;
+  }
+  throw new BadSetting(`${path} is a folder: mount an existing file there, or copy Config.json into ${folder}/`);
+}
+
+function hasEmulatorKey(keys: Given): boolean {
+  try {
+    return readFileSync(keys.text, "utf8").includes('"SAS_KEY_VALUE"');
+  } catch {
+    // The reader of the keys reports it.
+    return false;
+  }
+}
+
+/** The variable or file because of which the gateway takes the place of RabbitMQ's image. */
+function findRabbitMqCause(given: Gathered, env: Env, sign: string | undefined): string | undefined {
+  const { profile, names } = given;
+  const hasProfile = profile?.text === "rabbitmq";
+  if (hasProfile && env.AMQP_PROFILE === "rabbitmq") return profile.from;
+  if (!hasProfile && (isChosen(profile) || (isChosen(names) && names?.text === "strict"))) return undefined;
+  if (hasOwnLogins(given) || isLoopback(read(given, "host"))) return undefined;
+  if (!given.serviceBusKeys && !read(given, "allowAnonymous") && !read(given, "serviceBusEmulator")) return sign;
+  return hasProfile ? findRabbitMqLogin(env) : undefined;
+}
+
+function withOpenAccess(given: Gathered, isDev: boolean): Gathered {
+  if (hasOwnLogins(given) || given.serviceBusKeys || isLoopback(read(given, "host"))) return given;
+  if (isDev) return withDefaults(given, DEV, { allowAnonymous: "1" });
+  const { serviceBusConfig: entities } = given;
+  if (entities === undefined || !isJsonText(entities) || read(given, "serviceBusEmulator")) return given;
+  return withDefaults(given, entities.from, { allowAnonymous: "1" });
+}
+
+/**
+ * A published port does not reach the container's loopback, so the page is as open as the AMQP port. Outside `dev` this needs
+ * variables alone: flags, a settings file and a proxy's address keep the page on loopback.
+ */
+function publishesPage(given: Gathered, env: Env, isDev: boolean): boolean {
+  const { host, user, users, auth, allowAnonymous } = given;
+  const logins = [user, users, /^(users|jwt|nats)$/.test(auth?.text ?? "") ? auth : undefined];
+  const access = [...logins, read(given, "allowAnonymous") ? allowAnonymous : undefined].filter(isChosen);
+  if (host?.text !== EVERY_ADDRESS || given.managementUrl !== undefined || access.length === 0) return false;
+  if (isDev) return true;
+  const hasPort = Boolean(env.AMQP_MANAGEMENT_PORT || env.AMQP_MANAGEMENT_TLS_CERT);
+  const hasVariable = Boolean(env.AMQP_USER) || /^(1|true)$/.test(env.AMQP_ALLOW_ANONYMOUS ?? "");
+  const hasFlagsOnly = !hasVariable && access.every((each) => each?.from.startsWith("--"));
+  return hasPort && isVariable(host) && given.config === undefined && !hasFlagsOnly;
+}
+
+function hasOwnLogins({ user, users, auth }: Gathered): boolean {
+  const isLogin = user !== undefined && (user.text.includes(":") || !isVariable(user));
+  return isLogin || users !== undefined || auth?.text !== "none";
+}
+
+function isVariable(setting: Given | undefined): boolean {
+  return /^[A-Z_]+$/.test(setting?.from ?? "");
+}

@@ -1,0 +1,73 @@
+/** Finds the variables and the mounted files that were meant for RabbitMQ's image. */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
+import type { Machine } from "../folders.ts";
+import { BadSetting } from "../gather.ts";
+import { unreadable } from "../named-file.ts";
+
+type Env = Machine["env"];
+
+const LOGIN_VARIABLE = /^RABBITMQ_DEFAULT_(USER|PASS)(_FILE)?$/;
+/** Only a server reads these. Clients and Kubernetes set others, such as RABBITMQ_URL and RABBITMQ_PORT. */
+const SERVER_VARIABLE =
+  /^RABBITMQ_(DEFAULT_\w+|CONFIG_FILES?|NODENAME|NODE_PORT|ERLANG_COOKIE|SERVER_ADDITIONAL_ERL_ARGS)$/;
+/** Erlang terms and shell variables, which the gateway does not read. */
+const UNREAD_FILES = ["rabbitmq.config", "advanced.config", "rabbitmq-env.conf"];
+const RESTRICTING_TERMS =
+  /auth_backends|auth_mechanisms|default_(user|pass|permissions)|(tcp|ssl)_listeners|ssl_config|node_ip_address|config_file|loopback_users *, *\[ *<</i;
+
+const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
+const findVariable = (env: Env, names: RegExp): string | undefined =>
+  Object.keys(env).find((name) => names.test(name) && env[name]);
+
+export function findRabbitMqLogin(env: Env): string | undefined {
+  return findVariable(env, LOGIN_VARIABLE);
+}
+
+/** A variable or a file that only RabbitMQ's image would be given. */
+export function findRabbitMqSign(env: Env): string | undefined {
+  const files = ["rabbitmq.conf", "conf.d", "enabled_plugins", ...UNREAD_FILES].map((name) =>
+    join(folderOf(env), name),
+  );
+  return findVariable(env, SERVER_VARIABLE) ?? files.find((path) => existsSync(path));
+}
+
+export function ignoredRabbitMqFiles(env: Env): readonly string[] {
+  return existsSync(folderOf(env)) ? [`${folderOf(env)} is ignored without AMQP_PROFILE=rabbitmq`] : [];
+}
+
+/** Names the mounted files in RabbitMQ's variables. @throws BadSetting if a file that is not read restricts access */
+export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
+  const at = (name: string): string => join(folderOf(env), name);
+  for (const path of UNREAD_FILES.map(at).filter(isFile)) {
+    if (RESTRICTING_TERMS.test(withoutComments(path)))
+      throw new BadSetting(`${path} restricts access, and is not read: move those settings to rabbitmq.conf`);
+    warnings.push(`${path} is not supported and has no effect`);
+  }
+  const plugins = isFile(at("enabled_plugins")) ? withoutComments(at("enabled_plugins")).match(/\w+/g) : undefined;
+  for (const plugin of plugins?.filter((name) => !isBuiltInPlugin(name)) ?? [])
+    warnings.push(`the plugin ${plugin} in ${at("enabled_plugins")} is not available`);
+  // Docker mounts a missing file as a folder, and the start would fall back to guest:guest.
+  if (!env.RABBITMQ_CONFIG_FILE && existsSync(at("rabbitmq.conf")) && !isFile(at("rabbitmq.conf")))
+    throw new BadSetting(`${at("rabbitmq.conf")} is a folder: mount an existing file there`);
+  const mounted = (name: string): string | undefined => (existsSync(at(name)) ? at(name) : undefined);
+  return {
+    ...env,
+    RABBITMQ_CONFIG_FILE: env.RABBITMQ_CONFIG_FILE || mounted("rabbitmq.conf"),
+    RABBITMQ_CONFIG_FILES: env.RABBITMQ_CONFIG_FILES || mounted("conf.d"),
+  };
+}
+
+function isFile(path: string): boolean {
+  return existsSync(path) && statSync(path).isFile();
+}
+
+/** @throws BadSetting */
+function withoutComments(path: string): string {
+  try {
+    return readFileSync(path, "utf8").replace(/[%#].*/g, "");
+  } catch (error) {
+    throw new BadSetting(unreadable({ path, from: "RabbitMQ's configuration" }, error));
+  }
+}
