@@ -45,6 +45,7 @@ it("runs the scenario of all three protocols as the documented gateway user", as
   const env = { ...namespace.env, NATS_URL: nats.url, AMQP_SERVICEBUS_CONFIG: entityFile([]) };
   const gateway = await startGateway({ env });
   await runScenario({ port: gateway.port });
+  expect((await fetch(`http://127.0.0.1:${gateway.port}/$reset?namespace=run-1`, { method: "POST" })).status).toBe(200);
   expect(gateway.lines.filter(({ msg }) => /violation/i.test(msg))).toEqual([]);
 });
 

@@ -97,6 +97,18 @@ it("drains a backlog that fills the embedded server's disk, with default setting
   await fillRestartAndDrain(() => gateway({}, { dataDir }), "free disk space");
 });
 
+it("resets a namespace whose messages fill the embedded server's disk", async (context) => {
+  const { port } = await gateway({}, { dataDir: await smallDisk(context) });
+  const connection = connectionString(port, undefined, "run-1");
+  const admin = new ServiceBusAdministrationClient(connection);
+  await admin.createQueue("added");
+  const sender = connect(connection).createSender("jobs");
+  await fill(sender);
+  expect((await fetch(`http://127.0.0.1:${port}/$reset?namespace=run-1`, { method: "POST" })).status).toBe(200);
+  expect(await admin.queueExists("added")).toBe(false);
+  expect(await admin.getQueueRuntimeProperties("jobs")).toMatchObject({ totalMessageCount: 0 });
+});
+
 it("drains a backlog that fills the account, with default settings", async () => {
   const { url } = await server(account("max_file: 8MB"));
   await fillRestartAndDrain(() => gateway({ NATS_URL: url }), "max_file");

@@ -85,6 +85,19 @@ describe("an edited file", () => {
     expect(await admin(after, "run-1").getQueue("orders")).toMatchObject({ requiresSession: true });
   });
 
+  it("keeps what clients have changed in a namespace that the file has not been applied to", async () => {
+    const { url } = await startNats();
+    // Such a namespace has the records that earlier releases wrote.
+    const before = await bootGateway({
+      env: { NATS_URL: url, AMQP_SERVICEBUS: "1", AMQP_SERVICEBUS_ADMIN_PORT: "none" },
+    });
+    await admin(before, "tenant").createQueue("orders", { maxDeliveryCount: 2 });
+    await before.stop();
+    const after = await bootGateway({ env: { NATS_URL: url, ...config({ Queues: [ORDERS, { Name: "added" }] }) } });
+    expect(await queues(after, "tenant")).toEqual(["added", "orders"]);
+    expect(await admin(after, "tenant").getQueue("orders")).toMatchObject({ maxDeliveryCount: 2 });
+  });
+
   it("leaves no messages of a removed queue behind after a reset", async () => {
     const restart = await restarter();
     await send(await restart({ Queues: [ORDERS] }));

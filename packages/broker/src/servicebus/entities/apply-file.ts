@@ -107,7 +107,7 @@ export function toRecord(entity: EntityDescription, present: EntityRecord | unde
   };
 }
 
-function entryOf({ kind, properties, rules }: EntityDescription): FileEntry {
+export function entryOf({ kind, properties, rules }: EntityDescription): FileEntry {
   return { kind, properties, rules };
 }
 

@@ -8,6 +8,7 @@ import {
   applyFile,
   type Conflict,
   changesOf,
+  entryOf,
   findConflicts,
   type StoredCounts,
   shapeOf,
@@ -50,8 +51,8 @@ export class Namespaces {
       if (namespace === "") continue;
       const isMarked = unused.delete(this.#markerOf(namespace));
       try {
+        if (!isMarked) await this.#adopt(namespace);
         changes.push(...(await this.#apply(namespace, stored)));
-        if (!isMarked) await this.#mark(namespace);
       } catch (err) {
         log.warn({ err, namespace }, "the entity file could not be applied to a namespace: reset or clear it");
       }
@@ -85,6 +86,12 @@ export class Namespaces {
   /** Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the entity. */
   async reset(namespace: string): Promise<void> {
     const [records, store] = [this.#records, this.#store];
+    // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
+    const before = (await store.state()).lastSequence + 1;
+    const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
+    const tokens = [...new Set(subjects.map((subject) => tokenIn(store.root, subject)))];
+    const own = tokens.filter((token) => isTokenOf(namespace, token));
+    await Promise.all(own.map((token) => store.purge(`${store.root}.${token}.>`, before)));
     const wanted = new Map(this.#entitiesOf(namespace).map((entity) => [pathOf(entity.path), entity]));
     for (;;) {
       const ending = records.ending.filter(({ path }) => wanted.has(pathOf(path)));
@@ -99,15 +106,22 @@ export class Namespaces {
         changed.map(([, entity]) => toRecord(entity, undefined)),
         changed.map(([path]) => records.get(path)),
       );
-      if (refused.length === 0) break;
+      if (refused.length === 0) return;
       await records.follow(undefined);
     }
-    // By subject, because an entity that has left the file has messages but no record.
-    const before = (await store.state()).lastSequence + 1;
-    const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
-    const tokens = [...new Set(subjects.map((subject) => tokenIn(store.root, subject)))];
-    const own = tokens.filter((token) => isTokenOf(namespace, token));
-    await Promise.all(own.map((token) => store.purge(`${store.root}.${token}.>`, before)));
+  }
+
+  /** Earlier releases did not record the file's entries in a named namespace. What its clients have changed must stay. */
+  async #adopt(namespace: string): Promise<void> {
+    const adopted = this.#entitiesOf(namespace).flatMap((entity) => {
+      const present = this.#records.get(pathOf(entity.path));
+      return present === undefined || present.file !== undefined ? [] : { present, file: entryOf(entity) };
+    });
+    await this.#records.writeAll(
+      adopted.map(({ present, file }) => ({ ...present, file })),
+      adopted.map(({ present }) => present),
+    );
+    await this.#mark(namespace);
   }
 
   async #fill(namespace: string): Promise<void> {
