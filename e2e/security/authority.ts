@@ -37,8 +37,8 @@ export class Authority {
   }
 
   /** A certificate of that name for `localhost` and 127.0.0.1, for servers and clients. */
-  issue(name: string): Pair {
-    return this.#issue(name, (request) => {
+  issue(name: string, subject?: string): Pair {
+    return this.#issue(name, subject, (request) => {
       const signer = ["-CA", this.ca, "-CAkey", this.#key, "-set_serial", `${1000 + this.#issued}`];
       return ["x509", "-req", "-in", request, ...signer, "-days", "1"];
     });
@@ -46,7 +46,7 @@ export class Authority {
 
   /** The same, but expired. Only `openssl ca` sets past dates in both OpenSSL 3.0 and 3.6. */
   issueExpired(name: string): Pair {
-    return this.#issue(name, (request) => {
+    return this.#issue(name, undefined, (request) => {
       const [config, database] = [`${request}.cnf`, `${request}.index`];
       const settings = [`database=${database}`, `serial=${request}.serial`, "policy=names"];
       writeFileSync(database, "");
@@ -58,10 +58,10 @@ export class Authority {
   }
 
   /** `signing` returns the openssl command that signs a request file. */
-  #issue(name: string, signing: (request: string) => readonly string[]): Pair {
+  #issue(name: string, subject: string | undefined, signing: (request: string) => readonly string[]): Pair {
     const at = join(this.folder, `${++this.#issued}-${name}`);
     const [cert, key, request, extensions] = [`${at}.pem`, `${at}.key`, `${at}.csr`, `${at}.ext`];
-    openssl("req", "-new", ...EC, "-nodes", "-subj", `/CN=${name}`, "-keyout", key, "-out", request);
+    openssl("req", "-new", ...EC, "-nodes", "-subj", subject ?? `/CN=${name}`, "-keyout", key, "-out", request);
     writeFileSync(
       extensions,
       "subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\nextendedKeyUsage=serverAuth,clientAuth\n",

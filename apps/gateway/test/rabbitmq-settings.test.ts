@@ -73,6 +73,9 @@ it("refuses a broken file, and keeps the login on an external NATS", () => {
 
 const TLS = "listeners.ssl.default = 5671\nssl_options.certfile = /c.pem\nssl_options.keyfile = /k.pem\n";
 const CLIENTS = `${TLS}ssl_options.verify = verify_peer\nssl_options.cacertfile = /ca.pem\n`;
+const EXTERNAL = "auth_mechanisms.1 = PLAIN\nauth_mechanisms.2 = EXTERNAL\n";
+const OAUTH = "auth_backends.1 = internal\nauth_backends.2 = oauth2\nauth_oauth2.resource_server_id = mq\n";
+const ISSUER = `${OAUTH}auth_oauth2.issuer = https://id.example\n`;
 const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nmanagement.ssl.keyfile = /m.key\n";
 
 /** With the variables and the defaults of the image. */
@@ -98,6 +101,15 @@ it.each<[string, object]>([
   [HTTPS, { management: { isTlsOnly: true, tls: { port: 15671, cert: { path: resolve("/m.pem") } } } }],
   [`${HTTPS}management.tcp.port = 15672`, { management: { port: 15672, tls: { port: 15671 } } }],
   ["prometheus.tcp.ip = 127.0.0.1", { ops: { host: "127.0.0.1" } }],
+  [`${CLIENTS}${EXTERNAL}`, { certificateLogin: { from: "subject" }, auth: { kind: "users", users: [] } }],
+  [
+    `${CLIENTS}${EXTERNAL}ssl_cert_login_from = subject_alternative_name\nssl_cert_login_san_type = uri\nssl_cert_login_san_index = 1`,
+    { certificateLogin: { from: "uri", index: 1 } },
+  ],
+  [
+    `${ISSUER}auth_oauth2.scope_prefix = ''\nauth_oauth2.scope_aliases.1.alias = api://a.b\nauth_oauth2.scope_aliases.1.scope = x y`,
+    { oauth: { scopePrefix: "", scopeAliases: { "api://a.b": ["x", "y"] } }, auth: { kind: "users", users: [] } },
+  ],
   ["anonymous_login_user = none", { refusesAnonymousGuest: true }],
   ["auth_mechanisms.1 = PLAIN", { refusesAnonymousGuest: true }],
   ["auth_backends.1 = internal\nauth_mechanisms.1 = PLAIN\nproxy_protocol = false", { auth: { kind: "users" } }],
@@ -141,6 +153,13 @@ it.each<[string, string, Env?]>([
   ["auth_backends.1 = oauth2", "restricts access"],
   ["auth_backends.1.authn = internal\nauth_backends.1.authz = ldap", "restricts access"],
   ["auth_mechanisms.1 = EXTERNAL", "restricts access"],
+  [`${TLS}${EXTERNAL}`, "requires client certificates"],
+  [`${CLIENTS}${EXTERNAL}ssl_cert_login_from = subject_alt_name\nssl_cert_login_san_type = other_name`, "cannot be"],
+  [OAUTH, "is incomplete"],
+  [`${OAUTH}auth_oauth2.jwks_uri = http://id.example`, "is not a secure URL"],
+  [`${ISSUER}auth_oauth2.signing_keys.a = /a.pem`, "auth_oauth2.signing_keys.a is not supported"],
+  [`${ISSUER}auth_oauth2.resource_servers.1.id = other`, "is not supported"],
+  [`${ISSUER}auth_oauth2.algorithms.1 = HS256`, "a shared secret"],
   ["loopback_users.guest = true", "restricts access", { AMQP_ALLOW_ANONYMOUS: "1" }],
   ["loopback_users = guest", "can only be none"],
   ["definitions.import_backend = https\ndefinitions.https.url = https://a.example", "restricts access"],

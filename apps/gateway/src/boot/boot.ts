@@ -189,6 +189,7 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
     delivering,
     auth: auth.kind === "none" ? { ...auth, unlessUsers: config.ignoresStoredUsers !== true } : auth,
     callout,
+    oauth: config.oauth,
     ...told,
   };
   if (config.serviceBus === undefined) return () => openBroker(options);

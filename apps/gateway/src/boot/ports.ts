@@ -124,6 +124,7 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
       protocols,
       tlsOptional,
       anonymousAsGuest,
+      certificateLogin: config.certificateLogin,
     };
     const open = (address: string, wanted: number) =>
       broker.listen({ ...options, host: address, port: wanted, ...(secured && { tls: secured }) });

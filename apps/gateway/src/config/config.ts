@@ -3,9 +3,11 @@
  * lookups and opens no file except RabbitMQ's configuration.
  */
 
-import type { Keep, Limits, NameRule, Profile } from "@amqp/broker";
+import type { CertificateLogin, Keep, Limits, NameRule, OAuthOptions, Profile } from "@amqp/broker";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
+import { readCertificateLogin } from "./auth/certificates.ts";
 import { readLoopbackUsers } from "./auth/loopback.ts";
+import { readOAuth } from "./auth/oauth.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, unknownVariables } from "./gather.ts";
@@ -68,6 +70,10 @@ export interface Config {
   readonly refusesAnonymousGuest?: boolean;
   /** The users that may log in only from this machine. Absent: `guest` under the RabbitMQ profile. */
   readonly loopbackUsers?: readonly string[];
+  /** Which part of a client's certificate names its user. Absent: certificates log nobody in. */
+  readonly certificateLogin?: CertificateLogin;
+  /** The tokens that are accepted beside the users. */
+  readonly oauth?: OAuthOptions;
   /** Undefined: no clients of Azure Service Bus are served. */
   readonly serviceBus: ServiceBusConfig | undefined;
   /** Undefined: not served. */
@@ -173,6 +179,8 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
     ...(!read(given, "anonymousAsGuest") && { refusesAnonymousGuest: true }),
     ...readLoopbackUsers(given, auth),
+    ...readCertificateLogin(given, auth, tls),
+    ...readOAuth(given, auth),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
     stream: read(given, "stream"),

@@ -297,6 +297,20 @@ export const SETTINGS = {
       value: "NAME,...",
       about: "users that may log in only from this machine, or none; default: guest under the RabbitMQ profile",
     },
+    certificateLogin: {
+      env: "AMQP_CERTIFICATE_LOGIN",
+      flag: "--certificate-login",
+      value: "PART",
+      about:
+        "SASL EXTERNAL logs in the user that a client certificate names: subject, common-name, dns, email or uri; dns:1 is the second DNS name",
+    },
+    oauth: {
+      env: "AMQP_OAUTH",
+      flag: "--oauth",
+      value: "JSON",
+      about:
+        'accepts OAuth 2 tokens beside the users, by the auth_oauth2 keys of rabbitmq.conf: {"resource_server_id":"rabbitmq","issuer":"https://…"}',
+    },
     vhosts: {
       env: "AMQP_VHOSTS",
       flag: "--vhosts",

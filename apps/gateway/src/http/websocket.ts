@@ -59,6 +59,7 @@ function refuse({ stream }: HttpConnection, status: number, text: string): void 
 class WebSocketTransport implements Transport {
   readonly remote: string;
   readonly certificateName: string | undefined;
+  readonly certificate: Transport["certificate"];
   readonly encrypted: boolean;
   readonly #socket: WebSocket;
   readonly #connection: HttpConnection;
@@ -69,6 +70,7 @@ class WebSocketTransport implements Transport {
     this.remote = connection.remote;
     this.encrypted = connection.encrypted;
     this.certificateName = connection.transport.certificateName;
+    this.certificate = connection.transport.certificate;
   }
 
   get bufferedOctets(): number {

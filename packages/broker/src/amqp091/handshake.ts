@@ -138,7 +138,12 @@ export class Handshake {
     }
     const decided = (refused: LoginRefused | undefined): Refusal | undefined =>
       refused === undefined ? this.#authenticated() : this.#loginRefused(mechanism, refused.refused);
-    const answer = login.authenticate({ ...credentials, mechanism, peer: remote });
+    const answer = login.authenticate({
+      ...credentials,
+      mechanism,
+      peer: remote,
+      ...(mechanism === "EXTERNAL" && { isCertified: true }),
+    });
     return answer instanceof Promise ? answer.then(decided) : decided(answer);
   }
 

@@ -601,7 +601,8 @@ function readCredentials(
   response: Uint8Array | undefined,
   external: string | undefined,
 ): Omit<Credentials, "peer"> | undefined {
-  if (mechanism === "EXTERNAL" && external !== undefined) return { mechanism, user: external, password: "" };
+  if (mechanism === "EXTERNAL" && external !== undefined)
+    return { mechanism, user: external, password: "", isCertified: true };
   if (mechanism !== "PLAIN") return ANONYMOUS;
   if (response === undefined) return undefined;
   // authorization identity NUL user NUL password (RFC 4616)

@@ -16,6 +16,8 @@ export interface Credentials {
   readonly peer: string;
   /** Whether the client is on this machine. By default, whether `peer` is a loopback address. */
   readonly isLocal?: boolean;
+  /** `user` is the name in a certificate that the port has verified, and there is no password. */
+  readonly isCertified?: true;
 }
 
 /** Why a login is refused: for the log, never for the client. Holds no secret. */

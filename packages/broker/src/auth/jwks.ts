@@ -29,6 +29,21 @@ export function openKeys(source: string, options: KeysOptions): Promise<JWTVerif
   return /^https?:/i.test(source) ? remoteKeys(source, options) : fileKeys(source, options);
 }
 
+/** The URL of the key set that an issuer's OpenID configuration names. Rejects as {@link openKeys} does. */
+export async function discoverKeys(issuer: string): Promise<string> {
+  const source = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
+  try {
+    const response = await fetch(source, { redirect: "error", signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) });
+    if (!response.ok) throw new Error(`status ${response.status}`);
+    const url = new URL(((await response.json()) as { readonly jwks_uri: string }).jwks_uri);
+    // Keys that can be altered in transit cannot be trusted.
+    if (url.protocol === "https:" || url.origin === new URL(issuer).origin) return url.href;
+    throw new Error("its jwks_uri is not an https URL");
+  } catch (error) {
+    throw unreadable(source, error, "start the issuer, or correct its URL");
+  }
+}
+
 async function remoteKeys(
   source: string,
   { log, cooldown = FETCH_COOLDOWN_MS }: KeysOptions,

@@ -53,6 +53,11 @@ export interface Bearer {
 /** How far the issuer's clock may be ahead of ours. A token is often used in the second in which it was issued. */
 const CLOCK_TOLERANCE_SECONDS = 5;
 
+/** An absent issuer or audience is not checked. */
+type Checks = { readonly [Rule in Exclude<keyof TokenRules, "orgClaim">]?: TokenRules[Rule] | undefined } & {
+  readonly requiredClaims?: string[];
+};
+
 /**
  * Checks signature, algorithm, issuer, audience and times of a token. Resolves to its claims, or to why it is refused; rejects
  * where that is a bug.
@@ -60,17 +65,17 @@ const CLOCK_TOLERANCE_SECONDS = 5;
 export async function verify(
   token: string,
   keys: JWTVerifyGetKey,
-  { issuer, audience, algorithms = ALGORITHMS }: Omit<TokenRules, "orgClaim">,
+  { issuer, audience, algorithms = ALGORITHMS, requiredClaims = ["exp", "sub"] }: Checks,
 ): Promise<{ readonly claims: JWTPayload; readonly expiresAt: number } | { readonly refused: string }> {
   // Imported lazily, here and in jwks.ts, so that brokers without tokens start faster.
   const { errors, jwtVerify } = await import("jose");
   let claims: JWTPayload;
   try {
     const verified = await jwtVerify(token, keys, {
-      issuer,
-      audience: [...audience],
+      ...(issuer !== undefined && { issuer }),
+      ...(audience !== undefined && { audience: [...audience] }),
       algorithms: algorithms.filter((name) => (ALGORITHMS as readonly string[]).includes(name)),
-      requiredClaims: ["exp", "sub"],
+      requiredClaims,
       clockTolerance: CLOCK_TOLERANCE_SECONDS,
     });
     claims = verified.payload;

@@ -3,11 +3,14 @@
  * guard checks their rights. Without it, a restricted user gets NATS connections that have only that user's permissions.
  */
 import type { Authenticator } from "../auth/authenticator.ts";
+import { discoverKeys, openKeys } from "../auth/jwks.ts";
 import { keysOnly } from "../auth/keys.ts";
 import type { LoginVirtualHost } from "../auth/nats.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
 import { type OpenPermitted, UsersAuthenticator } from "../auth/users/authenticator.ts";
+import type { Enforcer } from "../auth/users/enforcement.ts";
 import { GuardedVirtualHost } from "../auth/users/guarded-virtual-host.ts";
+import { type OAuthOptions, type ReadToken, tokenReader } from "../auth/users/oauth.ts";
 import { Rights } from "../auth/users/rights.ts";
 import { UserStore, type Users } from "../auth/users/store.ts";
 import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
@@ -17,6 +20,7 @@ import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import type { Need } from "../core/ports/needs.ts";
 import { toNamespace } from "../core/storage/namespace.ts";
+import type { Log } from "../logger.ts";
 import { BootError } from "../nats/api/api.ts";
 import { AuthCallout } from "../nats/logins/callout.ts";
 import { NatsPermissions } from "../nats/logins/permissions.ts";
@@ -30,7 +34,7 @@ export interface UsersOptions {
   readonly storage: Storage;
   readonly root: LocalVirtualHost;
   readonly virtualHosts: VirtualHosts;
-  readonly broker: Pick<OpenOptions, "callout" | "lacksCallout">;
+  readonly broker: Pick<OpenOptions, "callout" | "lacksCallout" | "oauth">;
   readonly auth: AuthOptions & { readonly kind: "users" };
 }
 
@@ -52,6 +56,7 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const users = new UserStore(bucket, root, enforcer);
   const close = async (): Promise<void> => undefined;
   if (visits === true) return { authenticator: keysOnly(root), users, close };
+  const readToken = broker.oauth && (await openTokens(broker.oauth, enforcer, storage.virtualHost.log));
   await configure(users, options);
 
   const usage = new Usage(root.inspector);
@@ -75,10 +80,16 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
       ? new AuthCallout(storage.api, callout.issuerSeed, storage.virtualHost.log)
       : undefined;
   return {
-    authenticator: new UsersAuthenticator(root, users, logins.open),
+    authenticator: new UsersAuthenticator(root, users, logins.open, readToken),
     users,
     close: () => logins.close().finally(() => refusing?.close()),
   };
+}
+
+async function openTokens(options: OAuthOptions, enforcer: Enforcer, log: Log): Promise<ReadToken> {
+  if (enforcer !== "gateway")
+    throw new BootError("OAuth 2 tokens need the RabbitMQ profile: set AMQP_PROFILE=rabbitmq");
+  return tokenReader(await openKeys(options.keys ?? (await discoverKeys(options.issuer ?? "")), { log }), options);
 }
 
 /** A gateway whose settings define no user leaves those of the other running gateways alone. */

@@ -2,6 +2,7 @@
 import type { NameRule } from "@amqp/translator";
 import type { TokenRules } from "../auth/jwt.ts";
 import type { NatsLogin, NatsPair } from "../auth/nats.ts";
+import type { OAuthOptions } from "../auth/users/oauth.ts";
 import type { User } from "../auth/users/user.ts";
 import type { Tracer } from "../core/monitoring/tracer.ts";
 import type { Profile } from "../core/ports/profile.ts";
@@ -86,6 +87,8 @@ export interface OpenOptions extends BrokerOptions {
   readonly auth?: AuthOptions;
   /** With the auth kind `users` and without the RabbitMQ profile, only a NATS server with a callout can restrict a user. */
   readonly callout?: CalloutOptions | undefined;
+  /** With the auth kind `users` under the RabbitMQ profile: bearers of these tokens log in too. */
+  readonly oauth?: OAuthOptions | undefined;
   /** For a broker that visits: the gateways have no {@link callout}, so users that would need one are refused. */
   readonly lacksCallout?: boolean;
   /** Serves clients of Azure Service Bus too; not with the auth kind `jwt`. */

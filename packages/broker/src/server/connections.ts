@@ -8,6 +8,7 @@ import type { Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
+import type { CertificateLogin } from "./certificate-name.ts";
 import {
   type ConnectionRegistry,
   originOf,
@@ -33,6 +34,8 @@ export interface ConnectionsOptions {
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
   readonly anonymousAsGuest?: boolean | undefined;
+  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
+  readonly certificateLogin?: CertificateLogin | undefined;
 }
 
 export class Connections {
@@ -96,6 +99,8 @@ class AcceptedConnection implements Services, RegisteredConnection {
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
   readonly anonymousAsGuest?: boolean | undefined;
+  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
+  readonly certificateLogin?: CertificateLogin | undefined;
   connection: ProtocolConnection | undefined;
   readonly #registry: ConnectionRegistry;
   readonly #rateLimiter: LoginRateLimiter;
@@ -113,6 +118,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.product = options.product;
     this.profile = options.profile;
     this.anonymousAsGuest = options.anonymousAsGuest;
+    this.certificateLogin = options.certificateLogin;
     this.clusterName = options.clusterName;
     this.#registry = options.registry;
     this.#rateLimiter = options.rateLimiter;

@@ -18,6 +18,7 @@ import {
 import { InvalidUser } from "../auth/users/user.ts";
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
+import { nameIn } from "./certificate-name.ts";
 import type { Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
@@ -41,11 +42,17 @@ export const TOO_MANY_FAILED: LoginRefused = {
 const DISCONNECTED: LoginRefused = { refused: "the client has disconnected" };
 
 /**
- * Who a client is by its certificate: SASL's EXTERNAL is offered where there is such a name. A certificate holds no password,
- * so it is enough only where none is needed.
+ * Who a client is by its certificate: SASL's EXTERNAL is offered where there is such a name. Unless the port logs in by
+ * certificates, one is enough only where no password is needed.
  */
-export function certificateUser({ authenticator }: Services, { certificateName }: Transport): string | undefined {
-  return authenticator.acceptsAnonymous === true ? certificateName : undefined;
+export function certificateUser(
+  { authenticator, certificateLogin }: Services,
+  transport: Transport,
+): string | undefined {
+  if (certificateLogin === undefined)
+    return authenticator.acceptsAnonymous === true ? transport.certificateName : undefined;
+  const { certificate } = transport;
+  return certificate && nameIn(certificate, certificateLogin);
 }
 
 export class Login implements FrontEnd {

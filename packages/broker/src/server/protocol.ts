@@ -15,6 +15,7 @@ import type { Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { Refusal, RefusalName } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
+import type { CertificateLogin } from "./certificate-name.ts";
 import type { ProtocolName } from "./connection-registry.ts";
 import type { Limits } from "./limits.ts";
 import type { Transport } from "./transport.ts";
@@ -65,6 +66,8 @@ export interface Services {
   readonly profile?: Profile | undefined;
   /** Offers SASL ANONYMOUS, and checks it as the login `guest:guest`. */
   readonly anonymousAsGuest?: boolean | undefined;
+  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
+  readonly certificateLogin?: CertificateLogin | undefined;
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**

@@ -18,6 +18,7 @@ import type { FrontEnd, Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import type { TrafficCounts } from "../traffic.ts";
 import { untilDone } from "../util/background.ts";
+import type { CertificateLogin } from "./certificate-name.ts";
 import {
   ConnectionRegistry,
   type ConnectionStatistics,
@@ -46,6 +47,8 @@ export interface ListenOptions {
   readonly product?: string;
   /** Offers SASL ANONYMOUS, and checks it as the login `guest:guest`. */
   readonly anonymousAsGuest?: boolean | undefined;
+  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
+  readonly certificateLogin?: CertificateLogin | undefined;
   readonly clusterName?: string;
   /** Changes to the limits of connections; milliseconds, octets, counts, as {@link Limits} says. */
   readonly limits?: Partial<Limits>;
@@ -111,6 +114,7 @@ export class Server {
       limits,
       version: options.version ?? "0.0.0",
       anonymousAsGuest: options.anonymousAsGuest,
+      certificateLogin: options.certificateLogin,
       product: options.product ?? "RabbitMQ",
       clusterName: options.clusterName ?? "amqp",
     });

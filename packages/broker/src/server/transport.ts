@@ -2,6 +2,7 @@
  * A connection's view of its socket: write, pause, resume and end. The interface lets a WebSocket replace the socket, and lets
  * tests feed a connection any bytes in any chunks.
  */
+import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ByteSink } from "@amqp/codec";
@@ -14,6 +15,8 @@ export interface Transport extends ByteSink {
   readonly local?: string;
   /** Whom the peer's certificate names, where the port requires one: its common name. */
   readonly certificateName?: string | undefined;
+  /** The peer's certificate, if the port has verified one. */
+  readonly certificate?: X509Certificate | undefined;
   /** Nobody on the way can read it. */
   readonly encrypted?: boolean;
   /** Octets handed to `write` that the peer's side has not taken yet. */
@@ -63,6 +66,11 @@ export class SocketTransport implements Transport {
     if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
     const name = socket.getPeerCertificate().subject?.CN;
     return typeof name === "string" ? name : undefined;
+  }
+
+  get certificate(): X509Certificate | undefined {
+    const socket = this.#socket;
+    return socket instanceof TLSSocket && socket.authorized ? socket.getPeerX509Certificate() : undefined;
   }
 
   get local(): string {

@@ -16,7 +16,7 @@ export function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, 
 }
 
 /** Validates the key set's location: keys that can be altered in transit cannot be trusted. */
-function keySet(given: Given): string {
+export function keySet(given: Given): string {
   if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(given.text)) return resolve(given.text);
   const url = URL.parse(given.text);
   const instead = "use an https URL (http only on loopback), or a file";
@@ -27,7 +27,7 @@ function keySet(given: Given): string {
   throw bad(given, "is not a secure URL", { instead });
 }
 
-function algorithms(given: Given): string[] {
+export function algorithms(given: Given): string[] {
   const known: readonly string[] = TOKEN_ALGORITHMS;
   const chosen = list(given);
   if (chosen.length > 0 && chosen.every((name) => known.includes(name))) return chosen;

@@ -41,7 +41,8 @@ export function readAuthMode(given: Gathered): Given {
   if (users !== undefined && !auth.isDefault && auth.text !== "users")
     throw bad(users, `cannot be used with AMQP_AUTH=${auth.text}`, { instead: "unset one of them" });
   if (auth.text === "users") return auth;
-  if (users !== undefined) return { text: "users", from: users.from };
+  const implying = users ?? (auth.isDefault ? (given.oauth ?? given.certificateLogin) : undefined);
+  if (implying !== undefined) return { text: "users", from: implying.from };
   const needsLogins = !isLoopback(required(given, "host").text) && !read(given, "allowAnonymous");
   const hasKeys = given.serviceBusKeys !== undefined;
   if (auth.text !== "keys" && !(auth.text === "none" && needsLogins && hasKeys)) return auth;

@@ -55,6 +55,8 @@ function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined,
   const hasOtherAccess =
     !auth.isDefault ||
     given.users ||
+    given.oauth ||
+    given.certificateLogin ||
     given.natsUrl ||
     given.serviceBusKeys ||
     toggle(required(given, "allowAnonymous"));

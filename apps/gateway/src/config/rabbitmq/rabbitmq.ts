@@ -9,6 +9,7 @@ import { storesQueueType } from "../profile-settings.ts";
 import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { bad, parseAs } from "../values.ts";
+import { applyBackends } from "./backends.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
@@ -80,6 +81,7 @@ export function withRabbitMqSettings(
   const vhost = take(conf, "default_vhost");
   if (vhost !== undefined && vhost.text !== "/" && own.vhosts?.text !== "*")
     given.vhosts = { ...vhost, text: own.vhosts ? `${own.vhosts.text},${vhost.text}` : vhost.text };
+  applyBackends(given, conf);
   const loadsDefinitions = given.definitions !== own.definitions;
   applyLogins(given, conf, { loadsDefinitions, defaultVhost: vhost?.text ?? "/", warnings });
   const queueType = storesQueueType(given) ? take(conf, "default_queue_type") : undefined;

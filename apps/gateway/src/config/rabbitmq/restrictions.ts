@@ -17,7 +17,11 @@ const isOpsLocal = (given: Gathered): boolean =>
   given.opsPort?.text === "none" || isLoopback(required(given, "opsHost").text);
 
 function hasLogins(given: Gathered): boolean {
-  return given.user?.text.includes(":") === true || given.users !== undefined || given.auth?.text !== "none";
+  return (
+    given.user?.text.includes(":") === true ||
+    (given.users ?? given.oauth ?? given.certificateLogin) !== undefined ||
+    given.auth?.text !== "none"
+  );
 }
 
 const TLS_PROXY = "remove it, or end TLS in a proxy";
@@ -41,7 +45,7 @@ const RESTRICTIONS: readonly Restriction[] = [
     keys: /^auth_backends\./,
     holds: (values, given) =>
       hasOtherBackend(given) || values.every((text) => /^(rabbit_auth_backend_)?internal$/.test(text)),
-    instead: "set AMQP_AUTH=jwt or nats, or remove it and define users",
+    instead: "use the backends internal and oauth2, or set AMQP_AUTH=jwt or nats",
   },
   {
     keys: /^auth_mechanisms\./,

@@ -54,6 +54,7 @@ export class Session {
 
   /** Whether the stored user has changed since the login. */
   async isOutdated(): Promise<boolean> {
+    if (this.record?.scopes !== undefined) return false;
     return !isDeepStrictEqual(await this.#broker.users?.find(this.user), this.record);
   }
 

@@ -1,11 +1,18 @@
-/** Logins by username and password. Establishes the identity and the virtual host, and applies changes of a user to its logins. */
+/** Logins by password, certificate or token. Establishes the identity and the virtual host, and applies changes of a user to its logins. */
 import { isDeepStrictEqual } from "node:util";
 import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
 import type { FrontEnd, VirtualHost } from "../../core/ports/virtual-host.ts";
-import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "../authenticator.ts";
+import {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLoginRefused,
+  type LoginRefused,
+} from "../authenticator.ts";
 import type { Reference } from "../ref-counted.ts";
 import { unenforceable } from "./enforcement.ts";
 import { GuardedVirtualHost } from "./guarded-virtual-host.ts";
+import { isToken, type ReadToken } from "./oauth.ts";
 import { matchesPassword } from "./passwords.ts";
 import { Rights } from "./rights.ts";
 import type { UserStore } from "./store.ts";
@@ -23,28 +30,59 @@ export class UsersAuthenticator implements Authenticator {
   readonly serviceBusHost: VirtualHost;
   readonly #store: UserStore;
   readonly #open: OpenPermitted;
+  readonly #readToken: ReadToken | undefined;
   /** One for each login in a virtual host: applies the user's current record. */
   readonly #checks: Set<() => void> = new Set();
 
-  constructor(root: LocalVirtualHost, store: UserStore, open: OpenPermitted) {
+  /** `readToken`: bearers of tokens log in beside the stored users. Only the gateway's own guard can enforce their rights. */
+  constructor(root: LocalVirtualHost, store: UserStore, open: OpenPermitted, readToken?: ReadToken) {
     this.serviceBusHost = root;
     this.#store = store;
     this.#open = open;
+    this.#readToken = readToken;
     root.users.changed = () => {
       for (const check of this.#checks) check();
     };
   }
 
-  async authenticate({ user, password }: Credentials): Promise<AuthenticatedUser | LoginRefused> {
+  async authenticate({ user, password, isCertified }: Credentials): Promise<AuthenticatedUser | LoginRefused> {
     const record = await this.#store.find(user);
-    if (record === undefined) return { refused: "the user does not exist" };
-    if (!matchesPassword(record.passwordHash, password)) return { refused: "the password is wrong" };
+    if (record !== undefined && (isCertified === true || matchesPassword(record.passwordHash, password)))
+      return this.#loggedIn(record, () => this.#store.cached(user), this.#checks);
+    if (this.#readToken !== undefined && isToken(password)) return await this.#withToken(password, this.#readToken);
+    if (record !== undefined) return { refused: "the password is wrong" };
+    return { refused: isCertified ? `the certificate's user ${user} does not exist` : "the user does not exist" };
+  }
+
+  async #withToken(token: string, readToken: ReadToken): Promise<AuthenticatedUser | LoginRefused> {
+    const first = await readToken(token);
+    if (isLoginRefused(first)) return first;
+    let { record } = first;
+    const checks = new Set<() => void>();
+    const renew: AuthenticatedUser["renew"] = async (secret) => {
+      const fresh = await readToken(secret);
+      if (isLoginRefused(fresh)) return fresh;
+      if (fresh.record.name !== record.name) return { refused: "the new token belongs to another user" };
+      record = fresh.record;
+      for (const check of checks) check();
+      return { expiresAt: fresh.expiresAt };
+    };
+    const user = this.#loggedIn(record, () => record, checks);
+    const enter = async (vhost: string): Promise<AuthenticatedUser | undefined> => {
+      const entered = await user.enter?.(vhost);
+      return entered && { ...entered, renew };
+    };
+    return { ...user, expiresAt: first.expiresAt, enter };
+  }
+
+  /** `latest` returns the user's present record, which `checks` apply to its logins. */
+  #loggedIn(record: User, latest: () => User | undefined, checks: Set<() => void>): AuthenticatedUser {
     return {
       virtualHost: this.serviceBusHost,
-      user,
+      user: record.name,
       record,
       vhosts: [],
-      enter: (vhost) => this.#enter(record, vhost),
+      enter: (vhost) => this.#enter(record, vhost, latest, checks),
       leave: () => undefined,
     };
   }
@@ -57,7 +95,12 @@ export class UsersAuthenticator implements Authenticator {
     this.serviceBusHost.leave(frontEnd);
   }
 
-  async #enter(record: User, vhost: string): Promise<AuthenticatedUser | undefined> {
+  async #enter(
+    record: User,
+    vhost: string,
+    latest: () => User | undefined,
+    checks: Set<() => void>,
+  ): Promise<AuthenticatedUser | undefined> {
     const permission = permissionIn(record, vhost);
     if (permission === undefined) return undefined;
     const reason = unenforceable(record, vhost, this.#store.enforcer);
@@ -68,19 +111,24 @@ export class UsersAuthenticator implements Authenticator {
     let check = (): void => undefined;
     const revoked = new Promise<string>((resolve) => {
       check = () => {
-        const current = this.#store.cached(record.name);
+        const current = latest();
         const cause = current === undefined ? "the user was deleted" : apply(current, permission, virtualHost);
         if (cause === undefined) return;
         // An HTTP session has no connection to close: it keeps this login, without rights until they are granted again.
-        const none = { ...record, tags: [], permissions: [{ vhost, configure: "(?!)", write: "(?!)", read: "(?!)" }] };
+        const none = {
+          name: record.name,
+          passwordHash: "",
+          tags: [],
+          permissions: [{ vhost, configure: "(?!)", write: "(?!)", read: "(?!)" }],
+        };
         apply(none, permission, virtualHost);
         resolve(cause);
       };
     });
-    this.#checks.add(check);
+    checks.add(check);
     check();
     const leave = (): void => {
-      this.#checks.delete(check);
+      checks.delete(check);
       opened.leave();
     };
     return { virtualHost, user: record.name, vhosts: [vhost], revoked, leave };

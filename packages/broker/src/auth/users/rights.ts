@@ -40,7 +40,8 @@ export class Rights {
   }
 
   has({ right, kind, name }: Need): boolean {
-    return this.#resources[right]?.matches(permissionName(kind, name)) === true;
+    const resource = permissionName(kind, name);
+    return this.user.scopes?.permit(right, this.vhost, resource) ?? this.#resources[right]?.matches(resource) === true;
   }
 
   check(right: Need["right"], kind: Need["kind"], name: string): Refusal | undefined {
@@ -51,7 +52,10 @@ export class Rights {
   /** `key`: the routing key of a publish for `write`, the binding key for `read`. Without a topic permission every key is permitted. */
   checkTopic(right: "write" | "read", exchange: string, key: string): Refusal | undefined {
     const topic = this.#topics.get(exchange);
-    if (topic === undefined || topic[right]?.matches(key) === true) return undefined;
+    const isPermitted =
+      this.user.scopes?.permit(right, this.vhost, exchange, key) ??
+      (topic === undefined || topic[right]?.matches(key) === true);
+    if (isPermitted) return undefined;
     return refuseTopic(right, exchange, key, { user: this.user.name, vhost: this.vhost });
   }
 }

@@ -2,6 +2,7 @@
 import { Matcher } from "./matcher.ts";
 import { algorithmOf, hashPassword, matchesPassword } from "./passwords.ts";
 import { namesMatching } from "./patterns.ts";
+import type { Scopes } from "./scopes.ts";
 
 /** A user's rights in one virtual host, as RabbitMQ's patterns. */
 export interface UserPermission {
@@ -41,6 +42,8 @@ export interface User {
   readonly isDefault?: true;
   /** Those `tags` of a configured user that were added at run time. */
   readonly addedTags?: readonly string[];
+  /** Only of a token's bearer, who is not stored: its rights, in place of `permissions`. */
+  readonly scopes?: Scopes;
 }
 
 /** A user or permission is refused. The message names the cause and holds no secret. */
@@ -90,7 +93,10 @@ export function describeUser({ name, passwordHash, tags, limits = {} }: User): R
 }
 
 /** The user's rights in a virtual host; undefined if it has no access. */
-export function permissionIn({ permissions, revokedVhosts }: User, vhost: string): UserPermission | undefined {
+export function permissionIn({ permissions, revokedVhosts, scopes }: User, vhost: string): UserPermission | undefined {
+  // Scopes decide each access themselves, so these patterns match nothing.
+  if (scopes !== undefined)
+    return scopes.admit(vhost) ? { vhost, configure: "(?!)", write: "(?!)", read: "(?!)" } : undefined;
   if (permissions === "all")
     return revokedVhosts?.includes(vhost) ? undefined : { vhost, configure: ".*", write: ".*", read: ".*" };
   return permissions.find((each) => each.vhost === vhost);

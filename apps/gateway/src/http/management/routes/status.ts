@@ -43,7 +43,11 @@ export const STATUS_ROUTES: readonly Route[] = [
     return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
   }),
   route("GET whoami", OBSERVER, ({ session }) =>
-    ok({ name: session.user, tags: tagsOf(session), is_internal_user: session.record && true }),
+    ok({
+      name: session.user,
+      tags: tagsOf(session),
+      is_internal_user: session.record && session.record.scopes === undefined,
+    }),
   ),
   list("GET nodes", MONITOR, listNodes),
   route("GET nodes/:name", MONITOR, async (request, api) => named(await listNodes(request, api), request)),

@@ -119,6 +119,8 @@ async function grant(request: Grant, api: Api, add: typeof withTopicPermission):
 
 /** The creator of a virtual host gets every right in it. */
 export async function grantCreator(api: Api, { record }: Session, vhost: string): Promise<void> {
+  // A stored user with the name of a token's bearer is somebody else.
+  if (record?.scopes !== undefined) return;
   if (record === undefined || record.isConfigured) return;
   await storeOf(api).change(record.name, (user) => user && withPermission(user, vhost, EVERY_RIGHT));
 }

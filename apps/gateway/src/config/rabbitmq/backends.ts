@@ -1,0 +1,28 @@
+/** Maps RabbitMQ's logins by certificate and by OAuth 2 token onto settings. */
+import type { Gathered } from "../gather.ts";
+import { type Conf, take, takeAll } from "./conf.ts";
+import { unenforced } from "./restrictions.ts";
+
+const PARTS: Readonly<Record<string, string>> = { distinguished_name: "subject", common_name: "common-name" };
+
+/** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
+export function applyBackends(given: Gathered, conf: Conf): void {
+  const listed = (prefix: RegExp, value: RegExp) =>
+    [...conf].filter(([key, { text }]) => prefix.test(key) && value.test(text));
+  // With the other auth modes, these keys are judged as restrictions.
+  if (!given.auth?.isDefault && given.auth?.text !== "users") return;
+  const [[key, backend] = []] = listed(/^auth_backends\.\w+$/, /^(rabbit_auth_backend_)?oauth2?$/);
+  if (key !== undefined && backend !== undefined) {
+    if (listed(/^auth_backends\.\w+$/, /^(rabbit_auth_backend_)?internal$/).length === 0)
+      throw unenforced(backend, "stored users can always log in; list the backend internal too");
+    conf.delete(key);
+    const keys = takeAll(conf, "auth_oauth2.").map(([name, { text }]) => [name, text]);
+    given.oauth ??= { ...backend, text: JSON.stringify(Object.fromEntries(keys)) };
+  }
+  const [[, external] = []] = listed(/^auth_mechanisms\./, /^EXTERNAL$/);
+  if (external === undefined) return;
+  const [from, type, index] = ["from", "san_type", "san_index"].map((name) => take(conf, `ssl_cert_login_${name}`));
+  const isAlternative = /^subject_alt(ernative)?_name$/.test(from?.text ?? "");
+  const part = isAlternative ? `${type?.text ?? "dns"}:${index?.text ?? 0}` : (from?.text ?? "distinguished_name");
+  given.certificateLogin ??= { ...((isAlternative && type) || from || external), text: PARTS[part] ?? part };
+}

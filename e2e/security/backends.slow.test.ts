@@ -1,0 +1,212 @@
+// Logins by certificate and by OAuth 2 token, from one rabbitmq.conf. A full run asks a real RabbitMQ for the same answers.
+import { generateKeyPairSync, sign } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { type ChannelModel, type ConfirmChannel, connect, credentials } from "amqplib";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startRabbitMqWith } from "../clients/rabbitmq/rabbitmq.ts";
+import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
+import { bootGateway } from "../harness/booted.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { isFullRun } from "../harness/full-run.ts";
+import { Http } from "../harness/http.ts";
+import { ownStop, releaseAll, temporaryFolder } from "../harness/owned.ts";
+import { until } from "../harness/patience.ts";
+import { connectTo, openSender, send } from "../harness/rhea/links.ts";
+import { openManagement } from "../harness/rhea/management-links.ts";
+import { Authority } from "./authority.ts";
+
+const KEYS = generateKeyPairSync("rsa", { modulusLength: 2048 });
+const JSON_TYPE = { "content-type": "application/json" };
+
+function token(claims: object, key = KEYS.privateKey): string {
+  const payload = { aud: "mq", sub: "ada", exp: Math.floor(Date.now() / 1000) + 600, ...claims };
+  const parts = [{ alg: "RS256", kid: "k" }, payload].map((part) =>
+    Buffer.from(JSON.stringify(part)).toString("base64url"),
+  );
+  return [...parts, sign("sha256", Buffer.from(parts.join(".")), key).toString("base64url")].join(".");
+}
+
+const scoped = (...scopes: string[]): string => token({ scope: scopes.map((scope) => `mq.${scope}`).join(" ") });
+
+/** RabbitMQ accepts only an issuer with TLS. */
+async function startIssuer(tls?: { cert: Buffer; key: Buffer }): Promise<string> {
+  const answer: RequestListener = (request, response) => {
+    const keys = [{ ...KEYS.publicKey.export({ format: "jwk" }), kid: "k", alg: "RS256" }];
+    response
+      .writeHead(200, JSON_TYPE)
+      .end(JSON.stringify(request.url === "/keys" ? { keys } : { issuer: url, jwks_uri: `${url}/keys` }));
+  };
+  const server: Server = tls === undefined ? createServer(answer) : createSecureServer(tls, answer);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  ownStop(async () => server.close().closeAllConnections());
+  const url = `${tls === undefined ? "http://127.0.0.1" : "https://localhost"}:${(server.address() as AddressInfo).port}`;
+  return url;
+}
+
+const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
+  attempt.then(
+    () => true,
+    () => false,
+  );
+
+describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (broker) => {
+  let authority: Authority;
+  let port: number;
+  let tlsPort: number;
+  let admin: Http;
+
+  beforeAll(async () => {
+    authority = new Authority();
+    const { cert, key } = authority.issue("server");
+    const isRabbit = broker === "RabbitMQ";
+    const [managementPort = 0, securePort = 0] = await freePorts(2);
+    const conf = `
+      listeners.ssl.default = 127.0.0.1:${securePort}
+      ssl_options.certfile = ${cert}
+      ssl_options.keyfile = ${key}
+      ssl_options.cacertfile = ${authority.ca}
+      ssl_options.verify = verify_peer
+      ssl_options.fail_if_no_peer_cert = true
+      auth_mechanisms.1 = PLAIN
+      auth_mechanisms.2 = EXTERNAL
+      auth_backends.1 = internal
+      auth_backends.2 = oauth2
+      auth_oauth2.resource_server_id = mq
+      auth_oauth2.issuer = ${await startIssuer(isRabbit ? { cert: readFileSync(cert), key: readFileSync(key) } : undefined)}
+      auth_oauth2.preferred_username_claims.1 = user_name
+      auth_oauth2.additional_scopes_key = realm.roles
+      auth_oauth2.scope_aliases.builder = mq.configure:*/built
+      default_user = admin
+      default_pass = secret`.replace(/^ +/gm, "");
+    if (isRabbit) {
+      const plugins = ["rabbitmq_auth_backend_oauth2", "rabbitmq_auth_mechanism_ssl"];
+      const more = `auth_oauth2.https.cacertfile = ${authority.ca}`;
+      const { url } = await startRabbitMqWith(`${conf.replace(/^default_.*/gm, "")}\n${more}`, managementPort, plugins);
+      port = Number(new URL(url).port);
+    } else {
+      const file = join(temporaryFolder("backends"), "rabbitmq.conf");
+      writeFileSync(file, conf);
+      const env = { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: file, AMQP_LOGIN_DELAY: "0" };
+      ({ port } = await bootGateway({ env, args: ["--management-port", `${managementPort}`] }));
+    }
+    tlsPort = securePort;
+    admin = new Http(`http://127.0.0.1:${managementPort}`, isRabbit ? "guest:guest" : "admin:secret");
+    await until(() => succeeds(admin.get("whoami")));
+    await admin.ask("PUT", "vhosts/shop", {}, JSON_TYPE);
+  });
+  afterAll(releaseAll);
+
+  const declares = (name: string) => (channel: ConfirmChannel) => channel.assertQueue(name);
+  const publishes = (key: string) => (channel: ConfirmChannel) => publish(channel, "amq.topic", key, "m");
+  const may = async (connection: ChannelModel, action: (channel: ConfirmChannel) => Promise<unknown>) =>
+    await succeeds(action(await channelOf(connection)));
+
+  it.each<[string, string, (channel: ConfirmChannel) => Promise<unknown>, boolean]>([
+    ["a name that matches", scoped("configure:%2F/app.*"), declares("app.jobs"), true],
+    ["a dot that is no wildcard", scoped("configure:%2F/app.*"), declares("appXjobs"), false],
+    ["another right", scoped("read:*/*"), declares("jobs"), false],
+    ["a right in another virtual host", scoped("read:*/*", "configure:shop/*"), declares("jobs"), false],
+    ["a claim in a scope", scoped("configure:*/{sub}-*"), declares("ada-1"), true],
+    ["another user's name", scoped("configure:*/{sub}-*"), declares("bob-1"), false],
+    ["a routing key that matches", scoped("write:*/amq.topic/eu.*"), publishes("eu.paid"), true],
+    ["another routing key", scoped("write:*/amq.topic/eu.*"), publishes("us.paid"), false],
+    ["a topic without a key's pattern", scoped("write:*/*"), publishes("eu.paid"), false],
+    ["an alias in a further claim", token({ realm: { roles: ["builder"] } }), declares("built"), true],
+    ["another server's scope", token({ scope: ["mq.read:*/*", "other.configure:*/*"] }), declares("jobs"), false],
+  ])("judges a token with %s", async (_, password, action, isPermitted) => {
+    expect(await may(await login(port, { password }), action)).toBe(isPermitted);
+  });
+
+  it.each([
+    ["another audience", token({ scope: "mq.read:*/*", aud: "other" })],
+    ["a past expiry", token({ scope: "mq.read:*/*", exp: 1 })],
+    ["another key", token({ scope: "mq.read:*/*" }, generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey)],
+    ["no scope for the virtual host", scoped("read:shop/*")],
+  ])("refuses a token with %s", async (_, password) => {
+    expect(await succeeds(login(port, { password }))).toBe(false);
+  });
+
+  it("gives a token's tags and rights over HTTP", async () => {
+    const ask = (bearer: string, method: string, path: string) =>
+      admin.ask(method, path, method === "PUT" ? {} : undefined, { ...JSON_TYPE, authorization: `Bearer ${bearer}` });
+    const bearer = token({ user_name: "Ada L", scope: "mq.tag:management mq.configure:shop/web-*" });
+    expect((await ask(bearer, "GET", "whoami")).body).toMatchObject({ name: "Ada L", tags: ["management"] });
+    expect((await ask(bearer, "GET", "vhosts")).body).toMatchObject([{ name: "shop" }]);
+    expect((await ask(bearer, "PUT", "queues/shop/web-1")).status).toBe(201);
+    for (const [method, path] of [
+      ["PUT", "queues/shop/other"],
+      ["GET", "users"],
+    ] as const)
+      expect((await ask(bearer, method, path)).status).toBeOneOf([401, 403]);
+    expect((await ask(scoped("read:*/*"), "GET", "whoami")).status).toBe(401);
+    expect((await ask(scoped("tag:administrator"), "GET", "users")).status).toBe(200);
+  });
+
+  // RabbitMQ 4.2.5 does not finish these two.
+  it.runIf(broker === "the gateway")("applies a renewed token's scopes, and refuses another user's token", async () => {
+    const connection = await login(port, { password: scoped("configure:*/first") });
+    await connection.updateSecret(Buffer.from(scoped("configure:*/second")), "renewal");
+    expect([await may(connection, declares("first")), await may(connection, declares("second"))]).toEqual([
+      false,
+      true,
+    ]);
+    const closed = closing(connection);
+    connection.updateSecret(Buffer.from(token({ sub: "bob", scope: "mq.configure:*/*" })), "").catch(() => undefined);
+    expect(await closed).toMatchObject({ code: 530 });
+  });
+
+  it.runIf(broker === "the gateway")("ends an AMQP 1.0 connection when its latest token expires", async () => {
+    const connection = await connectTo(port, { username: "any", password: scoped("write:*/amq.topic/*") });
+    expect(await send(await openSender(connection, "/exchanges/amq.topic/key"), { body: "m" })).toBe("released");
+    const ended = once(connection, "connection_error");
+    const short = token({ scope: "mq.write:*/*", exp: Math.ceil(Date.now() / 1000) + 5 });
+    expect((await (await openManagement(connection))("PUT", "/auth/tokens", Buffer.from(short))).status).toBe(204);
+    await ended;
+  });
+
+  it("gives a certificate the permissions of the user that its subject names", async () => {
+    const user = encodeURIComponent("CN=orders,OU=Shop\\, EU,O=Acme");
+    await admin.ask("PUT", `users/${user}`, { password_hash: "", tags: "" }, JSON_TYPE);
+    await admin.ask("PUT", `permissions/%2F/${user}`, { configure: "^orders$", write: "^amq", read: "" }, JSON_TYPE);
+    const tlsOf = (subject: string) => {
+      const { cert, key } = authority.issue("client", subject);
+      return { cert: readFileSync(cert), key: readFileSync(key), ca: [readFileSync(authority.ca)] };
+    };
+    const [known, unknown] = [tlsOf("/O=Acme/OU=Shop, EU/CN=orders"), tlsOf("/O=Other/CN=orders")];
+    const open = (tls: object) =>
+      connect(`amqps://localhost:${tlsPort}`, { ...tls, credentials: credentials.external() });
+    const connection = (await open(known)).on("error", () => undefined);
+    expect([await may(connection, declares("orders")), await may(connection, declares("other"))]).toEqual([
+      true,
+      false,
+    ]);
+    await connection.close();
+    expect(await succeeds(open(unknown))).toBe(false);
+    expect(await succeeds(login(port, { user: decodeURIComponent(user), password: "" }))).toBe(false);
+    const external = { username: undefined, password: undefined, enable_sasl_external: true, transport: "tls" };
+    const other = await connectTo(tlsPort, { ...known, ...external, servername: "localhost" });
+    expect(await send(await openSender(other, "/exchanges/amq.topic/key"), { body: "m" })).toBe("released");
+  });
+});
+
+it.each([
+  ["common-name", "orders"],
+  ["dns", "localhost"],
+])("a certificate logs in by its %s", async (part, user) => {
+  const authority = new Authority();
+  const { cert, key } = authority.issue("orders");
+  const tls = { AMQP_TLS_CERT: cert, AMQP_TLS_KEY: key, AMQP_TLS_CA: authority.ca, AMQP_TLS_VERIFY: "require" };
+  const env = { ...tls, AMQP_TLS_PORT: "0", AMQP_USER: `${user}:secret`, AMQP_CERTIFICATE_LOGIN: part };
+  const gateway = await bootGateway({ env });
+  const files = { cert: readFileSync(cert), key: readFileSync(key), ca: [readFileSync(authority.ca)] };
+  await (
+    await connect(`amqps://localhost:${gateway.tlsPort}`, { ...files, credentials: credentials.external() })
+  ).close();
+  expect(gateway.lines).toContainEqual(expect.objectContaining({ msg: "connection opened", user }));
+  await gateway.stop();
+});

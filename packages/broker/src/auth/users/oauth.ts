@@ -1,0 +1,78 @@
+/** Turns an OAuth 2 access token into a user with tags and rights, as RabbitMQ's plugin does. */
+import type { JWTVerifyGetKey } from "jose";
+import type { LoginRefused } from "../authenticator.ts";
+import { verify } from "../jwt.ts";
+import { toScopes } from "./scopes.ts";
+import type { User } from "./user.ts";
+
+/** Which OAuth 2 tokens are accepted beside the stored users, and where their scopes are. */
+export interface OAuthOptions {
+  /** Must be among a token's audiences. */
+  readonly resourceServerId: string;
+  /** The issuer's key set, as a URL or a file's path. Absent: the one that the issuer's OpenID configuration names. */
+  readonly keys?: string | undefined;
+  /** The URL of an OpenID issuer. */
+  readonly issuer?: string | undefined;
+  readonly algorithms?: readonly string[] | undefined;
+  /** True by default. */
+  readonly verifiesAudience?: boolean | undefined;
+  /** By default the resource server's id and a dot. */
+  readonly scopePrefix?: string | undefined;
+  /** Further claims with scopes, as paths such as `realm_access.roles`. */
+  readonly scopeClaims?: readonly string[] | undefined;
+  readonly scopeAliases?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** The first of these claims names the user; then `sub` and `client_id` do. */
+  readonly usernameClaims?: readonly string[] | undefined;
+}
+
+export interface Bearer {
+  readonly record: User;
+  /** Milliseconds since the epoch. */
+  readonly expiresAt: number;
+}
+
+export type ReadToken = (token: string) => Promise<Bearer | LoginRefused>;
+
+/** Keycloak's requesting party tokens have their scopes in the second place. */
+const SCOPE_CLAIMS = ["scope", "authorization.permissions.scopes"];
+const MAX_SCOPES = 2_048;
+
+export function isToken(password: string): boolean {
+  return /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
+}
+
+export function tokenReader(keys: JWTVerifyGetKey, options: OAuthOptions): ReadToken {
+  const { resourceServerId: id, scopePrefix = `${id}.`, scopeClaims = [], scopeAliases = {} } = options;
+  const rules = {
+    // As in RabbitMQ, the keys alone identify the issuer: some write another URL into their tokens.
+    audience: options.verifiesAudience === false ? undefined : [id],
+    algorithms: options.algorithms,
+    requiredClaims: ["exp"],
+  };
+  return async (token) => {
+    const verified = await verify(token, keys, rules);
+    if ("refused" in verified) return verified;
+    const { claims, expiresAt } = verified;
+    const names = [...(options.usernameClaims ?? []), "sub", "client_id"].map((claim) => claims[claim]);
+    const name = names.find((each) => typeof each === "string" && each !== "");
+    if (typeof name !== "string") return { refused: "no claim of the token names a user" };
+    const scopes = [...SCOPE_CLAIMS, ...scopeClaims]
+      .flatMap((path) => scopesAt(claims, path.split("."), id))
+      .flatMap((scope) => [scope, ...((Object.hasOwn(scopeAliases, scope) && scopeAliases[scope]) || [])])
+      .flatMap((scope) => (scope.startsWith(scopePrefix) ? scope.slice(scopePrefix.length) : []));
+    if (scopes.length > MAX_SCOPES) return { refused: `the token has more than ${MAX_SCOPES} scopes` };
+    const tags = [...new Set(scopes.flatMap((scope) => /^tag:(.+)$/.exec(scope)?.[1] ?? []))].sort();
+    return { record: { name, passwordHash: "", tags, permissions: [], scopes: toScopes(scopes, claims) }, expiresAt };
+  };
+}
+
+/** At the end of the path is a list, a text with blanks, or a table of these by resource server. */
+function scopesAt(value: unknown, path: readonly string[], id: string): readonly string[] {
+  const [step, ...rest] = path;
+  if (Array.isArray(value))
+    return value.flatMap((each) => (step === undefined && typeof each === "string" ? each : scopesAt(each, path, id)));
+  if (typeof value === "string") return step === undefined ? value.split(" ") : [];
+  if (typeof value !== "object" || value === null || !Object.hasOwn(value, step ?? id)) return [];
+  const found = scopesAt((value as Readonly<Record<string, unknown>>)[step ?? id], rest, id);
+  return step === undefined ? found.map((scope) => `${id}.${scope}`) : found;
+}
