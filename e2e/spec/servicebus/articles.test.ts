@@ -63,12 +63,13 @@ async function transactor(): Promise<Transactor> {
 }
 
 describe("forwarding", () => {
-  it("cannot be set on an entity with sessions, except by the entity file, with a warning", async () => {
+  it("cannot be set on an entity with sessions, except on a partitioned queue, or by the entity file with a warning", async () => {
     const both = { requiresSession: true, forwardTo: "to" };
     await expect(open(both)).rejects.toMatchObject({ statusCode: 400 });
     await expect(admin.createSubscription(await openTopic(), "t", both)).rejects.toMatchObject({ statusCode: 400 });
     const queue = await admin.getQueue((await open({ requiresSession: true })).name);
     await expect(admin.updateQueue({ ...queue, ...both })).rejects.toMatchObject({ statusCode: 400 });
+    await open({ ...both, enablePartitioning: true });
     await admin.updateQueue(await admin.getQueue("filed"));
     expect(gateway.lines.filter(({ msg }) => msg.includes("no ForwardTo"))).toMatchObject([{ entity: "filed" }]);
   });

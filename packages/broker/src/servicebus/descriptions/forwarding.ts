@@ -17,9 +17,10 @@ const MAX_RETURNING_COPIES = 1_000;
 export const SESSIONS_NOT_FORWARDED =
   "Azure allows no ForwardTo together with RequiresSession: turn sessions on in the target instead";
 
+/** Azure accepts the pair on a partitioned queue, which Microsoft's live tests create. */
 export function forwardsSessions(description: EntityDescription): boolean {
-  const { requiresSession, forwardTo } = readOptions(description);
-  return requiresSession && forwardTo !== undefined;
+  const { requiresSession, forwardTo, isPartitioned } = readOptions(description);
+  return requiresSession && forwardTo !== undefined && isPartitioned !== true;
 }
 
 /** Targets exist, and circles do not multiply a message beyond the limit. @throws DescriptionError */
