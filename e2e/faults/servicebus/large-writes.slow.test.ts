@@ -1,8 +1,10 @@
-// A gateway is killed while it stores the copies of a large transaction.
+// A gateway, or the NATS server that leads the stream, is killed while the copies of a large transaction are stored.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
+import { isFullRun } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { connect, connectionString, entityFile, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
@@ -51,3 +53,29 @@ it.each(["a running gateway", "the next gateway to start"])(
     expect(stored.map(({ body }) => body)).toEqual([...range(200), ...later]);
   },
 );
+
+if (isFullRun)
+  it("a commit is answered with every copy stored once, although the stream's leader is killed", async () => {
+    const cluster = await NatsCluster.start();
+    onTestFinished(() => cluster.stop());
+    const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entityFile([], TOPICS) };
+    const gateway = await startGateway({ env });
+    onTestFinished(async () => void (await gateway.crash()));
+    const nats = await connectNats({ servers: cluster.urls.split(",") });
+    onTestFinished(() => nats.close());
+    const client = await Transactor.connect(gateway.port, putToken(gateway.port));
+    const [link, txn] = [await client.sender("wide"), await client.declare()];
+    await Promise.all(range(200).map((n) => client.send(link, `${n}`, txn, `${n}`)));
+    const { leader } = await cluster.stream("AMQP_SB");
+    const copies = nats.subscribe("amqp-sb.wide$s0.m.active", { max: 20 });
+    await nats.flush();
+    const committed = client.discharge(txn);
+    for await (const _ of copies);
+    await cluster.servers.find(({ name }) => name === leader)?.kill();
+    expect(await committed).toEqual({ type: "accepted" });
+    const admin = new ServiceBusAdministrationClient(connectionString(gateway.port));
+    const counts: number[] = [];
+    for await (const { activeMessageCount } of admin.listSubscriptionsRuntimeProperties("wide"))
+      counts.push(activeMessageCount);
+    expect(counts).toEqual(Array(60).fill(200));
+  });

@@ -52,7 +52,26 @@ export async function ofEach<T>(
   list: (management: Management, vhost: string) => Promise<readonly T[]> | readonly T[],
 ): Promise<readonly T[]> {
   const all = await opened(session, vhost);
-  return (await Promise.all(all.map(([name, management]) => list(management, name)))).flat();
+  const lists = all.map(async ([name, management]) =>
+    vhost === undefined
+      ? await unlessDeleted(session, name, () => list(management, name))
+      : await list(management, name),
+  );
+  return (await Promise.all(lists)).flat();
+}
+
+/** One virtual host's part of a list. It is empty if the read fails because the virtual host was deleted meanwhile. */
+export async function unlessDeleted<T>(
+  session: Session,
+  vhost: string,
+  read: () => Promise<readonly T[]> | readonly T[],
+): Promise<readonly T[]> {
+  try {
+    return await read();
+  } catch (error) {
+    if ((await session.virtualHosts()).includes(vhost)) throw error;
+    return [];
+  }
 }
 
 // --- queues ---
@@ -167,7 +186,7 @@ export function agesOf(session: Session, query: URLSearchParams): Costly {
       .slice(0, MAX_AGE_LOOKUPS);
     const now = Date.now();
     const times = new Map<Item, number>();
-    const ofVhost = async (vhost: string): Promise<void> => {
+    const ofVhost = async (vhost: string): Promise<readonly Item[]> => {
       const own = longest.filter((queue) => queue.vhost === vhost);
       const { inspector } = await session.manage(vhost);
       const oldest = await inspector.oldest(own.map(({ name }) => String(name)));
@@ -175,8 +194,10 @@ export function agesOf(session: Session, query: URLSearchParams): Costly {
         const time = oldest.get(String(queue.name));
         if (time !== undefined) times.set(queue, time);
       }
+      return own;
     };
-    await Promise.all([...new Set(longest.map(({ vhost }) => String(vhost)))].map(ofVhost));
+    const vhosts = [...new Set(longest.map(({ vhost }) => String(vhost)))];
+    await Promise.all(vhosts.map((vhost) => unlessDeleted(session, vhost, () => ofVhost(vhost))));
     return queues.map((queue) => {
       const time = times.get(queue);
       const age = time !== undefined && fields.includes("message_age") && Math.max(0, Math.round((now - time) / 1000));

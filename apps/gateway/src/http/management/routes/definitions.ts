@@ -11,6 +11,7 @@ import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
 import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok } from "../answer.ts";
 import type { Body } from "../body.ts";
+import { unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
 import { globalParameters } from "./parameters.ts";
@@ -37,9 +38,11 @@ async function writeDefinitions(
     throw forbidden("a read-only API shows no passwords: run amqp-gateway definitions export --secrets");
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const root = await session.root();
-  const all = await Promise.all(
-    names.map(async (name) => exportDefinitions(name, await session.manage(name), root, hasSecrets)),
-  );
+  const read = async (name: string) => [await exportDefinitions(name, await session.manage(name), root, hasSecrets)];
+  const all =
+    vhost === undefined
+      ? (await Promise.all(names.map((name) => unlessDeleted(session, name, () => read(name))))).flat()
+      : await read(vhost);
   audit({ audit: "export", object: "definitions", request: { vhost, secrets: hasSecrets } });
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
