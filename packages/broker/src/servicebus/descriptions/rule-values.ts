@@ -132,7 +132,7 @@ function toTypedText(operand: Operand): TypedText | undefined {
     return { type: "duration", value: `${number < 0 ? "-" : ""}PT${(Math.abs(number) / 1_000).toFixed(3)}S` };
   const isInt = BigInt.asIntN(32, comparable) === comparable;
   // JavaScript's client cannot list rules with a long. It sends large numbers as uint or ulong, and very negative ones as long.
-  const isLong = (typeof operand === "bigint" && (isInt || number > 0)) || !Number.isSafeInteger(number);
+  const isLong = (typeof operand === "bigint" && (isInt || number > 0)) || BigInt(number) !== comparable;
   return { type: isLong ? "long" : isInt ? "int" : "double", value: `${comparable}` };
 }
 
