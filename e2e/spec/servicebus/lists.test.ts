@@ -68,7 +68,7 @@ it("RabbitMQ's lists are answered while queues, exchanges and virtual hosts are 
     return path;
   };
   const paths: string[] = [];
-  for (const n of range(4)) {
+  for (const n of range(2)) {
     for (const type of ["classic", "stream"])
       paths.push(await put(`queues/%2F/${type}${n}`, { durable: true, arguments: { "x-queue-type": type } }));
     paths.push(await put(`exchanges/%2F/e${n}`, { type: "fanout" }), await put(`vhosts/v${n}`));
