@@ -133,9 +133,9 @@ function publishesPage(given: Gathered, env: Env, isDev: boolean): boolean {
   return hasPort && isVariable(host) && given.config === undefined && !hasFlagsOnly;
 }
 
-function hasOwnLogins({ user, users, auth }: Gathered): boolean {
+function hasOwnLogins({ user, users, auth, oauth, certificateLogin }: Gathered): boolean {
   const isLogin = user !== undefined && (user.text.includes(":") || !isVariable(user));
-  return isLogin || users !== undefined || auth?.text !== "none";
+  return isLogin || (users ?? oauth ?? certificateLogin) !== undefined || auth?.text !== "none";
 }
 
 function isVariable(setting: Given | undefined): boolean {
