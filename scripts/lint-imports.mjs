@@ -10,7 +10,6 @@ import { join } from "node:path";
 
 const forbid = (message, ...group) => ({ message, group: group.flat() });
 const folders = (...names) => names.map((name) => `**/${name}/**`);
-const files = (...names) => names.map((name) => `**/${name}.ts`);
 const folderExcept = (folder, ...names) => [`**/${folder}/**`, ...names.map((name) => `!**/${folder}/${name}.ts`)];
 const packagesExcept = (...names) => ["@amqp/**", ...names.map((name) => `!@amqp/${name}`)];
 
@@ -18,7 +17,6 @@ const NOT_RELATIVE = ["**", "!./**", "!../**"];
 const CORE_PORTS = ["ports/*"];
 const FRONT_ENDS = ["amqp091", "amqp10", "management", "servicebus"];
 const ABOVE_CORE = [...FRONT_ENDS, "message", "arguments", "server", "auth"];
-const CORE_ROOTS = files("replica", "local-virtual-host");
 
 const deepImport = forbid(
   "No package reaches into another: import what its index.ts exports.",
@@ -56,6 +54,24 @@ const zone = (path, rules, ...zones) => ({ path, rules, zones, exempt: [] });
 const exempt = (path, ...rules) => ({ ...zone(path, []), exempt: rules });
 const natsAdapters = [exempt("**/nats", natsClient), exempt("**/nats.ts", natsClient)];
 
+/** Zones for folders that are listed from top to bottom. The folders of one layer do not import each other. */
+const layered = (owner, layers, toZone = zone) =>
+  layers.flatMap((layer, depth) =>
+    layer.map((name) => {
+      const above = layers.slice(0, depth + 1).flat();
+      const message = `${name}/ imports only ${owner} folders below it.`;
+      return toZone(name, [forbid(message, folders(...above.filter((other) => other !== name)))]);
+    }),
+  );
+
+const CORE_LAYERS = "host leader retention streams queue monitoring routing policies replicas storage ports".split(" ");
+const queues = forbid("This part of core/ knows queues by the context that it is given.", folders("queue", "streams"));
+const CORE_RULES = {
+  leader: [[queues], exempt("context.ts", queues)],
+  retention: [[queues]],
+  queue: [[forbid("core/queue/ knows the other replicas by its context.", folderExcept("replicas", "rpc"))]],
+};
+
 const core = zone(
   "core",
   [
@@ -66,27 +82,14 @@ const core = zone(
     ),
     corePackages,
   ],
-  zone("queue", [
-    forbid(
-      "core/queue/ knows neither the leader nor the other replicas.",
-      folders("leader", "retention"),
-      folderExcept("replicas", "rpc"),
-      files("context"),
-      CORE_ROOTS,
-    ),
-  ]),
-  zone("leader", [forbid("core/leader/ knows queues by the context that it is given.", folders("queue"), CORE_ROOTS)]),
-  zone("{retention,routing,monitoring}", [
-    forbid("This part of core/ knows neither the leader nor core/queue/.", folders("leader", "queue"), CORE_ROOTS),
-  ]),
-  zone("replicas", [
-    forbid(
-      "core/replicas/ is below the rest of core/.",
-      folders("leader", "queue", "retention"),
-      files("context"),
-      CORE_ROOTS,
-    ),
-  ]),
+  ...layered(
+    "core's",
+    CORE_LAYERS.map((name) => [name]),
+    (name, rules) => {
+      const [more = [], ...zones] = CORE_RULES[name] ?? [];
+      return zone(name, [...rules, ...more], ...zones);
+    },
+  ),
 );
 
 /** From top to bottom. */
@@ -191,7 +194,6 @@ const broker = zone(
   zone("util", [forbid("util/ knows nothing of the broker but its logger.", "../**", "!../logger.ts")]),
 );
 
-/** From top to bottom. The folders of one layer do not import each other. */
 const GATEWAY_LAYERS = [
   ["cli"],
   ["boot"],
@@ -205,16 +207,10 @@ const GATEWAY_LAYERS = [
 /** These files connect only to learn whether somebody listens, and exchange no data. */
 const PROBES = { cli: [exempt("rabbitmqctl/checks.ts", sockets)], http: [exempt("port.ts", sockets)] };
 
-const gatewayFolders = GATEWAY_LAYERS.flatMap((layer, depth) =>
-  layer.map((name) => {
-    const above = GATEWAY_LAYERS.slice(0, depth + 1)
-      .flat()
-      .filter((other) => other !== name);
-    const upwards = forbid(`${name}/ imports only the gateway's folders below it.`, folders(...above));
-    return name === "nats"
-      ? { ...exempt(name, natsClient), rules: [upwards] }
-      : zone(name, [upwards], ...natsAdapters, ...(PROBES[name] ?? []));
-  }),
+const gatewayFolders = layered("the gateway's", GATEWAY_LAYERS, (name, rules) =>
+  name === "nats"
+    ? { ...exempt(name, natsClient), rules }
+    : zone(name, rules, ...natsAdapters, ...(PROBES[name] ?? [])),
 );
 
 const repository = zone(

@@ -21,11 +21,11 @@ export {
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
 export type { CalloutOptions } from "./boot/options.ts";
 export { LoginsRequired } from "./boot/stored-users.ts";
-export type { QueueCounters, QueueReport } from "./core/monitoring/reports.ts";
 export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
 export type { PublishOutcome } from "./core/ports/jetstream.ts";
 export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/ports/message.ts";
 export type { Profile } from "./core/ports/profile.ts";
+export type { QueueCounters, QueueReport } from "./core/ports/reports.ts";
 export type { QueueSpec } from "./core/ports/specs.ts";
 export type { Keep } from "./core/retention/trim-pace.ts";
 export {

@@ -39,6 +39,13 @@ export {
   type ServiceBusVisit,
   visitServiceBus,
 } from "./boot/open-management.ts";
+export { processResources } from "./core/monitoring/resources.ts";
+export { checkSettingsChange, isPlacementKey } from "./core/policies/changes.ts";
+export { allMatches } from "./core/policies/patterns.ts";
+export type { CommitOutcome, Settlement } from "./core/ports/commit.ts";
+export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
+export type { PublishSink } from "./core/ports/jetstream.ts";
+export type { MessageContent } from "./core/ports/message.ts";
 export type {
   ChannelReport,
   ConnectionDescription,
@@ -56,13 +63,8 @@ export type {
   QueueListOptions,
   RefusalReport,
   WaitingMessage,
-} from "./core/monitoring/reports.ts";
-export { processResources } from "./core/monitoring/resources.ts";
-export { checkSettingsChange, isPlacementKey, type PolicyKind, type SettingsChange } from "./core/policies/changes.ts";
-export { allMatches } from "./core/policies/patterns.ts";
-export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
-export type { PublishSink } from "./core/ports/jetstream.ts";
-export type { MessageContent } from "./core/ports/message.ts";
+} from "./core/ports/reports.ts";
+export type { PolicyKind, SettingsChange } from "./core/ports/settings-change.ts";
 export type { ExchangeBindingSpec, ExchangeSpec } from "./core/ports/specs.ts";
 export type {
   BindingSpec,
@@ -83,7 +85,6 @@ export type {
   VirtualHost,
   Watcher,
 } from "./core/ports/virtual-host.ts";
-export type { CommitOutcome, Settlement } from "./core/storage/transaction.ts";
 export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export {
   type BindingDeclaration,

@@ -2,6 +2,7 @@
  * The public API of @amqp/topology: the topology in a KV bucket, its local cache, and leases. What is not listed here is
  * internal.
  */
+export { parseAge } from "./age.ts";
 export {
   type Bucket,
   type BucketListener,

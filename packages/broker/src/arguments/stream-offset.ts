@@ -1,5 +1,6 @@
 /** The forms of `x-stream-offset` that are text, in either protocol. */
-import { parseAge, type StreamOffset } from "../core/ports/virtual-host.ts";
+import { parseAge } from "@amqp/topology";
+import type { StreamOffset } from "../core/ports/virtual-host.ts";
 
 export const OFFSET_FORMS = "use first, last, next, an offset, a timestamp, or an age such as 10m";
 

@@ -3,9 +3,9 @@
  * name. The RabbitMQ profile accepts more, and stores unknown ones without effect, as RabbitMQ does.
  */
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
-import type { QueuePolicy } from "@amqp/topology";
+import { parseAge, type QueuePolicy } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import { type Profile, parseAge, type StreamOffset } from "../core/ports/virtual-host.ts";
+import type { Profile, StreamOffset } from "../core/ports/virtual-host.ts";
 import { toText } from "./canonical.ts";
 import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
 

@@ -4,9 +4,9 @@
 import { toName } from "@amqp/translator";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
-import type { QueueReport } from "../core/monitoring/reports.ts";
 import { type StreamState, splitConsumerName } from "../core/ports/jetstream.ts";
 import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
+import type { QueueReport } from "../core/ports/reports.ts";
 import { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "../nats/latency.ts";
 import { fullSpaces } from "../nats/publish/space.ts";
 import { queueOfSubject } from "../nats/side/specs.ts";

@@ -5,7 +5,7 @@ import type { FindVirtualHost } from "../auth/anonymous.ts";
 import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
 import type { Users } from "../auth/users/store.ts";
 import { permissionIn, type User } from "../auth/users/user.ts";
-import type { Inspector } from "../core/monitoring/reports.ts";
+import type { Inspector } from "../core/ports/reports.ts";
 import type { Log } from "../logger.ts";
 import { Management } from "../management/management.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";

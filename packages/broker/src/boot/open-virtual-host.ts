@@ -5,11 +5,11 @@ import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/host/loc
 import { type Namespace, NamespacedJetStream, rpcScope } from "../core/storage/namespace.ts";
 import { childLogger } from "../logger.ts";
 import { offsetWriter, withElapsedDelay } from "../message/annotate.ts";
-import { toDeadLetter, withDeliveryCount } from "../message/dead-letter.ts";
 import { expirationOf } from "../message/expiration.ts";
 import { priorityOf } from "../message/priority.ts";
 import { routingFields } from "../message/routing-fields.ts";
 import { ttlOf } from "../message/stored-message.ts";
+import { toDeadLetter, withDeliveryCount } from "../message/x-death.ts";
 import { retryUnanswered } from "../nats/api/api.ts";
 import type { NatsConnections } from "../nats/connection/connection.ts";
 import type { JetStreamOptions, NatsJetStream } from "../nats/jetstream.ts";

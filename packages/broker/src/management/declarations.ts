@@ -3,7 +3,7 @@ import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { toName } from "@amqp/translator";
 import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
-import type { QueueReport } from "../core/monitoring/reports.ts";
+import type { QueueReport } from "../core/ports/reports.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../core/ports/specs.ts";
 import type { JsonObject } from "../message/json.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";

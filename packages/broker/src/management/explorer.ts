@@ -19,7 +19,6 @@ import {
   type VirtualHost,
 } from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
-import { asMoved } from "../message/dead-letter.ts";
 import type { MessageEdit } from "../message/edit.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import {
@@ -35,6 +34,7 @@ import {
   type QueueExplorer,
 } from "../message/explorer.ts";
 import type { JsonObject } from "../message/json.ts";
+import { asMoved } from "../message/x-death.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import { applyEdit, type StoredContent } from "./edit.ts";
 import { propertiesToJson, typedHeadersOf } from "./properties.ts";

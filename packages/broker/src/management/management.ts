@@ -5,6 +5,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
+import { Credit } from "../core/ports/credit.ts";
+import type { PublishOutcome } from "../core/ports/jetstream.ts";
+import { checkSize, type Delivery } from "../core/ports/message.ts";
 import type {
   DelayedQuery,
   DelayedReport,
@@ -13,10 +16,7 @@ import type {
   Inspector,
   QueueDetails,
   QueueReport,
-} from "../core/monitoring/reports.ts";
-import { Credit } from "../core/ports/credit.ts";
-import type { PublishOutcome } from "../core/ports/jetstream.ts";
-import { checkSize, type Delivery } from "../core/ports/message.ts";
+} from "../core/ports/reports.ts";
 import {
   type BindingSpec,
   type Client,

@@ -4,8 +4,8 @@
  */
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault } from "@amqp/translator";
-import type { ExchangeReport, Inspector, QueueReport } from "../core/monitoring/reports.ts";
 import { comparedArguments, firstDifference } from "../core/ports/difference.ts";
+import type { ExchangeReport, Inspector, QueueReport } from "../core/ports/reports.ts";
 import {
   type BindingSpec,
   checkQuorum,

@@ -8,28 +8,26 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
-import {
-  type ConsumerSpec,
-  type ConsumerState,
-  type CreatedConsumer,
-  type Held,
-  isLevelSubject,
-  type JetStream,
-  type JetStreamListener,
-  namesLevel,
-  type Publication,
-  type PublishOutcome,
-  type PublishSink,
-  type PublishWatcher,
-  type Pull,
-  type PullSink,
-  type Routed,
-  type Settlement,
-  type StoredMessage,
-  type StreamCursor,
-  type StreamState,
-  type TrimmedStream,
-  type WholeMessage,
+import type {
+  ConsumerSpec,
+  ConsumerState,
+  CreatedConsumer,
+  Held,
+  JetStream,
+  JetStreamListener,
+  Publication,
+  PublishOutcome,
+  PublishSink,
+  PublishWatcher,
+  Pull,
+  PullSink,
+  Routed,
+  Settlement,
+  StoredMessage,
+  StreamCursor,
+  StreamState,
+  TrimmedStream,
+  WholeMessage,
 } from "../core/ports/jetstream.ts";
 import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
 import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
@@ -366,7 +364,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   ): void {
     const { guardedBy } = this.#options;
     // NATS permissions cannot name a queue's priority levels. The gateway's login stores the copy, after core has checked the client's.
-    if (guardedBy !== undefined && routed?.isDeadLetter === false && isLevelSubject(subject)) {
+    if (guardedBy !== undefined && routed?.isForLevel === true && !routed.isDeadLetter) {
       const bytes = body.reduce((sum, piece) => sum + piece.length, RECORD_BYTES + subject.length + properties.length);
       guardedBy.publish(subject, properties, body, this.#inLevelWindow(sink, bytes), tag, format, routed);
       return;
@@ -386,10 +384,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
 
   async publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
     const { guardedBy } = this.#options;
-    if (
-      guardedBy !== undefined &&
-      messages.some(({ subject, first }) => (first === true ? namesLevel(subject) : isLevelSubject(subject)))
-    )
+    if (guardedBy !== undefined && messages.some(({ isForLevel }) => isForLevel))
       return await this.#publisher.inOrder(() => guardedBy.publishAll(messages));
     let bytes = 0;
     for (const { subject, properties, body } of messages) {

@@ -3,7 +3,7 @@
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
 import { amqp091, type Connection } from "../../src/amqp091/connection.ts";
 import { AnonymousAuthenticator, type FindVirtualHost } from "../../src/auth/anonymous.ts";
-import type { Inspector } from "../../src/core/monitoring/reports.ts";
+import type { Inspector } from "../../src/core/ports/reports.ts";
 import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
 import { refuse } from "../../src/refusals.ts";
 import { ConnectionRegistry } from "../../src/server/connection-registry.ts";

@@ -4,9 +4,9 @@ import type { DeadLetterPolicy, QueuePolicy, Topology } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
 import type { PublishOutcome } from "../../src/core/ports/jetstream.ts";
 import type { DeathReason, PropertyCodec } from "../../src/core/ports/message.ts";
-import { DeadLetters } from "../../src/core/queue/owner/dead-letters.ts";
+import { DeadLetterPublisher } from "../../src/core/queue/owner/dead-letter-publisher.ts";
 import type { Publish, Routing } from "../../src/core/routing/routing.ts";
-import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/dead-letter.ts";
+import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/x-death.ts";
 import { Lines } from "../nats/harness.ts";
 
 function messageOf(headers: PlainTable = {}, more = {}) {
@@ -124,7 +124,7 @@ describe.concurrent("publishing a dead letter", () => {
     };
     const log = new Lines();
     const codec = { toDeadLetter } as PropertyCodec;
-    const letters = new DeadLetters(topology as never as Topology, routing as never as Routing, codec, log);
+    const letters = new DeadLetterPublisher(topology as never as Topology, routing as never as Routing, codec, log);
     let parked = 0;
     const isHeld = () => Math.max(published.length, parked) < outcomes.length;
     const send = async (

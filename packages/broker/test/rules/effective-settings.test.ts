@@ -1,13 +1,14 @@
 // Policies against arguments: every key, for every type of queue, and the changes that a virtual host accepts.
 import { fromPlain } from "@amqp/codec";
 import type { Policy, Queue } from "@amqp/topology";
+import { parseAge } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
 import { queueArguments } from "../../src/arguments/arguments.ts";
-import { parseAge } from "../../src/core/policies/age.ts";
-import { applyChange, checkSettingsChange, type SettingsChange } from "../../src/core/policies/changes.ts";
+import { applyChange, checkSettingsChange } from "../../src/core/policies/changes.ts";
 import { effectiveOfExchange, effectiveOfQueue } from "../../src/core/policies/effective.ts";
 import { allMatches, compilePattern } from "../../src/core/policies/patterns.ts";
 import { levelName, levelPolicy } from "../../src/core/policies/priorities.ts";
+import type { SettingsChange } from "../../src/core/ports/settings-change.ts";
 import { isRefusal } from "../../src/refusals.ts";
 
 type Table = Record<string, string | number | boolean>;

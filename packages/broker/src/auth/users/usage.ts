@@ -1,5 +1,5 @@
 /** Counts the connections and channels of users over all gateways, for their limits `max-connections` and `max-channels`. */
-import type { Inspector } from "../../core/monitoring/reports.ts";
+import type { Inspector } from "../../core/ports/reports.ts";
 import type { ConnectionLimits } from "../../core/ports/virtual-host.ts";
 import { uniqueId } from "../../core/replicas/replica-lease.ts";
 import { type Refusal, refuse } from "../../refusals.ts";

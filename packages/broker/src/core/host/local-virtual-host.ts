@@ -20,13 +20,14 @@ import {
 } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { bindingFilters, planBinding } from "../leader/bindings.ts";
-import type { DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "../monitoring/reports.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
-import type { SettingsChange } from "../policies/changes.ts";
+import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import type { JetStream, Permissions, PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
 import { declaredKind, type Profile } from "../ports/profile.ts";
+import type { DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "../ports/reports.ts";
+import type { SettingsChange } from "../ports/settings-change.ts";
 import { SinkWrapper } from "../ports/sink-wrapper.ts";
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import {
@@ -51,7 +52,7 @@ import {
 } from "../ports/virtual-host.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
-import { type CommitOutcome, commit, type Settlement } from "../storage/transaction.ts";
+import { commit } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
 import { VirtualHostConnectionLimit } from "./connection-limit.ts";
@@ -456,7 +457,7 @@ export class LocalVirtualHost implements VirtualHost {
     }
     const { topology } = this.#replica.context;
     const stored = messages.filter(({ route }) => route.isReply !== true);
-    const place = { jetstream: this.#jetstream, root: topology.root, holdsLease: () => this.#replica.holdsLease };
+    const place = { jetstream: this.#jetstream, topology, holdsLease: () => this.#replica.holdsLease };
     const outcome = await this.#routing.commit(stored, (publications) => commit(place, publications, settlements));
     if (outcome === "stored") for (const message of messages) if (message.route.isReply === true) this.#reply(message);
     return outcome;

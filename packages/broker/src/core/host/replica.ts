@@ -22,7 +22,7 @@ import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import { isTransient } from "../ports/specs.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
-import { DeadLetters } from "../queue/owner/dead-letters.ts";
+import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
@@ -249,7 +249,7 @@ export class Replica {
     };
     this.routing = new Routing(this.#routingOptions);
     this.#routings.add(this.routing);
-    const deadLetters: DeadLetters = new DeadLetters(topology, this.routing, codec, log);
+    const deadLetters: DeadLetterPublisher = new DeadLetterPublisher(topology, this.routing, codec, log);
     const replicas: Replicas = new Replicas(
       topology,
       rpc,

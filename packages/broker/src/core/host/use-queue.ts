@@ -2,8 +2,8 @@
 import type { Owner, Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { isRefusal, type Refusal } from "../../refusals.ts";
+import { usableQueue } from "../leader/context.ts";
 import type { Client } from "../ports/virtual-host.ts";
-import { usableQueue } from "./context.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 

@@ -21,12 +21,12 @@ import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
 import { hasClosing, hasOpen, living, MAX_FILTERED_BINDINGS, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
-import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
+import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
 import type { Repair } from "./repair.ts";
 import { addRouted, removeRouted } from "./routed-bindings.ts";
 
@@ -40,7 +40,7 @@ interface Bind {
 
 /** The filters of a binding with that key, or why there can be none. */
 export function bindingFilters(
-  { names, topology }: Pick<ReplicaContext, "names" | "topology">,
+  { names, topology }: Pick<LeaderContext, "names" | "topology">,
   kind: ExchangeKind,
   exchange: string,
   key: string,
@@ -60,7 +60,7 @@ export function checkKeyLength(key: string): Refusal | undefined {
 
 /** As {@link bindingFilters}, but the RabbitMQ profile accepts a binding without filters: a routed one. */
 export function planBinding(
-  context: Pick<ReplicaContext, "names" | "topology" | "profile">,
+  context: Pick<LeaderContext, "names" | "topology" | "profile">,
   kind: ExchangeKind,
   exchange: string,
   binding: Pick<BindingSpec, "key" | "arguments">,
@@ -87,14 +87,14 @@ function allOf({ name }: Exchange, root: string): readonly string[] {
 }
 
 export class Bindings {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #closer: IntervalCloser;
   readonly #cleanup: QueueCleanup;
   readonly #repair: Repair;
 
   constructor(
-    context: ReplicaContext,
+    context: LeaderContext,
     filters: ConsumerFilters,
     closing: IntervalCloser,
     cleanup: QueueCleanup,
@@ -292,9 +292,9 @@ export class Bindings {
 }
 
 export class IntervalCloser {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
 
-  constructor(context: ReplicaContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
   }
 

@@ -8,12 +8,12 @@
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
 import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
-import { leaderTask, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
+import { type LeaderContext, leaderTask, queueLock, retryConflicts } from "./context.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
 import type { Repair } from "./repair.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
@@ -23,7 +23,7 @@ const FIRST_DELAY_MS = 250;
 const MAX_DELAY_MS = 8000;
 
 export class Cleanup {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #lifecycle: QueueLifecycle;
   readonly #repair: Repair;
@@ -37,7 +37,7 @@ export class Cleanup {
   #closed = false;
 
   constructor(
-    context: ReplicaContext,
+    context: LeaderContext,
     filters: ConsumerFilters,
     lifecycle: QueueLifecycle,
     repair: Repair,

@@ -4,9 +4,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerSpec, type ConsumerState, isTimeout } from "../ports/jetstream.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";
+import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
 /** Above this many filters, a consumer is widened to the whole exchange during a burst of binds. */
 export const MAX_FILTERS_IN_BURST = 100;
@@ -19,7 +19,7 @@ const REDELIVERY_MS = 130;
 const REDELIVERY_PULL_MS = 2_000;
 
 export class ConsumerFilters {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   /** The configurations that are known. An entry is removed before its consumer is updated. */
   readonly #written: Map<string, ConsumerSpec> = new Map();
   readonly #boundAt: Map<string, number> = new Map();
@@ -27,7 +27,7 @@ export class ConsumerFilters {
   readonly #readAt: Map<string, number> = new Map();
   #redeliveredAt: number = Number.NEGATIVE_INFINITY;
 
-  constructor(context: ReplicaContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
   }
 

@@ -4,17 +4,17 @@
  */
 
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, type ReplicaContext } from "../host/context.ts";
+import { type LeaderContext, leaderTask } from "./context.ts";
 import type { Queues } from "./queues.ts";
 
 /** The delay before a replica's end is handled again, if this leader was still reconciling. */
 const RETRY_DELAY_MS = 1000;
 
 export class DeadReplicas {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #queues: Queues;
 
-  constructor(context: ReplicaContext, queues: Queues) {
+  constructor(context: LeaderContext, queues: Queues) {
     this.#context = context;
     this.#queues = queues;
   }

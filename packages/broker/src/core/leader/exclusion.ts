@@ -5,8 +5,8 @@
  * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
  */
 
-import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import type { Delivery } from "../ports/message.ts";
+import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
 /** Each gap makes an exact count of the queue take more requests. */
 const MAX_GAPS = 100;
@@ -14,13 +14,13 @@ const MAX_GAPS = 100;
 type Gap = readonly [above: number, until: number];
 
 /** False while the record is full, or a replica of an earlier release would ignore the gap. */
-export async function canExclude(context: ReplicaContext, queue: string): Promise<boolean> {
+export async function canExclude(context: LeaderContext, queue: string): Promise<boolean> {
   return context.replicas.areCurrent && (await neededGaps(context, queue)).length < MAX_GAPS;
 }
 
 /** Runs on the topology leader. */
 export async function exclude(
-  context: ReplicaContext,
+  context: LeaderContext,
   { queue: name, sequence }: Pick<Delivery, "queue" | "sequence">,
 ): Promise<undefined> {
   const { topology, mutex, replicas } = context;
@@ -37,7 +37,7 @@ export async function exclude(
 }
 
 /** The queue's gaps, without the single messages that its consumer has acknowledged since. */
-async function neededGaps({ topology, jetstream }: ReplicaContext, queue: string): Promise<readonly Gap[]> {
+async function neededGaps({ topology, jetstream }: LeaderContext, queue: string): Promise<readonly Gap[]> {
   const { ackFloor = 0 } = (await jetstream.consumerState(queue)) ?? {};
   return (topology.queue(queue)?.purged?.gaps ?? []).filter((gap) => !isSingle(gap) || gap[1] > ackFloor);
 }

@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Queue } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
-import type { ReplicaContext } from "../host/context.ts";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
+import type { LeaderContext } from "./context.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -24,7 +24,7 @@ interface Watched {
 }
 
 export class Expiry {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #owners: OwnerRegistry;
   readonly #remove: (queue: Queue) => Promise<void>;
@@ -34,7 +34,7 @@ export class Expiry {
 
   /** `remove` deletes a queue that has expired. */
   constructor(
-    context: ReplicaContext,
+    context: LeaderContext,
     subscriptions: SubscriptionRegistry,
     owners: OwnerRegistry,
     remove: (queue: Queue) => Promise<void>,

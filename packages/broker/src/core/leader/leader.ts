@@ -2,7 +2,6 @@ import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
-import { leaderTask, queueLock, type ReplicaContext, readyQueue } from "../host/context.ts";
 import {
   type ConsumerState,
   type Held,
@@ -19,6 +18,7 @@ import { Trim, type TrimOptions } from "../retention/trim.ts";
 import { Bindings, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
 import { ConsumerFilters } from "./consumer-filters.ts";
+import { type LeaderContext, leaderTask, queueLock, readyQueue } from "./context.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { exclude } from "./exclusion.ts";
@@ -39,7 +39,7 @@ const MAX_REDELIVERY_WAIT_MS = 1_000;
 export class Leader {
   readonly exchanges: Exchanges;
   readonly operations: LeaderOperations;
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #singleCopies: SingleCopyQueues;
   readonly #lifecycle: QueueLifecycle;
@@ -56,7 +56,7 @@ export class Leader {
   readonly #trim: Trim | undefined;
 
   /** `trim`: see `ReplicaOptions`. `flaggedUpTo`: see {@link Grant}, as of this replica's start. */
-  constructor(context: ReplicaContext, trim: TrimOptions | undefined, flaggedUpTo: number) {
+  constructor(context: LeaderContext, trim: TrimOptions | undefined, flaggedUpTo: number) {
     this.#context = context;
     this.#flaggedUpTo = flaggedUpTo;
     this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
@@ -246,7 +246,7 @@ export class Leader {
 
 /** The operations that replicas call on the leader. Their names are part of the RPC format. */
 function toOperations(
-  context: ReplicaContext,
+  context: LeaderContext,
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,

@@ -10,12 +10,12 @@ import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { exchangeLock, queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
-import { applyChange, checkSettingsChange, type SettingsChange } from "../policies/changes.ts";
+import { applyChange, checkSettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
 import { levelPolicy } from "../policies/priorities.ts";
-import { namesLevel } from "../ports/jetstream.ts";
+import type { SettingsChange } from "../ports/settings-change.ts";
+import { exchangeLock, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */
@@ -29,9 +29,9 @@ type Write = () => Promise<unknown>;
 const OWNER_TIMEOUT_MS = 5_000;
 
 export class Policies {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
 
-  constructor(context: ReplicaContext) {
+  constructor(context: LeaderContext) {
     this.#context = context;
   }
 
@@ -149,8 +149,8 @@ export class Policies {
     const { topology } = this.#context;
     const pattern = "put" in change ? compilePattern(change.put.pattern) : undefined;
     if (pattern === undefined) return undefined;
-    const records = [...topology.queues(), ...topology.exchanges()];
-    const names = records.flatMap(({ name }) => (namesLevel(name) ? [] : [toName(name)]));
+    const queues = [...topology.queues()].filter(({ level }) => level === undefined);
+    const names = [...queues, ...topology.exchanges()].map(({ name }) => toName(name));
     const isSlow = (name: string): boolean => runInTime(() => pattern.test(name)) === undefined;
     try {
       for (const name of await select(names, isSlow)) {

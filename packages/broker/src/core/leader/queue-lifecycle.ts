@@ -1,19 +1,19 @@
 import type { Binding, Owner, Queue, QueueRecord, ServerRun, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
-import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { type ConsumerSpec, type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isTransient, type QueueSpec } from "../ports/specs.ts";
 import type { QueuePosition } from "../replicas/rpc.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 import { removeRouted } from "./routed-bindings.ts";
 import type { SingleCopyQueues } from "./single-copy.ts";
 import { createStream } from "./stream-queues.ts";
 
 /** The caller holds the queue's mutex. */
-export async function flagRedelivered(context: ReplicaContext, name: string, upTo: number): Promise<void> {
+export async function flagRedelivered(context: LeaderContext, name: string, upTo: number): Promise<void> {
   await retryConflicts(context, async () => {
     const queue = context.topology.queue(name);
     if (queue?.state !== "ready" || (queue.suspect ?? 0) >= upTo) return undefined;
@@ -52,11 +52,11 @@ function newQueueId(): number {
 }
 
 export class QueueLifecycle {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #singleCopies: SingleCopyQueues;
 
-  constructor(context: ReplicaContext, filters: ConsumerFilters, singleCopies: SingleCopyQueues) {
+  constructor(context: LeaderContext, filters: ConsumerFilters, singleCopies: SingleCopyQueues) {
     this.#context = context;
     this.#filters = filters;
     this.#singleCopies = singleCopies;

@@ -10,7 +10,6 @@ import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { isForeign, queueLock, type ReplicaContext, readyQueue, retryConflicts, usableQueue } from "../host/context.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
@@ -22,6 +21,7 @@ import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
 import type { QueueCleanup } from "./bindings.ts";
+import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { autoDeleteExchanges, flagRedelivered, type QueueLifecycle } from "./queue-lifecycle.ts";
 import { autoDeleteSources } from "./routed-bindings.ts";
@@ -36,7 +36,7 @@ type Creation = Refusal | "conflict" | { readonly made: boolean };
 class AskAgain extends NotLeading {}
 
 export class Queues {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #lifecycle: QueueLifecycle;
   /** Queues that are being created, which count towards `max-queues`. */
   readonly #creating: Set<string> = new Set();
@@ -45,7 +45,7 @@ export class Queues {
   readonly #cleanup: QueueCleanup;
 
   constructor(
-    context: ReplicaContext,
+    context: LeaderContext,
     lifecycle: QueueLifecycle,
     exchanges: Exchanges,
     subscriptions: SubscriptionRegistry,

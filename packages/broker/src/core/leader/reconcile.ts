@@ -9,7 +9,6 @@
 import { hasOpen, type Queue } from "@amqp/topology";
 import { untilDone } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
@@ -17,6 +16,7 @@ import { ownConsumers } from "../storage/namespace.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { type LeaderContext, leaderTask, queueLock } from "./context.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
@@ -28,7 +28,7 @@ import type { SubscriptionRegistry } from "./subscriptions.ts";
 const RECONCILE_CONCURRENCY = 16;
 
 export interface ReconcileParts {
-  readonly context: ReplicaContext;
+  readonly context: LeaderContext;
   readonly filters: ConsumerFilters;
   readonly lifecycle: QueueLifecycle;
   readonly closer: IntervalCloser;
@@ -153,7 +153,7 @@ async function finish({ context, lifecycle }: ReconcileParts, queue: Queue): Pro
 }
 
 /** Whether an exchange lost its last binding while there was no leader. */
-function wasBound(context: ReplicaContext, exchange: string): boolean {
+function wasBound(context: LeaderContext, exchange: string): boolean {
   const bindings = context.topology.bindingsFrom(exchange);
   return (
     bindings.length > 0 &&

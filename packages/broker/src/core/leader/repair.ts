@@ -7,7 +7,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Interval, Queue } from "@amqp/topology";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import {
@@ -19,6 +18,7 @@ import {
   uncovered,
 } from "../storage/stream-search.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 import { LOST_FILTER } from "./queue-lifecycle.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */
@@ -32,13 +32,13 @@ interface ConsumerRestorer {
 }
 
 export class Repair {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #restorer: ConsumerRestorer;
   /** The stream's end when a rollback was last confirmed, so that thousands of queues do not each wait for that. */
   #confirmedEnd: number | undefined;
 
-  constructor(context: ReplicaContext, filters: ConsumerFilters, restorer: ConsumerRestorer) {
+  constructor(context: LeaderContext, filters: ConsumerFilters, restorer: ConsumerRestorer) {
     this.#context = context;
     this.#filters = filters;
     this.#restorer = restorer;

@@ -3,10 +3,10 @@
  * is needed. The callers end each change with a barrier.
  */
 import type { Exchange, RoutedBinding, RoutedPlace, Stored } from "@amqp/topology";
-import { type ReplicaContext, retryConflicts } from "../host/context.ts";
+import { type LeaderContext, retryConflicts } from "./context.ts";
 
 export async function addRouted(
-  context: ReplicaContext,
+  context: LeaderContext,
   place: RoutedPlace,
   source: Exchange,
   destination: Stored,
@@ -25,7 +25,7 @@ export async function addRouted(
 }
 
 /** Resolves to the auto-delete exchanges that lost a binding. */
-export async function removeRouted(context: ReplicaContext, bindings: readonly RoutedBinding[]): Promise<string[]> {
+export async function removeRouted(context: LeaderContext, bindings: readonly RoutedBinding[]): Promise<string[]> {
   const { topology } = context;
   const remove = async (binding: RoutedBinding): Promise<unknown> => {
     const present = topology.routed.find(binding);
@@ -35,7 +35,7 @@ export async function removeRouted(context: ReplicaContext, bindings: readonly R
   return autoDeleteSources(context, bindings);
 }
 
-export function autoDeleteSources({ topology }: ReplicaContext, bindings: readonly RoutedBinding[]): string[] {
+export function autoDeleteSources({ topology }: LeaderContext, bindings: readonly RoutedBinding[]): string[] {
   const current = bindings.filter(({ source, sourceId }) => {
     const exchange = topology.exchange(source);
     return exchange?.state === "ready" && exchange.autoDelete && exchange.id === sourceId;

@@ -8,8 +8,8 @@
 import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
 import { TaskStatus } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import { leaderTask, queueLock, type ReplicaContext } from "../host/context.ts";
 import { isTransient } from "../ports/specs.ts";
+import { type LeaderContext, leaderTask, queueLock } from "./context.ts";
 
 /** The interval between two pings of the servers. */
 const PING_INTERVAL_MS = 1_000;
@@ -20,7 +20,7 @@ const REBUILD_CONCURRENCY = 64;
 const SINGLE_COPY_COOLDOWN_MS = 600_000;
 
 export class SingleCopyQueues {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #rebuild: (queue: Queue) => Promise<void>;
   readonly #servers: Servers;
   readonly #status: TaskStatus;
@@ -31,7 +31,7 @@ export class SingleCopyQueues {
   #unanswered: number = Number.NEGATIVE_INFINITY;
 
   /** `rebuild` replaces a queue's consumer, and is called under the queue's mutex. */
-  constructor(context: ReplicaContext, rebuild: (queue: Queue) => Promise<void>) {
+  constructor(context: LeaderContext, rebuild: (queue: Queue) => Promise<void>) {
     this.#context = context;
     this.#rebuild = rebuild;
     this.#status = new TaskStatus(leaderTask(context, "repair", "rebuilding the consumer of a transient queue failed"));

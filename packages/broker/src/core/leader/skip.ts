@@ -9,13 +9,13 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { queueLock, type ReplicaContext, retryConflicts } from "../host/context.ts";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { parkedFilter } from "../storage/consumer-state.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
 import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
 type Request = Parameters<LeaderOperations["skip"]>[0];
 
@@ -25,11 +25,11 @@ const MAX_PAUSE_MS = 5_000;
 const PULL_QUIET_MS = 50;
 
 export class BacklogSkip {
-  readonly #context: ReplicaContext;
+  readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #ownerOf: (queue: Queue) => string | undefined;
 
-  constructor(context: ReplicaContext, filters: ConsumerFilters, ownerOf: (queue: Queue) => string | undefined) {
+  constructor(context: LeaderContext, filters: ConsumerFilters, ownerOf: (queue: Queue) => string | undefined) {
     this.#context = context;
     this.#filters = filters;
     this.#ownerOf = ownerOf;

@@ -3,12 +3,12 @@
  * empty stream without a record, or a record that is `deleting`.
  */
 import { type Queue, StreamRefused } from "@amqp/topology";
-import type { ReplicaContext } from "../host/context.ts";
 import { ELECTION_TIMEOUT_MS, isRejection } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
+import type { LeaderContext } from "./context.ts";
 
 export async function createStream(
-  { jetstream, topology, election }: ReplicaContext,
+  { jetstream, topology, election }: LeaderContext,
   queue: Pick<Queue, "name" | "id" | "policy">,
 ): Promise<void> {
   // The consumer of an earlier queue of that name would hold back the trim.
@@ -19,7 +19,7 @@ export async function createStream(
 }
 
 /** Applies the queue's retention to its stream. The caller holds the queue's mutex. */
-export async function provisionStream({ streamQueues, election, log }: ReplicaContext, queue: Queue): Promise<void> {
+export async function provisionStream({ streamQueues, election, log }: LeaderContext, queue: Queue): Promise<void> {
   try {
     if (await streamQueues.streamOf(queue).provision(election.leaseCheck))
       log.error({ queue: shownName(queue) }, "the stream of a stream queue was missing, and was created empty");
@@ -31,7 +31,7 @@ export async function provisionStream({ streamQueues, election, log }: ReplicaCo
 }
 
 /** Deletes the streams of interrupted declarations. One that was ever used is kept: its record may have been lost. */
-export async function deleteOrphanStreams({ jetstream, topology, election, log }: ReplicaContext): Promise<void> {
+export async function deleteOrphanStreams({ jetstream, topology, election, log }: LeaderContext): Promise<void> {
   const { sideStreams } = jetstream;
   const ids = await sideStreams.queueIds(topology.root);
   if (ids.length === 0) return;

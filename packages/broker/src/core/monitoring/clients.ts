@@ -5,9 +5,9 @@
  */
 import type { Refusal } from "../../refusals.ts";
 import { Traffic, type TrafficCounts } from "../../traffic.ts";
+import type { DescribedConnection, RefusalReport } from "../ports/reports.ts";
 import type { Client } from "../ports/virtual-host.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
-import type { DescribedConnection, RefusalReport } from "./reports.ts";
 
 const MAX_RECENT_REFUSALS = 50;
 

@@ -11,16 +11,8 @@ import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost } from "../../util/at-most.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import type { ReplicaContext } from "../host/context.ts";
-import { type ConsumerState, namesLevel, type StreamState, type WholeMessage } from "../ports/jetstream.ts";
+import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
-import type { ExchangeBindingSpec } from "../ports/specs.ts";
-import type { BindingSpec } from "../ports/virtual-host.ts";
-import type { Routing } from "../routing/routing.ts";
-import { readConsumerState } from "../storage/consumer-state.ts";
-import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
-import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
-import type { Clients, OpenClient } from "./clients.ts";
 import type {
   ChannelReport,
   ConnectionReport,
@@ -33,7 +25,16 @@ import type {
   QueueDetails,
   QueueListOptions,
   QueueReport,
-} from "./reports.ts";
+  QueueUse,
+} from "../ports/reports.ts";
+import type { ExchangeBindingSpec } from "../ports/specs.ts";
+import type { BindingSpec } from "../ports/virtual-host.ts";
+import type { Routing } from "../routing/routing.ts";
+import { readConsumerState } from "../storage/consumer-state.ts";
+import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
+import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
+import type { Clients, OpenClient } from "./clients.ts";
+import type { MonitoringContext } from "./context.ts";
 import { processResources } from "./resources.ts";
 
 /** Queue counts are cached, since several users may poll them at once. */
@@ -50,18 +51,6 @@ const MAX_SEARCHES_PER_QUEUE = 32;
 
 /** The kinds of report that a gateway can be asked for. */
 type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `shared:${string}`;
-
-/** Clients of one gateway on a queue. */
-interface QueueUse {
-  /** The queue's name as a subject token. */
-  readonly queue: string;
-  readonly consumers: number;
-  readonly unacked: number;
-  /** Absent from a gateway of an earlier version. */
-  readonly counters?: QueueCounters;
-  /** That gateway's id, if it owns the queue. */
-  readonly gateway?: string | undefined;
-}
 
 const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
 
@@ -91,7 +80,7 @@ interface QueueNumbers {
 
 export class ReplicaInspector implements Inspector {
   streamHeldBy: () => string | undefined = () => undefined;
-  readonly #context: ReplicaContext;
+  readonly #context: MonitoringContext;
   readonly #routing: Routing;
   readonly #clients: Clients;
   readonly #isGateway: boolean;
@@ -99,7 +88,7 @@ export class ReplicaInspector implements Inspector {
   readonly #shared: Map<string, () => readonly object[]> = new Map();
   #numbers: { readonly at: number; readonly read: Promise<QueueNumbers> } | undefined;
 
-  constructor(context: ReplicaContext, routing: Routing, clients: Clients, isGateway: boolean) {
+  constructor(context: MonitoringContext, routing: Routing, clients: Clients, isGateway: boolean) {
     this.#isGateway = isGateway;
     this.#context = context;
     this.#routing = routing;
@@ -224,7 +213,7 @@ export class ReplicaInspector implements Inspector {
     if (topology.queue(word)?.state !== "ready") await topology.sync();
     // Do not query JetStream for an undeclared name: NATS closes the connection if a subject is too long.
     const declared = topology.queue(word);
-    if (declared?.state !== "ready" || namesLevel(word)) return undefined;
+    if (declared?.state !== "ready" || declared.level !== undefined) return undefined;
     if (declared.type === "stream") {
       const [state, uses] = await Promise.all([
         this.#context.streamQueues.streamOf(declared).state(),

@@ -1,21 +1,10 @@
 /** Changes to the settings of a virtual host, and their validation. */
-import type { Parameter, Policy, Settings, VirtualHostMetadata } from "@amqp/topology";
+import type { Policy, Settings } from "@amqp/topology";
+import { parseAge } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
+import type { SettingsChange } from "../ports/settings-change.ts";
 import { toNamespace } from "../storage/namespace.ts";
-import { parseAge } from "./age.ts";
 import { compilePattern } from "./patterns.ts";
-
-/** Operator policies cap what arguments and ordinary policies ask for. */
-export type PolicyKind = "policies" | "operatorPolicies";
-
-/** One change to the settings of a virtual host. `vhosts` and `parameters` are parts of the settings of `/`. */
-export type SettingsChange =
-  | { readonly part: PolicyKind; readonly put: Policy; readonly acceptsFederationKeys?: boolean }
-  | { readonly part: "parameters"; readonly set: Parameter }
-  | { readonly part: "parameters"; readonly clear: Pick<Parameter, "component" | "vhost" | "name"> }
-  | { readonly part: PolicyKind | "vhosts"; readonly remove: string }
-  | { readonly part: "vhosts"; readonly add: string }
-  | { readonly part: "metadata"; readonly merge: VirtualHostMetadata };
 
 type Validator = (value: unknown) => boolean;
 

@@ -4,9 +4,9 @@
  * argument wins.
  */
 import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } from "@amqp/topology";
+import { parseAge } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../ports/difference.ts";
-import { parseAge } from "./age.ts";
 import { isPlacementKey } from "./changes.ts";
 import { compilePattern, firstMatch } from "./patterns.ts";
 

@@ -33,6 +33,8 @@ export interface Publication {
   readonly routed?: Routed;
   /** Only if the stream has no message on that subject. */
   readonly first?: boolean;
+  /** See {@link Routed.isForLevel}. */
+  readonly isForLevel?: boolean;
 }
 
 /** How a pulled message is acknowledged. `progress` restarts its ack wait. */
@@ -48,6 +50,8 @@ export interface Routed {
   readonly failures?: number | undefined;
   /** For a dead letter: how many deliveries failed in its earlier queues. They count toward no limit. */
   readonly formerFailures?: number | undefined;
+  /** It goes to a priority level, which NATS permissions cannot name. This field is not stored. */
+  readonly isForLevel?: boolean;
 }
 
 /** A message as JetStream delivered it. */
@@ -540,21 +544,8 @@ export function isTimeout(error: unknown): boolean {
   return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
 }
 
-/**
- * Whether this is the name of a priority level, or one of its ack subjects: only they contain an escaped tab
- * (`policies/priorities.ts`).
- */
-export function namesLevel(text: string): boolean {
-  return text.includes("=09");
-}
-
 /** The escaped names in a consumer's name. On the shared stream, that of a tenant is `<tenant>@<queue>`. */
 export function splitConsumerName(consumer: string): { readonly queue: string; readonly tenant: string | undefined } {
   const [queue = "", tenant] = consumer.split("@").reverse();
   return { queue, tenant };
-}
-
-/** Whether a message on this subject is stored in a priority level. */
-export function isLevelSubject(subject: string): boolean {
-  return subject.includes("#09");
 }

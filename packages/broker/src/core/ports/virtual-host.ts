@@ -8,27 +8,19 @@
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
-import type {
-  ConsumerActivity,
-  ConsumerReport,
-  DelayedQuery,
-  DelayedReport,
-  DescribedConnection,
-  Inspector,
-} from "../monitoring/reports.ts";
-import type { SettingsChange } from "../policies/changes.ts";
-import type { CommitOutcome, Settlement } from "../storage/transaction.ts";
+import type { CommitOutcome, Settlement } from "./commit.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
 import type { Profile } from "./profile.ts";
+import type { ConsumerActivity, ConsumerReport, DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "./reports.ts";
+import type { SettingsChange } from "./settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
-export type { ConnectionDescription, ConsumerReport, DescribedConnection } from "../monitoring/reports.ts";
-export { parseAge } from "../policies/age.ts";
-export type { SettingsChange } from "../policies/changes.ts";
-export type { CommitOutcome, Settlement } from "../storage/transaction.ts";
+export type { CommitOutcome, Settlement } from "./commit.ts";
 export { checkExchangeKind, DELAYED_KIND, type Profile } from "./profile.ts";
+export type { ConnectionDescription, ConsumerReport, DescribedConnection } from "./reports.ts";
+export type { SettingsChange } from "./settings-change.ts";
 export type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** RabbitMQ's pseudo-queue, by which a client refers to its own address for direct replies. */

@@ -1,9 +1,9 @@
 /** The LocalQueue of each queue that this replica has used. Passes on what happens to the records, the connection, the lease and the other replicas. */
 import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../util/stalls.ts";
-import type { QueueCounters } from "../monitoring/reports.ts";
 import { needsWatching } from "../policies/effective.ts";
 import type { Held } from "../ports/jetstream.ts";
+import type { QueueUse } from "../ports/reports.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
@@ -14,15 +14,6 @@ import type { QueueContext } from "./queue-context.ts";
 const TICK_MS = 1_000;
 /** How long after a restart of JetStream the leader may not have checked every consumer yet. */
 const RESTART_DOUBT_MS = 30_000;
-
-export interface QueueUse {
-  readonly queue: string;
-  readonly consumers: number;
-  readonly unacked: number;
-  readonly counters: QueueCounters;
-  /** This replica's id, if it owns the queue. */
-  readonly gateway?: string | undefined;
-}
 
 export class LocalQueues {
   readonly #context: ClaimContext;

@@ -7,7 +7,7 @@ import type { PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Grant, Ownership } from "../replicas/rpc.ts";
 import type { Clock } from "./clock.ts";
-import type { DeadLetters } from "./owner/dead-letters.ts";
+import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
 import type { RecoveryBudget } from "./recovery-budget.ts";
 
 export interface QueueContext {
@@ -20,7 +20,7 @@ export interface QueueContext {
   readonly log: Log;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
-  readonly deadLetters: Pick<DeadLetters, "send">;
+  readonly deadLetters: Pick<DeadLetterPublisher, "send">;
   readonly profile: Profile;
 }
 

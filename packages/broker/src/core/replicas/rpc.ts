@@ -6,8 +6,8 @@
  */
 import type { Owner, Queue } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
-import type { SettingsChange } from "../policies/changes.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
+import type { SettingsChange } from "../ports/settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */

@@ -6,10 +6,10 @@
  * docs/contributors/design-notes.md.
  */
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
+import type { RetentionContext } from "./context.ts";
 import { isCheaperSingly } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
@@ -51,7 +51,7 @@ export interface Floor {
 }
 
 export class Compaction {
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #scattered: ScatteredMessages;
   /** The stream after the last compaction, with the last sequence that was read before it. */
@@ -66,7 +66,7 @@ export class Compaction {
   /** The queue that was logged last, and how many messages it kept. */
   #lastWarning: { readonly queue: string; readonly messages: number } | undefined;
 
-  constructor(context: ReplicaContext, stream: TrimmedStream, scattered: ScatteredMessages) {
+  constructor(context: RetentionContext, stream: TrimmedStream, scattered: ScatteredMessages) {
     this.#context = context;
     this.#stream = stream;
     this.#scattered = scattered;

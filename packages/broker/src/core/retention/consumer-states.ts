@@ -8,9 +8,9 @@
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
+import type { RetentionContext } from "./context.ts";
 
 /** With fewer idle consumers, all consumers are read each time. */
 const SELECTIVE_READ_MIN_CONSUMERS = 100;
@@ -29,13 +29,13 @@ export interface ConsumerFilters {
 }
 
 export class ConsumerStates {
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #filters: ConsumerFilters;
   /** Consumers that had no unacknowledged message. */
   #idle: ReadonlyMap<string, ConsumerState> = new Map();
 
-  constructor(context: ReplicaContext, stream: TrimmedStream, filters: ConsumerFilters) {
+  constructor(context: RetentionContext, stream: TrimmedStream, filters: ConsumerFilters) {
     this.#context = context;
     this.#stream = stream;
     this.#filters = filters;

@@ -5,9 +5,10 @@
  * Needed messages are determined as for the trim
  * (docs/contributors/design-notes.md).
  */
-import type { ReplicaContext } from "../host/context.ts";
+
 import type { TrimmedStream } from "../ports/jetstream.ts";
 import { recordsLike } from "../storage/transaction.ts";
+import type { RetentionContext } from "./context.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
@@ -21,7 +22,7 @@ const ACTIVE_MAX_MESSAGES_PER_SUBJECT = 10;
 const MOSTLY_NEEDED_RATIO = 0.9;
 
 export class ScatteredMessages {
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   /** The last sequence scanned. The scan restarts when it reaches the stream's end. */
   #readTo = 0;
@@ -34,7 +35,7 @@ export class ScatteredMessages {
   #isActive: boolean = false;
   #isBehind: boolean = false;
 
-  constructor(context: ReplicaContext, stream: TrimmedStream) {
+  constructor(context: RetentionContext, stream: TrimmedStream) {
     this.#context = context;
     this.#stream = stream;
   }

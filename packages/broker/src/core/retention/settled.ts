@@ -7,9 +7,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
-import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
+import type { RetentionContext } from "./context.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
@@ -38,7 +38,7 @@ interface Examined {
 }
 
 export class SettledMessages {
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #examined: Map<string, Examined> = new Map();
   readonly #status: TaskStatus;
@@ -46,7 +46,7 @@ export class SettledMessages {
   #next = Number.POSITIVE_INFINITY;
   #isClosed: boolean = false;
 
-  constructor(context: ReplicaContext, stream: TrimmedStream) {
+  constructor(context: RetentionContext, stream: TrimmedStream) {
     this.#context = context;
     this.#stream = stream;
     this.#status = new TaskStatus({ name: "trim", failure: "removing settled messages failed", log: context.log });

@@ -7,11 +7,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { FilterIndex } from "@amqp/translator";
 import { TaskStatus } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
-import type { ReplicaContext } from "../host/context.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
 import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
+import type { RetentionContext } from "./context.ts";
 import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCheaperSingly, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
@@ -41,7 +41,7 @@ export interface TrimOptions {
 }
 
 export class Trim {
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #consumers: ConsumerStates;
   readonly #filters: ConsumerFilters;
@@ -63,7 +63,7 @@ export class Trim {
   #pausedUntil: number = Number.NEGATIVE_INFINITY;
   #isClosed: boolean = false;
 
-  constructor(context: ReplicaContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
+  constructor(context: RetentionContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
     this.#context = context;
     const failure = "the stream is not trimmed and keeps consumed messages";
     this.#status = new TaskStatus({ name: "trim", failure, log: context.log });

@@ -5,10 +5,10 @@
  * docs/contributors/design-notes.md, "The trim".
  */
 import type { Queue, Topology } from "@amqp/topology";
-import type { ReplicaContext } from "../host/context.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
 import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
+import type { RetentionContext } from "./context.ts";
 import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
@@ -31,12 +31,12 @@ export class RetentionView {
   readonly consumers: readonly ConsumerState[];
   /** The consumer names of those queues. */
   readonly missing: readonly string[];
-  readonly #context: ReplicaContext;
+  readonly #context: RetentionContext;
   readonly #jetstream: TrimmedStream;
 
   /** @throws IncompleteView */
   static async read(
-    context: ReplicaContext,
+    context: RetentionContext,
     jetstream: TrimmedStream,
     states: ConsumerStates,
     stream: StreamState,
@@ -66,7 +66,7 @@ export class RetentionView {
   }
 
   private constructor(
-    context: ReplicaContext,
+    context: RetentionContext,
     jetstream: TrimmedStream,
     { stream, consumers, missing }: Pick<RetentionView, "stream" | "consumers" | "missing">,
   ) {

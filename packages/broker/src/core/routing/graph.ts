@@ -36,6 +36,7 @@ export class ExchangeGraph {
   readonly #nodes: Map<string, ExchangeNode & { readonly isPlain: boolean }> = new Map();
   readonly #reaches: Map<string, Reach> = new Map();
   readonly #queueSubjects: Map<string, string> = new Map();
+  readonly #levelSubjects: Set<string> = new Set();
   #version = -1;
 
   constructor(topology: Topology, codec: PropertyCodec) {
@@ -78,14 +79,20 @@ export class ExchangeGraph {
     if (subject === undefined) {
       subject = implicitFilter(toName(queue), this.#topology.root);
       this.#queueSubjects.set(queue, subject);
+      if (this.#topology.queue(queue)?.level !== undefined) this.#levelSubjects.add(subject);
     }
     return subject;
+  }
+
+  /** Whether {@link queueSubject} has returned this subject, in this tick, for a priority level. */
+  isLevel(subject: string): boolean {
+    return this.#levelSubjects.has(subject);
   }
 
   #refresh(): void {
     if (this.#version === this.#topology.version) return;
     this.#version = this.#topology.version;
-    for (const cache of [this.#nodes, this.#reaches, this.#queueSubjects]) cache.clear();
+    for (const cache of [this.#nodes, this.#reaches, this.#queueSubjects, this.#levelSubjects]) cache.clear();
   }
 
   #subjectOf(exchange: string, key: string): string | undefined {

@@ -13,19 +13,12 @@ import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
-import {
-  isLevelSubject,
-  type JetStream,
-  type Permissions,
-  type Publication,
-  type PublishOutcome,
-  type PublishSink,
-} from "../ports/jetstream.ts";
+import type { CommitOutcome } from "../ports/commit.ts";
+import type { JetStream, Permissions, Publication, PublishOutcome, PublishSink } from "../ports/jetstream.ts";
 import type { MessageContent, PropertyCodec } from "../ports/message.ts";
 import { delayedTypeOf, type Profile } from "../ports/profile.ts";
 import type { Route, RoutedMessage } from "../ports/virtual-host.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
-import type { CommitOutcome } from "../storage/transaction.ts";
 import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
 import type { Delayed, DelayedAddress } from "./delayed.ts";
 import { Delays } from "./delays.ts";
@@ -289,7 +282,10 @@ export class Routing {
     const tracked = this.#inFlight.track(sink, tag, copies, stored);
     let copy = 0;
     for (const subject of subjects) {
-      const routed = isMarked || subject !== origin ? { origin, isDeadLetter, failures, formerFailures } : undefined;
+      const routed =
+        isMarked || subject !== origin
+          ? { origin, isDeadLetter, failures, formerFailures, isForLevel: this.#graph.isLevel(subject) }
+          : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
     }
     for (const { stream, directSubject } of streams) {
@@ -341,7 +337,7 @@ export class Routing {
       if (plan.denied !== undefined) return "denied";
       if ((plan.streams?.length ?? 0) + (plan.delayed?.length ?? 0) > 0) return "not-atomic";
       // The gateway's login stores a transaction that involves a priority level, so NATS may not check it.
-      const isPermitted = this.#permitsAll(plan.subjects.filter((subject) => !isLevelSubject(subject)));
+      const isPermitted = this.#permitsAll(plan.subjects.filter((subject) => !this.#graph.isLevel(subject)));
       if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
       if (plan.full !== undefined && plan.full.length > 0) return "rejected";
       for (const admission of plan.queues?.flatMap((queue) => this.#admissions.get(queue) ?? []) ?? []) {
@@ -350,7 +346,11 @@ export class Routing {
       }
       const routed = message.routed ?? { origin: route.subject, isDeadLetter: false };
       for (const subject of plan.subjects)
-        publications.push(subject === route.subject ? { ...message, subject } : { ...message, subject, routed });
+        publications.push(
+          subject === route.subject
+            ? { ...message, subject }
+            : { ...message, subject, routed, isForLevel: this.#graph.isLevel(subject) },
+        );
     }
     return admitAll(loads, arrival) ?? publications;
   }

@@ -7,48 +7,36 @@
  * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
  * queue may need it.
  */
-import {
-  type JetStream,
-  MAX_TRANSACTION_MESSAGES,
-  type Publication,
-  type PublishOutcome,
-  splitConsumerName,
-} from "../ports/jetstream.ts";
-import type { Delivery, Outcome, Properties } from "../ports/message.ts";
+import type { Topology } from "@amqp/topology";
+import type { CommitOutcome, Settlement } from "../ports/commit.ts";
+import { type JetStream, MAX_TRANSACTION_MESSAGES, type Publication, splitConsumerName } from "../ports/jetstream.ts";
 
 /** No exchange has this name, since none contains a `$`. */
 const RECORD_TOKEN = "$txn";
 const NO_PROPERTIES = new Uint8Array(0);
 
-/** How a delivery ends with its transaction. */
-export interface Settlement {
-  readonly delivery: Delivery;
-  readonly outcome: Outcome;
-  /** See {@link Delivery.settle}. */
-  readonly properties?: Properties | undefined;
-}
-
-/**
- * `lost`: the client no longer holds one of the deliveries. `unroutable`: no queue takes one of the messages any more.
- * `not-atomic`: a message is delayed or goes to a stream queue, and a batch cannot span streams. `too-many`: the copies of the
- * messages exceed one batch. The other values are as for a publish; only `stored` changes anything.
- */
-export type CommitOutcome = PublishOutcome | "lost" | "unroutable" | "too-many" | "not-atomic";
-
 /** `holdsLease`: whether this replica may acknowledge, in this tick. */
 export async function commit(
-  { jetstream, root, holdsLease }: { readonly jetstream: JetStream; readonly root: string; holdsLease(): boolean },
+  {
+    jetstream,
+    topology,
+    holdsLease,
+  }: { readonly jetstream: JetStream; readonly topology: Topology; holdsLease(): boolean },
   publications: readonly Publication[],
   settlements: readonly Settlement[],
 ): Promise<CommitOutcome> {
+  const { root } = topology;
   if (!holdsLease() || !settlements.every(({ delivery }) => delivery.isPending)) return "lost";
   // A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted.
   const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
   // A client may state a delivery's outcome more than once.
-  const subjects = new Set(
-    removed.map(({ delivery: { queue, sequence } }) => `${root}.${RECORD_TOKEN}.${queue}.${sequence}`),
+  const queues = new Map(
+    removed.map(({ delivery: { queue, sequence } }) => [`${root}.${RECORD_TOKEN}.${queue}.${sequence}`, queue]),
   );
-  const records = [...subjects].map((subject) => ({ subject, properties: NO_PROPERTIES, body: [], first: true }));
+  const records = [...queues].map(([subject, queue]) => {
+    const isForLevel = topology.queue(queue)?.level !== undefined;
+    return { subject, properties: NO_PROPERTIES, body: [], first: true, isForLevel };
+  });
   if (publications.length + records.length > MAX_TRANSACTION_MESSAGES) return "too-many";
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);

@@ -5,9 +5,9 @@
  */
 import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../../util/stalls.ts";
-import type { ConsumerActivity } from "../../monitoring/reports.ts";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { Held } from "../../ports/jetstream.ts";
+import type { ConsumerActivity } from "../../ports/reports.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
 import type { QueuePosition } from "../../replicas/rpc.ts";
 import { Claim, type ClaimContext } from "../claim.ts";

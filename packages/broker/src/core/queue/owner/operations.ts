@@ -3,8 +3,8 @@ import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
 import type { Entry, Gateway } from "../state/view.ts";
+import type { DyingEntries } from "./dying-entries.ts";
 import type { Session } from "./gateways.ts";
-import type { Letters } from "./letters.ts";
 import type { Limits } from "./limits.ts";
 import type { QueueParts, Reader } from "./reader.ts";
 import { type Reads, StreamEnd } from "./reads.ts";
@@ -17,7 +17,7 @@ const SKIP_MIN_MESSAGES = 10_000;
 export interface OperationParts extends QueueParts {
   readonly reads: Reads;
   readonly limits: Limits;
-  readonly letters: Letters;
+  readonly letters: DyingEntries;
   /** Runs the task while nothing is pulled or delivered. */
   whilePaused<T>(task: () => Promise<T>): Promise<T>;
 }

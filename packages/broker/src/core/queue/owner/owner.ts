@@ -20,9 +20,9 @@ import type { SharedCache } from "../state/ledger.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import type { Consumer, Entry, Gateway, Level, StateView } from "../state/view.ts";
+import { DyingEntries } from "./dying-entries.ts";
 import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
-import { Letters } from "./letters.ts";
 import { Limits } from "./limits.ts";
 import { type OperationParts, toOperations } from "./operations.ts";
 import { type QueueParts, Reader } from "./reader.ts";
@@ -91,7 +91,7 @@ export class Owner {
     };
     const reads = new Reads(parts);
     const limits = new Limits(parts, reads);
-    const letters = new Letters(parts, queue.type);
+    const letters = new DyingEntries(parts, queue.type);
     this.#parts = { ...parts, reads, limits, letters, whilePaused: (task) => this.#whilePaused(task) };
     this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway, held) => {
       limits.release(gateway);

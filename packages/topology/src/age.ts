@@ -10,7 +10,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 /** NATS counts nanoseconds in 64 bits. */
 const MAX_AGE_MS: number = 200 * 365 * 86_400_000;
 
-/** Milliseconds; undefined for any other value. */
+/** Reads an age such as `7D` as milliseconds; undefined for any other value. */
 export function parseAge(value: unknown): number | undefined {
   const [, count, unit = ""] = (typeof value === "string" ? /^(\d+)([smhDMY])$/.exec(value) : null) ?? [];
   const age = Number(count) * (UNITS_MS[unit] ?? 0);

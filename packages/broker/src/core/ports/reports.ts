@@ -5,7 +5,7 @@
  */
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
-import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/specs.ts";
+import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** `up` unless the queue has a single active consumer. */
 export type ConsumerActivity = "up" | "single_active" | "waiting";
@@ -262,4 +262,16 @@ export interface Inspector {
   shared?<T>(topic: string): Promise<Gathered<T>>;
   /** The queues that a message with that key would be put into; undefined: there is no such exchange. */
   queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined>;
+}
+
+/** How the clients of one gateway use a queue. */
+export interface QueueUse {
+  /** The queue's name as a subject token. */
+  readonly queue: string;
+  readonly consumers: number;
+  readonly unacked: number;
+  /** Absent from a gateway of an earlier version. */
+  readonly counters?: QueueCounters;
+  /** That gateway's id, if it owns the queue. */
+  readonly gateway?: string | undefined;
 }

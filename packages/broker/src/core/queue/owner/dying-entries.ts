@@ -11,7 +11,7 @@ import type { QueueParts } from "./reader.ts";
 
 const RETRY_DELAY_MS = 1_000;
 
-export class Letters {
+export class DyingEntries {
   readonly #parts: QueueParts;
   readonly #type: Queue["type"];
   /** Resolve when a dead letter is stored, or starts to wait for a target queue. */

@@ -27,7 +27,7 @@ type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" 
   readonly formerFailures?: number;
 };
 
-export class DeadLetters {
+export class DeadLetterPublisher {
   readonly #topology: Topology;
   readonly #routing: Routing;
   readonly #codec: PropertyCodec;

@@ -1,0 +1,100 @@
+/**
+ * What the leader needs of its replica, and the checks that several operations begin with: whether a queue exists, and whether a
+ * client may use it.
+ */
+import type { Queue, Topology } from "@amqp/topology";
+import type { NameRule } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
+import { type Refusal, refuse } from "../../refusals.ts";
+import type { RetriedTask } from "../../util/background.ts";
+import type { KeyedMutex } from "../../util/keyed-mutex.ts";
+import type { JetStream } from "../ports/jetstream.ts";
+import type { Profile } from "../ports/profile.ts";
+import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
+import type { LocalQueues } from "../queue/local-queues.ts";
+import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { Replicas } from "../replicas/replicas.ts";
+import type { PurgeFence } from "../retention/purge-fence.ts";
+import type { DueMessages } from "../streams/due.ts";
+import type { StreamQueues } from "../streams/stream-queues.ts";
+
+export interface LeaderContext {
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+  readonly replicas: Replicas;
+  readonly mutex: KeyedMutex;
+  readonly localQueues: Pick<LocalQueues, "of" | "find" | "wake" | "held" | "report">;
+  readonly streamQueues: Pick<StreamQueues, "streamOf" | "count" | "consumerCount">;
+  readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;
+  readonly election: LeaderElection;
+  readonly replicatedQueues?: ReplicatedQueues | undefined;
+  /** The prefix of a namespace's keys in the whole bucket. */
+  readonly keyPrefix?: string | undefined;
+  readonly purgeFence: PurgeFence;
+  readonly log: Log;
+  /** The same on every replica. */
+  readonly names: NameRule;
+  readonly profile: Profile;
+}
+
+/** The keys of the mutex for a queue and for an exchange, which may have the same name. */
+export const queueLock = (name: string): string => `q.${name}`;
+export const exchangeLock = (name: string): string => `x.${name}`;
+
+/**
+ * The queue if clients may see it. Undefined is certain, because the cache catches up with the bucket first.
+ */
+export async function readyQueue(context: LeaderContext, name: string): Promise<Queue | undefined> {
+  const queue = context.topology.queue(name);
+  if (queue?.state === "ready") return queue;
+  await context.topology.sync();
+  const again = context.topology.queue(name);
+  return again?.state === "ready" ? again : undefined;
+}
+
+/** Whether the queue is exclusive to another connection. Connection ids are unique among all replicas. */
+export function isForeign(connection: string, queue: Queue): boolean {
+  return queue.exclusive !== null && queue.exclusive.connection !== connection;
+}
+
+/** The queue, if this connection may use it; else 404, or 405 where another connection owns it. */
+export async function usableQueue(context: LeaderContext, connection: string, name: string): Promise<Queue | Refusal> {
+  let queue = await readyQueue(context, name);
+  if (queue !== undefined && isForeign(connection, queue)) {
+    // Other replicas are not waited for when an exclusive queue is deleted.
+    await context.topology.sync();
+    queue = await readyQueue(context, name);
+  }
+  if (queue === undefined) return refuse("no-queue", { queue: name });
+  return isForeign(connection, queue) ? refuse("queue-locked", { queue: name }) : queue;
+}
+
+/** Attempts at a compare-and-set before the conflicts count as a bug. */
+const MAX_WRITE_ATTEMPTS = 20;
+
+/**
+ * Repeats `attempt` until it does not return "conflict", after catching up with the bucket. With one leader a conflict
+ * is rare: an operator's change, or the last write of an earlier leader.
+ */
+export async function retryConflicts<T>(context: LeaderContext, attempt: () => Promise<T | "conflict">): Promise<T> {
+  for (let tries = 0; tries < MAX_WRITE_ATTEMPTS; tries++) {
+    // In the tick of the write: a leader that was stopped for longer than its lease must not write.
+    context.election.requireLease();
+    const written = await attempt();
+    if (written !== "conflict") return written;
+    await context.topology.sync();
+  }
+  throw new Error("the topology bucket kept changing under a write; is another program writing to it?");
+}
+
+const LEADER_RETRY_MS = 1_000;
+
+/** A background task of the topology leader. It ends with the lease: the next leader starts its own when it takes over. */
+export function leaderTask(
+  { election, log }: LeaderContext,
+  name: string,
+  failure: string,
+  fields: object = {},
+): RetriedTask {
+  return { name, failure, fields, log, delayMs: LEADER_RETRY_MS, isWanted: () => election.mayWrite };
+}

@@ -1,0 +1,17 @@
+/** What the reports need of their replica. */
+import type { Queue, Topology } from "@amqp/topology";
+import type { JetStream, QueueStream } from "../ports/jetstream.ts";
+import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
+import type { QueueUse } from "../ports/reports.ts";
+import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { Replicas } from "../replicas/replicas.ts";
+
+export interface MonitoringContext {
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+  readonly replicas: Replicas;
+  readonly election: LeaderElection;
+  readonly replicatedQueues?: ReplicatedQueues | undefined;
+  readonly localQueues: { uses(): QueueUse[] };
+  readonly streamQueues: { uses(): QueueUse[]; streamOf(queue: Queue): QueueStream };
+}

@@ -1,0 +1,14 @@
+/** What the trim and the compaction need of their replica. */
+import type { Topology } from "@amqp/topology";
+import type { Log } from "../../logger.ts";
+import type { JetStream } from "../ports/jetstream.ts";
+import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { PurgeFence } from "./purge-fence.ts";
+
+export interface RetentionContext {
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+  readonly election: LeaderElection;
+  readonly purgeFence: PurgeFence;
+  readonly log: Log;
+}
