@@ -232,7 +232,7 @@ const repository = zone(
     ...natsAdapters,
   ),
   broker,
-  exempt("apps/console/api.ts", deepImport),
+  exempt("apps/console/{api,keys}.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
   zone("apps/*/src", [natsClient, sockets], ...natsAdapters, ...gatewayFolders),
 );

@@ -1,4 +1,5 @@
 /** The keys that the forms offer. The API's schemas accept any table in these places, so a test sends it each key's example. */
+import type { QueueSettingKey } from "../../packages/topology/src/queue-settings.ts";
 
 export type ValueType = "text" | "number" | "boolean" | "JSON" | "time";
 
@@ -21,7 +22,7 @@ const flag = (label: string, hint = ""): Key => ({ label, type: "boolean", examp
 const choice = (label: string, ...choices: [string, ...string[]]): Key => ({ ...text(label, choices[0]), choices });
 const inProfile = (key: Key): Key => ({ ...key, needsProfile: true });
 
-export const OPERATOR_POLICY_KEYS: Keys = {
+export const OPERATOR_POLICY_KEYS = {
   "message-ttl": number("Message TTL", "60000", "A message expires after this many milliseconds."),
   expires: number("Queue expiry", "1800000", "The queue is deleted after this many milliseconds without use."),
   "max-length": inProfile(number("Max length", "10000", "The queue keeps at most this many ready messages.")),
@@ -32,7 +33,7 @@ export const OPERATOR_POLICY_KEYS: Keys = {
   "delivery-limit": number("Delivery limit", "5", "A quorum queue redelivers a message at most this often."),
 };
 
-const QUEUE_POLICY_KEYS: Keys = {
+const QUEUE_POLICY_KEYS = {
   ...OPERATOR_POLICY_KEYS,
   "dead-letter-exchange": text(
     "Dead-letter exchange",
@@ -58,13 +59,17 @@ const ALTERNATE: Keys = {
 
 export const POLICY_KEYS: Keys = { ...QUEUE_POLICY_KEYS, ...ALTERNATE };
 
-export const QUEUE_ARGUMENTS: Keys = {
-  ...Object.fromEntries(Object.entries(QUEUE_POLICY_KEYS).map(([name, key]) => [`x-${name}`, key])),
-  "x-max-priority": inProfile(
+const QUEUE_SETTINGS: Readonly<Record<QueueSettingKey, Key>> = {
+  ...QUEUE_POLICY_KEYS,
+  "max-priority": inProfile(
     number("Max priority", "5", "A classic queue orders its messages by priorities up to this one."),
   ),
-  "x-single-active-consumer": flag("Single active consumer", "One consumer at a time gets the messages."),
+  "single-active-consumer": flag("Single active consumer", "One consumer at a time gets the messages."),
 };
+
+export const QUEUE_ARGUMENTS: Keys = Object.fromEntries(
+  Object.entries(QUEUE_SETTINGS).map(([name, key]) => [`x-${name}`, key]),
+);
 
 export const EXCHANGE_ARGUMENTS: Keys = {
   ...ALTERNATE,

@@ -9,6 +9,7 @@ export {
   fitToAccount,
   hasQuorum,
   mayHaveDeposedLeader,
+  queueSettings,
   type StreamApi,
   type StreamLeadership,
   streamApi,

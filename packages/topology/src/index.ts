@@ -78,6 +78,17 @@ export {
   type StreamSnapshot,
   type StreamSpec,
 } from "./provision/rules.ts";
+export {
+  QUEUE_SETTINGS,
+  type QueueSetting,
+  type QueueSettingKey,
+  type QueueSettings,
+  queueSettings,
+  type SettingValue,
+  toQueuePolicy,
+  toQueueSettings,
+  toStoredSetting,
+} from "./queue-settings.ts";
 export { type RoutedBinding, type RoutedBindings, type RoutedPlace, type RoutedRecord, routedKey } from "./routed.ts";
 export type { Parameter, Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";

@@ -15,6 +15,7 @@ import type {
   QueueRecord,
   ReplicaRecord,
 } from "./entities.ts";
+import { toQueuePolicy } from "./queue-settings.ts";
 
 /** A record as it lies in the bucket, unknown fields included. */
 export type RawRecord = Readonly<Record<string, unknown>>;
@@ -108,32 +109,9 @@ export function toUnseen(raw: unknown): Pick<Fleet, "unseen"> {
   return { unseen };
 }
 
-const POLICY_NUMBERS = [
-  "ttl",
-  "expires",
-  "deliveryLimit",
-  "maxLength",
-  "maxBytes",
-  "maxPriority",
-  "retainedMs",
-  "retainedBytes",
-  "consumerTimeoutMs",
-] as const;
-
-/** A field of the wrong type counts as absent, so that the queue stays usable. */
 function toPolicy(raw: RawRecord): QueuePolicy {
-  const { deadLetter, isSingleActive, keepsDeadLetters, overflow } = raw;
-  const { exchange, key } = isObject(deadLetter) ? deadLetter : {};
-  const routed = typeof key === "string" ? { key } : {};
-  return {
-    ...Object.fromEntries(POLICY_NUMBERS.flatMap((name) => (typeof raw[name] === "number" ? [[name, raw[name]]] : []))),
-    ...(overflow === "drop-head" || overflow === "reject-publish" || overflow === "reject-publish-dlx"
-      ? { overflow }
-      : {}),
-    ...(keepsDeadLetters === true ? { keepsDeadLetters } : {}),
-    ...(typeof exchange === "string" ? { deadLetter: { exchange, ...routed } } : {}),
-    ...(isSingleActive === true ? { isSingleActive } : {}),
-  };
+  const { exchange, key } = isObject(raw.deadLetter) ? raw.deadLetter : {};
+  return toQueuePolicy({ ...raw, deadLetterExchange: exchange, deadLetterKey: key });
 }
 
 function toApplied<T>(raw: unknown, read: (declared: unknown) => T): { readonly applied?: AppliedPolicies<T> } {

@@ -1,7 +1,7 @@
 /** Applies the table of arguments to queue, exchange and consumer declarations. */
 
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
-import type { QueuePolicy } from "@amqp/topology";
+import { type QueuePolicy, toQueuePolicy } from "@amqp/topology";
 import { isFault, toWord } from "@amqp/translator";
 import {
   checkExchangeKind,
@@ -16,9 +16,9 @@ import {
   type ConsumerSettings,
   findArgument,
   findConsumerArgument,
-  type Policy,
   type QueueType,
   toInteger,
+  type Settings,
   typeFault,
 } from "./table.ts";
 
@@ -56,7 +56,7 @@ export interface QueueArguments {
 export function queueArguments(name: string, table: FieldTable, rules: ArgumentRules = {}): QueueArguments | Refusal {
   const queue = toWord("queue", name);
   const compared: [string, FieldValue][] = [];
-  const policy: Policy = {};
+  const settings: Settings = {};
   const type = queueType(queue, getField(table, "x-queue-type"), rules);
   if (isRefusal(type)) return type;
   const ignored: [string, FieldValue][] = [];
@@ -68,10 +68,19 @@ export function queueArguments(name: string, table: FieldTable, rules: ArgumentR
       else if (argument.startsWith("x-")) return refuseArgument(argument);
       continue;
     }
-    const fault = typeFault(argument, type) ?? row.read?.(field, policy, type, table);
+    const fault = typeFault(argument, type) ?? row.read?.(field, settings, type);
     if (fault !== undefined) return refuse("invalid-argument", { argument, queue, text: fault });
     compared.push([argument, field]);
   }
+  if (settings.deadLetterKey !== undefined && settings.deadLetterExchange === undefined)
+    return refuse("invalid-argument", {
+      argument: "x-dead-letter-routing-key",
+      queue,
+      text: "routing_key_but_no_dlx_defined",
+    });
+  // RabbitMQ's quorum queues accept this value and fall back to the default.
+  if (type === "quorum" && settings.overflow === "reject-publish-dlx") settings.overflow = "drop-head";
+  const policy = toQueuePolicy(settings);
   const isPlain = Object.keys(policy).length === 0;
   return { type, canonical: canonical(compared, ignored), policy: isPlain ? undefined : policy };
 }

@@ -1,16 +1,22 @@
 /**
- * Every known argument of queues, exchanges and consumers. An `x-` argument that is not accepted here is refused by
+ * Every known argument of exchanges, consumers and queues; those that set a queue's settings come from their table. An `x-` argument that is not accepted here is refused by
  * name. The RabbitMQ profile accepts more, and stores unknown ones without effect, as RabbitMQ does.
  */
-import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
-import { parseAge, type QueuePolicy } from "@amqp/topology";
-import { toWord } from "@amqp/translator";
+import type { FieldValue } from "@amqp/codec";
+import {
+  parseAge,
+  QUEUE_SETTINGS,
+  type QueueSettings,
+  queueSettings,
+  type SettingValue,
+  toStoredSetting,
+} from "@amqp/topology";
 import type { Profile, StreamOffset } from "../core/ports/virtual-host.ts";
 import { toText } from "./canonical.ts";
 import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
 
 export type QueueType = "classic" | "quorum" | "stream";
-export type Policy = { -readonly [K in keyof QueuePolicy]: QueuePolicy[K] };
+export type Settings = Partial<Record<keyof QueueSettings, unknown>>;
 
 export interface ConsumerSettings {
   priority: number;
@@ -29,65 +35,18 @@ type Reader<Target, Context extends unknown[] = []> = (
 
 /** An accepted argument, or a refused one with its remedy. */
 type Argument =
-  | { readonly appliesTo: "queue"; readonly read?: Reader<Policy, [type: QueueType, table: FieldTable]> }
+  | { readonly appliesTo: "queue"; readonly read?: Reader<Settings, [type: QueueType]> }
   | { readonly appliesTo: "exchange"; readonly read: Reader<{ alternate: string | undefined }> }
   | { readonly appliesTo: "consumer"; readonly read?: Reader<ConsumerSettings> }
   | { readonly appliesTo?: never; readonly remedy: string };
 
 const MAX_ROUTING_KEY_BYTES = 255;
-/** Ten years in milliseconds, the longest time that RabbitMQ accepts. Also bounds the delivery limit. */
-const MAX_INTEGER_VALUE = 315_360_000_000;
 const LENGTH_REMEDY = "set AMQP_PROFILE=rabbitmq, or limit ages (x-message-ttl) or AMQP_STREAM_MAX_BYTES";
-const MAX_PRIORITY = 255;
-const OVERFLOWS = ["drop-head", "reject-publish", "reject-publish-dlx"] as const;
 
 const ARGUMENTS: Readonly<Record<string, Argument>> = {
   // `queueArguments` reads the type first, because other readers depend on it.
   "x-queue-type": { appliesTo: "queue" },
-  "x-message-ttl": {
-    appliesTo: "queue",
-    read: (field, policy) => readInteger(field, 0, (ttl) => (policy.ttl = ttl)),
-  },
-  "x-expires": {
-    appliesTo: "queue",
-    read: (field, policy) => readInteger(field, 1, (expires) => (policy.expires = expires)),
-  },
-  "x-delivery-limit": {
-    appliesTo: "queue",
-    read: (field, policy, type) => {
-      if (type !== "quorum") return "only a quorum queue has a delivery limit";
-      // Applications disable RabbitMQ's default limit with a negative value.
-      if ((toInteger(field) ?? 0) < 0) return undefined;
-      return readInteger(field, 0, (limit) => (policy.deliveryLimit = limit));
-    },
-  },
-  "x-single-active-consumer": {
-    appliesTo: "queue",
-    read: (field, policy) => {
-      if (field.type !== "bool") return `{unacceptable_type,${field.type}}`;
-      if (field.value) policy.isSingleActive = true;
-      return undefined;
-    },
-  },
-  "x-dead-letter-exchange": {
-    appliesTo: "queue",
-    read: (field, policy, _, table) => {
-      if (field.type !== "longstr") return `{unacceptable_type,${field.type}}`;
-      const key = getField(table, "x-dead-letter-routing-key");
-      const routed = key?.type === "longstr" ? { key: toText(key.value) } : {};
-      policy.deadLetter = { exchange: toWord("exchange", toText(field.value)), ...routed };
-      return undefined;
-    },
-  },
-  "x-dead-letter-routing-key": {
-    appliesTo: "queue",
-    read: (field, _, __, table) => {
-      if (field.type !== "longstr") return `{unacceptable_type,${field.type}}`;
-      if (Buffer.byteLength(field.value) > MAX_ROUTING_KEY_BYTES)
-        return `a routing key has at most ${MAX_ROUTING_KEY_BYTES} octets`;
-      return getField(table, "x-dead-letter-exchange") === undefined ? "routing_key_but_no_dlx_defined" : undefined;
-    },
-  },
+  ...settingArguments(true),
 
   // JetStream decides placement and storage. These are only compared on redeclaration, as in RabbitMQ.
   "x-queue-mode": { appliesTo: "queue" },
@@ -131,33 +90,7 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
 
 /** These rows replace those above under the RabbitMQ profile. */
 const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
-  "x-max-length": {
-    appliesTo: "queue",
-    read: (field, policy) => readInteger(field, 0, (count) => (policy.maxLength = count), Number.POSITIVE_INFINITY),
-  },
-  "x-max-length-bytes": {
-    appliesTo: "queue",
-    read: (field, policy, type) => {
-      const take = (bytes: number): void => {
-        if (type === "stream") policy.retainedBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
-        else policy.maxBytes = bytes;
-      };
-      return readInteger(field, 0, take, Number.POSITIVE_INFINITY);
-    },
-  },
-  "x-consumer-timeout": {
-    appliesTo: "queue",
-    read: (field, policy) => readInteger(field, 1, (timeoutMs) => (policy.consumerTimeoutMs = timeoutMs)),
-  },
-  "x-max-age": {
-    appliesTo: "queue",
-    read: ({ value }, policy) => {
-      const age = parseAge(value);
-      if (age === undefined) return "invalid_max_age";
-      policy.retainedMs = age;
-      return undefined;
-    },
-  },
+  ...settingArguments(false),
   // JetStream decides these too.
   "x-stream-max-segment-size-bytes": { appliesTo: "queue" },
   "x-stream-filter-size-bytes": { appliesTo: "queue" },
@@ -188,38 +121,42 @@ const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
       return undefined;
     },
   },
-  "x-overflow": {
-    appliesTo: "queue",
-    read: (field, policy, type) => {
-      const overflow = OVERFLOWS.find((each) => each === field.value);
-      if (overflow === undefined) return "invalid_overflow";
-      // RabbitMQ's quorum queues accept this value and fall back to the default.
-      policy.overflow = type === "quorum" && overflow === "reject-publish-dlx" ? "drop-head" : overflow;
-      return undefined;
-    },
-  },
-  "x-dead-letter-strategy": {
-    appliesTo: "queue",
-    read: ({ value }, policy, type) => {
-      if (type !== "quorum") return "only a quorum queue has a dead-letter strategy";
-      if (value === "at-least-once") policy.keepsDeadLetters = true;
-      return value === "at-least-once" || value === "at-most-once" ? undefined : "invalid_dlx_strategy";
-    },
-  },
-  "x-max-priority": {
-    appliesTo: "queue",
-    read: (field, policy, type) =>
-      type === "quorum"
-        ? "a quorum queue always has the priorities 0 to 31"
-        : readInteger(field, 0, (priority) => (policy.maxPriority = priority), MAX_PRIORITY),
-  },
 };
 
-const STREAM_ONLY = /^x-(stream-.*|max-age|initial-cluster-size)$/;
-const SHARED_WITH_STREAMS = /^x-(max-length-bytes|queue-leader-locator|cancel-on-ha-failover)$/;
+/** The arguments of the settings that the HIP has, or of the others. */
+function settingArguments(areInHip: boolean): Record<string, Argument> {
+  const rows = queueSettings().filter(([, { isInHip = false }]) => isInHip === areInHip);
+  return Object.fromEntries(rows.map(([, { key }]) => [`x-${key}`, { appliesTo: "queue", read: settingReader(key) }]));
+}
 
-/** Why a queue of that type, or its consumer, cannot have this accepted argument. */
+function settingReader(key: string): Reader<Settings, [type: QueueType]> {
+  const rows = queueSettings().filter(([, row]) => row.key === key);
+  return (field, settings, type) => {
+    const [name, row] = rows.find(([, { queues }]) => queues.includes(type)) ?? [];
+    if (name === undefined || row === undefined)
+      return `only a ${rows.flatMap(([, { queues }]) => queues).join(" or ")} queue has it`;
+    const value = toInteger(field) ?? (field.type === "longstr" ? toText(field.value) : field.value);
+    settings[name] = toStoredSetting(row.value, value);
+    return settingFault(row.value, field);
+  };
+}
+
+function settingFault(kind: SettingValue, field: FieldValue): string | undefined {
+  if (kind.type === "integer") return integerFault(field, kind.min, kind.max);
+  if (kind.type === "choice") return kind.choices.includes(field.value as string) ? undefined : kind.fault;
+  if (kind.type === "age") return parseAge(field.value) === undefined ? "invalid_max_age" : undefined;
+  if (field.type !== (kind.type === "flag" ? "bool" : "longstr")) return `{unacceptable_type,${field.type}}`;
+  const isTooLong = kind.type === "routing-key" && Buffer.byteLength(field.value as string) > MAX_ROUTING_KEY_BYTES;
+  return isTooLong ? `a routing key has at most ${MAX_ROUTING_KEY_BYTES} octets` : undefined;
+}
+
+const STREAM_ONLY = /^x-(stream-.*|initial-cluster-size)$/;
+const SHARED_WITH_STREAMS = /^x-(queue-leader-locator|cancel-on-ha-failover)$/;
+const SETTINGS: ReadonlySet<string> = new Set(queueSettings().map(([, { key }]) => `x-${key}`));
+
+/** Why a queue of that type, or its consumer, cannot have this accepted argument. A setting's reader checks that itself. */
 export function typeFault(name: string, type: QueueType): string | undefined {
+  if (SETTINGS.has(name)) return undefined;
   if (STREAM_ONLY.test(name)) return type === "stream" ? undefined : "only a stream queue has it";
   return type !== "stream" || SHARED_WITH_STREAMS.test(name) ? undefined : "a stream queue does not have it";
 }
@@ -234,23 +171,22 @@ export function findConsumerArgument(name: string, profile: Profile = "hip"): Ar
   if (name !== "x-consumer-timeout" || profile !== "rabbitmq") return findArgument(name, profile);
   return {
     appliesTo: "consumer",
-    read: (field, consumer) => readInteger(field, 1, (timeoutMs) => (consumer.timeoutMs = timeoutMs)),
+    read: (field, consumer) => {
+      consumer.timeoutMs = Number(field.value);
+      return settingFault(QUEUE_SETTINGS.consumerTimeoutMs.value, field);
+    },
   };
 }
 
-function readInteger(
+function integerFault(
   field: FieldValue,
-  min: number,
-  take: (value: number) => void,
-  max: number = MAX_INTEGER_VALUE,
+  min = Number.NEGATIVE_INFINITY,
+  max = Number.POSITIVE_INFINITY,
 ): string | undefined {
   const number = toInteger(field);
   if (number === undefined) return `{unacceptable_type,${field.type}}`;
-  if (number < 0) return `{value_negative,${number}}`;
-  if (number < min) return `{value_zero,${number}}`;
-  if (number > max) return `{value_too_large,${number}}`;
-  take(number);
-  return undefined;
+  if (number < min) return `{${number < 0 ? "value_negative" : "value_zero"},${number}}`;
+  return number > max ? `{value_too_large,${number}}` : undefined;
 }
 
 export function toInteger({ type, value }: FieldValue): number | undefined {

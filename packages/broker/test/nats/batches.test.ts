@@ -31,8 +31,7 @@ it.for([
 it("a transaction that accepts one delivery twice is committed", async () => {
   const { js } = await start();
   const delivery = { queue: "q", sequence: 1, isPending: true, settle: () => undefined } as unknown as Delivery;
+  const topology = { root: "amqp", queue: () => undefined } as never;
   const accepted = { delivery, outcome: "complete" } as const;
-  expect(await commit({ jetstream: js, root: "amqp", holdsLease: () => true }, [], [accepted, accepted])).toBe(
-    "stored",
-  );
+  expect(await commit({ jetstream: js, topology, holdsLease: () => true }, [], [accepted, accepted])).toBe("stored");
 });

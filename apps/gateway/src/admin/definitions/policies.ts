@@ -2,7 +2,7 @@
  * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching policy with
  * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
  */
-import { isPlacementKey, type JsonObject } from "@amqp/broker/internal";
+import { isPlacementKey, type JsonObject, queueSettings } from "@amqp/broker/internal";
 import { matchNames } from "../../patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 import { isFederationKey } from "./parameters.ts";
@@ -15,13 +15,9 @@ export interface Applied {
 }
 
 /** Keys of policies for queues whose argument holds a number: the lower one applies. */
-const NUMERIC_KEYS: ReadonlySet<string> = new Set([
-  "message-ttl",
-  "expires",
-  "max-length",
-  "max-length-bytes",
-  "delivery-limit",
-]);
+const NUMERIC_KEYS: ReadonlySet<string> = new Set(
+  queueSettings().flatMap(([, { key, merge }]) => (merge === "lower" ? [key] : [])),
+);
 const EXCHANGE_KEYS: ReadonlySet<string> = new Set(["alternate-exchange"]);
 
 /** A negative delivery limit means no limit. */

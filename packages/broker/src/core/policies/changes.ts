@@ -1,6 +1,6 @@
 /** Changes to the settings of a virtual host, and their validation. */
 import type { Policy, Settings } from "@amqp/topology";
-import { parseAge } from "@amqp/topology";
+import { parseAge, type QueueSetting, queueSettings, type SettingValue } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { toNamespace } from "../storage/namespace.ts";
@@ -8,32 +8,24 @@ import { compilePattern } from "./patterns.ts";
 
 type Validator = (value: unknown) => boolean;
 
-const atLeast =
-  (min: number): Validator =>
-  (value) =>
-    Number.isInteger(value) && Number(value) >= min;
-const oneOf =
-  (...values: readonly unknown[]): Validator =>
-  (value) =>
-    values.includes(value);
 const isShortString: Validator = (value) => typeof value === "string" && Buffer.byteLength(value) <= 255;
 
-const OPERATOR_KEYS: ReadonlyMap<string, Validator> = new Map([
-  ["message-ttl", atLeast(0)],
-  ["expires", atLeast(1)],
-  ["max-length", atLeast(0)],
-  ["max-length-bytes", atLeast(0)],
-  ["delivery-limit", Number.isInteger],
-  ["overflow", oneOf("drop-head", "reject-publish", "reject-publish-dlx")],
-]);
+function validatorOf(kind: SettingValue): Validator {
+  if (kind.type === "integer")
+    return (value) => Number.isInteger(value) && Number(value) >= (kind.min ?? Number(value));
+  if (kind.type === "choice") return (value) => kind.choices.includes(value as string);
+  if (kind.type === "flag") return (value) => typeof value === "boolean";
+  return kind.type === "age" ? (value) => parseAge(value) !== undefined : isShortString;
+}
+
+function keysWhere(isListed: (setting: QueueSetting) => unknown): [string, Validator][] {
+  return queueSettings().flatMap(([, row]) => (isListed(row) ? [[row.key, validatorOf(row.value)]] : []));
+}
+
+const OPERATOR_KEYS: ReadonlyMap<string, Validator> = new Map(keysWhere(({ isOperatorKey }) => isOperatorKey));
 const KEYS: ReadonlyMap<string, Validator> = new Map([
-  ...OPERATOR_KEYS,
-  ["dead-letter-exchange", isShortString],
-  ["dead-letter-routing-key", isShortString],
-  ["dead-letter-strategy", oneOf("at-most-once", "at-least-once")],
+  ...keysWhere(({ merge }) => merge),
   ["alternate-exchange", isShortString],
-  ["max-age", (value) => parseAge(value) !== undefined],
-  ["consumer-timeout", atLeast(1)],
 ]);
 /** Without an upstream, which cannot exist here, the further keys have no effect in RabbitMQ either. */
 const KEYS_WITH_FEDERATION: ReadonlyMap<string, Validator> = new Map([

@@ -4,7 +4,7 @@
  * argument wins.
  */
 import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } from "@amqp/topology";
-import { parseAge } from "@amqp/topology";
+import { type QueueSettings, queueSettings, toQueuePolicy, toQueueSettings, toStoredSetting } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../ports/difference.ts";
 import { isPlacementKey } from "./changes.ts";
@@ -13,7 +13,7 @@ import { compilePattern, firstMatch } from "./patterns.ts";
 /** RabbitMQ 4's default for quorum queues. */
 const DEFAULT_DELIVERY_LIMIT = 20;
 
-const STREAM_KEYS: readonly string[] = ["max-age", "max-length-bytes", "alternate-exchange"];
+const STREAM_KEYS: readonly string[] = [...queueSettings("stream").map(([, { key }]) => key), "alternate-exchange"];
 
 type Definition = Policy["definition"];
 type Policies = Pick<Settings, "policies" | "operatorPolicies">;
@@ -25,35 +25,21 @@ export function declaredPolicy({ policy, applied }: Pick<Queue, "policy" | "appl
 
 /** @throws PatternTooSlow */
 export function effectiveOfQueue(queue: DeclaredQueue, settings: Policies): Pick<Queue, "policy" | "applied"> {
+  const { name, type } = queue;
   const declared = declaredPolicy(queue);
-  if (queue.type === "stream") return effectiveOfStream(queue.name, declared, settings);
-  // Likewise a policy with an age is for stream queues only.
-  const policies = settings.policies.filter(({ definition }) => !("max-age" in definition));
-  const matched = match({ ...settings, policies }, queue.name, ["all", "queues", `${queue.type}_queues`]);
-  if (matched === undefined && queue.type !== "quorum") return defined({ policy: declared });
+  const fitting = (policies: readonly Policy[]): Policy[] =>
+    policies.filter(({ definition }) => fits(definition, type));
+  const candidates = { policies: fitting(settings.policies), operatorPolicies: fitting(settings.operatorPolicies) };
+  const matched = match(candidates, name, ["all", "queues", type === "stream" ? "streams" : `${type}_queues`]);
+  if (matched === undefined && type !== "quorum") return defined({ policy: declared });
   const applied = defined({ definition: {}, ...matched, declared });
-  return { policy: merge(queue, declared ?? {}, applied.definition), applied };
+  return { policy: merge(queue, declared, applied.definition), applied };
 }
 
-/** As in RabbitMQ, a policy overrides the arguments of a stream queue, and does not match if it has a key for other queue types. */
-function effectiveOfStream(
-  name: string,
-  declared: QueuePolicy | undefined,
-  settings: Policies,
-): Pick<Queue, "policy" | "applied"> {
-  const fits = ({ definition }: Policy): boolean =>
-    Object.keys(definition).every((key) => STREAM_KEYS.includes(key) || isPlacementKey(key));
-  const fitting = {
-    policies: settings.policies.filter(fits),
-    operatorPolicies: settings.operatorPolicies.filter(fits),
-  };
-  const matched = match(fitting, name, ["all", "queues", "streams"]);
-  if (matched === undefined) return defined({ policy: declared });
-  const policy = defined({
-    retainedMs: parseAge(matched.definition["max-age"]) ?? declared?.retainedMs,
-    retainedBytes: lower(matched.definition["max-length-bytes"]) ?? declared?.retainedBytes,
-  });
-  return { policy, applied: defined({ ...matched, declared }) };
+/** As in RabbitMQ, a policy with an age is for stream queues only, and one with a key of other queues is not for them. */
+function fits(definition: Definition, type: Queue["type"]): boolean {
+  if (type !== "stream") return !("max-age" in definition);
+  return Object.keys(definition).every((key) => STREAM_KEYS.includes(key) || isPlacementKey(key));
 }
 
 /** @throws PatternTooSlow */
@@ -69,32 +55,23 @@ export function effectiveOfExchange(
   });
 }
 
-function merge(queue: DeclaredQueue, declared: QueuePolicy, definition: Definition): QueuePolicy {
-  const exchange = declared.deadLetter?.exchange ?? exchangeWord(definition["dead-letter-exchange"]);
-  const key = declared.deadLetter?.key ?? (definition["dead-letter-routing-key"] as string | undefined);
-  const overflow = definition.overflow as QueuePolicy["overflow"];
-  const common = defined({
-    ...declared,
-    ttl: lower(declared.ttl, definition["message-ttl"]),
-    expires: lower(declared.expires, definition.expires),
-    consumerTimeoutMs: lower(declared.consumerTimeoutMs, definition["consumer-timeout"]),
-    maxLength: lower(declared.maxLength, definition["max-length"]),
-    maxBytes: lower(declared.maxBytes, definition["max-length-bytes"]),
-    deadLetter: exchange === undefined ? undefined : defined({ exchange, key }),
-    overflow: declared.overflow ?? overflow,
-  });
-  if (queue.type !== "quorum") return common;
-  const isLimitSet = "delivery-limit" in definition || hasArgument(queue.arguments, "x-delivery-limit");
-  const keeps =
-    definition["dead-letter-strategy"] === "at-least-once" && !hasArgument(queue.arguments, "x-dead-letter-strategy");
-  return defined({
-    ...common,
-    // The one setting for which a policy overrides the argument.
-    overflow: overflow === "reject-publish-dlx" ? "drop-head" : (overflow ?? declared.overflow),
-    deliveryLimit:
-      lower(declared.deliveryLimit, definition["delivery-limit"]) ?? (isLimitSet ? undefined : DEFAULT_DELIVERY_LIMIT),
-    keepsDeadLetters: keeps || declared.keepsDeadLetters,
-  });
+function merge(queue: DeclaredQueue, declared: QueuePolicy | undefined, definition: Definition): QueuePolicy {
+  const settings: Partial<Record<keyof QueueSettings, unknown>> = toQueueSettings(declared);
+  const isDeclared = (key: string): boolean => hasArgument(queue.arguments, `x-${key}`);
+  for (const [field, row] of queueSettings(queue.type)) {
+    const [own, set] = [settings[field], toStoredSetting(row.value, definition[row.key])];
+    if (row.merge === "lower") settings[field] = lower(own, set);
+    if (row.merge === "policy") settings[field] = set ?? own;
+    if (row.merge === "argument" && !isDeclared(row.key)) settings[field] = own ?? set;
+  }
+  if (queue.type === "quorum") {
+    // Its policy overrides this argument too, and it has no reject-publish-dlx.
+    const overflow = definition.overflow ?? settings.overflow;
+    settings.overflow = overflow === "reject-publish-dlx" ? "drop-head" : overflow;
+    if (!("delivery-limit" in definition || isDeclared("delivery-limit")))
+      settings.deliveryLimit ??= DEFAULT_DELIVERY_LIMIT;
+  }
+  return toQueuePolicy(settings);
 }
 
 function match(settings: Policies, word: string, targets: readonly string[]): AppliedPolicies<never> | undefined {

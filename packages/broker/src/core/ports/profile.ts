@@ -1,5 +1,5 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
-import type { Exchange, NamespaceRecords, Topology } from "@amqp/topology";
+import { type Exchange, type NamespaceRecords, queueSettings, type Topology, toQueueSettings } from "@amqp/topology";
 import { checkKind, type ExchangeKind, type Fault, isFault, isRoutedKind, toName } from "@amqp/translator";
 import { readArguments } from "./difference.ts";
 
@@ -62,11 +62,12 @@ function findIn(records: NamespaceRecords): string | undefined {
   const [routed] = records.routed.all();
   if (routed !== undefined)
     return `the binding from exchange '${toName(routed.source)}' to ${routed.destinationType} '${toName(routed.destination)}'`;
-  for (const { name, type, level, policy = {} } of records.queues()) {
+  for (const { name, type, level, policy } of records.queues()) {
     if (type === "stream") return `stream queue '${toName(name)}'`;
     if (level !== undefined) return `queue '${toName(level.queue)}', which has used priorities,`;
-    const { maxLength, maxBytes, maxPriority, keepsDeadLetters, consumerTimeoutMs } = policy;
-    if ((maxLength ?? maxBytes ?? maxPriority ?? keepsDeadLetters ?? consumerTimeoutMs) !== undefined)
+    const settings = toQueueSettings(policy);
+    // `overflow` has no effect without a limit.
+    if (queueSettings().some(([field, { isInHip }]) => !isInHip && field !== "overflow" && field in settings))
       return `queue '${toName(name)}'`;
   }
   return undefined;
