@@ -43,6 +43,7 @@ export {
 export { processResources } from "./core/monitoring/resources.ts";
 export { checkSettingsChange, isPlacementKey } from "./core/policies/changes.ts";
 export { allMatches } from "./core/policies/patterns.ts";
+export { type Behaviour, serves } from "./core/ports/behaviours.ts";
 export type { CommitOutcome, Settlement } from "./core/ports/commit.ts";
 export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
 export type { PublishSink } from "./core/ports/jetstream.ts";

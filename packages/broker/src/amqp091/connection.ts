@@ -21,6 +21,7 @@ import {
   PROTOCOL_HEADER,
   parseProtocolHeader,
 } from "@amqp/codec";
+import { serves } from "../core/ports/behaviours.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import type { Delivery } from "../core/ports/message.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
@@ -352,7 +353,9 @@ export class Connection
   expectAcks(): void {
     if (this.#ackTimeout !== undefined || this.#ended !== undefined) return;
     const { virtualHost, limits } = this;
-    const ofQueue = virtualHost.profile === "rabbitmq" ? virtualHost.consumerTimeoutOf?.bind(virtualHost) : undefined;
+    const ofQueue = serves(virtualHost.profile, "all-arguments")
+      ? virtualHost.consumerTimeoutOf?.bind(virtualHost)
+      : undefined;
     if (limits.ackTimeout > 0 || ofQueue !== undefined)
       this.#ackTimeout = new AckTimeout({
         defaultMs: limits.ackTimeout,

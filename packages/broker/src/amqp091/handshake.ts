@@ -6,8 +6,10 @@
  *
  * It sends the server's offer, reads the client's SASL login and capabilities, checks the tuning and reports refusals.
  */
+
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
 import type { LoginRefused } from "../auth/authenticator.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
 import type { Login } from "../server/login.ts";
@@ -97,7 +99,7 @@ export class Handshake {
   start(): void {
     const { outbox, services, certificateUser } = this.#connection;
     this.#state = "starting";
-    const capabilities = services.profile === "rabbitmq" ? PROFILE_CAPABILITIES : CAPABILITIES;
+    const capabilities = serves(services.profile, "routed-bindings") ? PROFILE_CAPABILITIES : CAPABILITIES;
     const serverProperties: FieldTable = [
       ["capabilities", { type: "table", value: capabilities.map((name) => [name, { type: "bool", value: true }]) }],
       ["cluster_name", longstr(services.clusterName)],
@@ -183,7 +185,9 @@ export class Handshake {
 
   get #offersAnonymous(): boolean {
     const { profile, authenticator, anonymousAsGuest } = this.#connection.services;
-    return anonymousAsGuest === true || (profile === "rabbitmq" && authenticator.acceptsAnonymous === true);
+    return (
+      anonymousAsGuest === true || (serves(profile, "anonymous-mechanism") && authenticator.acceptsAnonymous === true)
+    );
   }
 
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {

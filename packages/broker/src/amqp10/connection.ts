@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fields, lookup, type Open, SaslCode, type Value } from "@amqp/codec10";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import type { Credentials } from "../auth/authenticator.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import type { Credit } from "../core/ports/credit.ts";
 import { MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
@@ -468,7 +469,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);
     if (refusal !== undefined) {
-      if (this.#services.profile === "rabbitmq" && !this.#login.isServiceBusOnly) this.#dropRefused(refusal);
+      if (serves(this.#services.profile, "rabbitmq-errors") && !this.#login.isServiceBusOnly)
+        this.#dropRefused(refusal);
       else this.fail(refusal);
       return;
     }
@@ -494,7 +496,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       ],
       // Service Bus entities have their own annotation: beside them, only the links to queues and exchanges offer a delay.
       offeredCapabilities:
-        virtualHost.profile === "rabbitmq" && this.#nodes === undefined
+        serves(virtualHost.profile, "delayed-messages") && this.#nodes === undefined
           ? [...CAPABILITIES, DELAYED_DELIVERY]
           : CAPABILITIES.filter((each) => each !== ANONYMOUS_RELAY || !this.#hasKey),
     });

@@ -3,6 +3,7 @@
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import { type QueuePolicy, toQueuePolicy } from "@amqp/topology";
 import { isFault, toWord } from "@amqp/translator";
+import { serves } from "../core/ports/behaviours.ts";
 import {
   checkExchangeKind,
   DELAYED_KIND,
@@ -17,8 +18,8 @@ import {
   findArgument,
   findConsumerArgument,
   type QueueType,
-  toInteger,
   type Settings,
+  toInteger,
   typeFault,
 } from "./table.ts";
 
@@ -36,7 +37,7 @@ export function rulesFor(
 /** Whether the profile accepts an argument that does not apply. One with a remedy has an effect in RabbitMQ, and stays refused. */
 function isIgnored(argument: string, { profile }: ArgumentRules): boolean {
   const row = findArgument(argument, profile);
-  return profile === "rabbitmq" && (row === undefined || row.appliesTo !== undefined);
+  return serves(profile, "all-arguments") && (row === undefined || row.appliesTo !== undefined);
 }
 
 function refuseArgument(argument: string): Refusal {
@@ -92,7 +93,8 @@ function queueType(queue: string, field: FieldValue | undefined, rules: Argument
   }
   const wanted = toText(field.value);
   if (wanted === "classic" || wanted === "quorum") return wanted;
-  if (wanted === "stream") return rules.profile === "rabbitmq" ? wanted : refuseArgument("x-queue-type=stream");
+  if (wanted === "stream")
+    return serves(rules.profile, "stream-queues") ? wanted : refuseArgument("x-queue-type=stream");
   return refuse("invalid-queue-type", { queue, wanted });
 }
 
@@ -115,7 +117,7 @@ export function exchangeArguments(
   table: FieldTable,
   rules: ArgumentRules = {},
 ): ExchangeArguments | Refusal {
-  const isDelayed = kind === DELAYED_KIND && rules.profile === "rabbitmq";
+  const isDelayed = kind === DELAYED_KIND && serves(rules.profile, "delayed-messages");
   const delayedType = isDelayed ? getField(table, "x-delayed-type") : undefined;
   const known = checkExchangeKind(delayedType?.type === "longstr" ? toText(delayedType.value) : kind, rules.profile);
   if (isFault(known) && !isDelayed) return refuseFault(known);
@@ -126,7 +128,7 @@ export function exchangeArguments(
   const foreign = table.filter(
     ([name]) => !compared.has(name) && findArgument(name, rules.profile)?.appliesTo !== "exchange",
   );
-  const ignored = rules.profile === "rabbitmq" ? foreign : [];
+  const ignored = serves(rules.profile, "all-arguments") ? foreign : [];
   for (const [name] of foreign) if (ignored.length === 0 && name.startsWith("x-")) return refuseArgument(name);
   const settings: { alternate: string | undefined } = { alternate: undefined };
   for (const [argument, field] of table) {

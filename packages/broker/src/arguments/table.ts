@@ -2,6 +2,7 @@
  * Every known argument of exchanges, consumers and queues; those that set a queue's settings come from their table. An `x-` argument that is not accepted here is refused by
  * name. The RabbitMQ profile accepts more, and stores unknown ones without effect, as RabbitMQ does.
  */
+
 import type { FieldValue } from "@amqp/codec";
 import {
   parseAge,
@@ -11,6 +12,7 @@ import {
   type SettingValue,
   toStoredSetting,
 } from "@amqp/topology";
+import { serves } from "../core/ports/behaviours.ts";
 import type { Profile, StreamOffset } from "../core/ports/virtual-host.ts";
 import { toText } from "./canonical.ts";
 import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
@@ -162,13 +164,13 @@ export function typeFault(name: string, type: QueueType): string | undefined {
 }
 
 export function findArgument(name: string, profile: Profile = "hip"): Argument | undefined {
-  if (profile === "rabbitmq" && Object.hasOwn(PROFILE_ARGUMENTS, name)) return PROFILE_ARGUMENTS[name];
+  if (serves(profile, "all-arguments") && Object.hasOwn(PROFILE_ARGUMENTS, name)) return PROFILE_ARGUMENTS[name];
   return Object.hasOwn(ARGUMENTS, name) ? ARGUMENTS[name] : undefined;
 }
 
 /** As {@link findArgument}. A consumer's `x-consumer-timeout` overrides that of its queue. */
 export function findConsumerArgument(name: string, profile: Profile = "hip"): Argument | undefined {
-  if (name !== "x-consumer-timeout" || profile !== "rabbitmq") return findArgument(name, profile);
+  if (name !== "x-consumer-timeout" || !serves(profile, "all-arguments")) return findArgument(name, profile);
   return {
     appliesTo: "consumer",
     read: (field, consumer) => {

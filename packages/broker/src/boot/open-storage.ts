@@ -4,6 +4,7 @@ import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import type { NatsPair } from "../auth/nats.ts";
 import { JetStreamListeners } from "../core/host/health.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
@@ -76,7 +77,7 @@ export async function openStorage(
     natsTimeout,
     visits,
     // A visitor learns the profile later. Its virtual host applies that profile's limit to what it publishes.
-    allowsLargeProperties: options.profile === "rabbitmq" || visits === true,
+    allowsLargeProperties: serves(options.profile, "large-properties") || visits === true,
     hasServiceBus: options.serviceBus !== undefined,
     groupCommit: options.groupCommit,
     syncStream: options.syncStream,

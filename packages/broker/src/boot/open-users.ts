@@ -2,6 +2,7 @@
  * Composes logins by username and password. All users share the gateway's replica of a virtual host. Under the RabbitMQ profile a
  * guard checks their rights. Without it, a restricted user gets NATS connections that have only that user's permissions.
  */
+
 import type { Authenticator } from "../auth/authenticator.ts";
 import { discoverKeys, openKeys } from "../auth/jwks.ts";
 import { keysOnly } from "../auth/keys.ts";
@@ -17,6 +18,7 @@ import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
 import { Usage } from "../auth/users/usage.ts";
 import { InvalidUser, isUnrestricted, type User, type UserPermission } from "../auth/users/user.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import type { Need } from "../core/ports/needs.ts";
 import { toNamespace } from "../core/storage/namespace.ts";
@@ -52,7 +54,7 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const { bucket, visits, natsTimeout } = storage.virtualHost;
   const { callout } = broker;
   const hasCallout = visits === true ? broker.lacksCallout !== true : callout !== undefined;
-  const enforcer = root.profile === "rabbitmq" ? "gateway" : hasCallout ? "callout" : "none";
+  const enforcer = serves(root.profile, "gateway-permissions") ? "gateway" : hasCallout ? "callout" : "none";
   const users = new UserStore(bucket, root, enforcer);
   const close = async (): Promise<void> => undefined;
   if (visits === true) return { authenticator: keysOnly(root), users, close };

@@ -9,6 +9,7 @@ import { withLoopbackUsers } from "../auth/loopback.ts";
 import type { Users } from "../auth/users/store.ts";
 import { Health } from "../core/host/health.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import { isUnanswered, type JetStreamFailure } from "../core/ports/jetstream.ts";
 import { type Profile, SettingsMismatch } from "../core/ports/profile.ts";
 import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
@@ -138,7 +139,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     const opening = vhosts === "*" ? tenants.any() : withBootError(tenants.named(vhosts));
     const configured = await closeOnFailure(Promise.resolve(opening), { close: closeAll });
     const others =
-      profile === "rabbitmq" && options.visits !== true
+      serves(profile, "live-policies") && options.visits !== true
         ? withCreated(opened.virtualHost, configured, vhosts === "*" ? configured : tenants.any(), log)
         : configured;
     const end = async (): Promise<void> => {
@@ -293,7 +294,7 @@ export interface Opened {
 
 export function toRunningBroker(opened: Opened): RunningBroker {
   const { log, lost, serviceBus, virtualHosts, monitored } = opened;
-  const { loopbackUsers = opened.profile === "rabbitmq" ? [ANONYMOUS_LOGIN.user] : [] } = opened;
+  const { loopbackUsers = serves(opened.profile, "loopback-guest") ? [ANONYMOUS_LOGIN.user] : [] } = opened;
   const authenticator = withLoopbackUsers(opened.authenticator, loopbackUsers);
   const protocols = { amqp091, amqp10: amqp10(serviceBus, opened.autoCreate) };
   const server = new Server({ protocols, authenticator, log, profile: opened.profile });

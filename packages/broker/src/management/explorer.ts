@@ -7,8 +7,10 @@
  *
  * A single message behind more than can be held is copied and then removed where it is. A kill in between leaves it in both places.
  */
+
 import { peekProperty } from "@amqp/codec";
 import { toName } from "@amqp/translator";
+import { serves } from "../core/ports/behaviours.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import { checkSize, type Delivery } from "../core/ports/message.ts";
 import {
@@ -196,7 +198,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const passed = span - tally.total;
     const isLimited =
       passed > MAX_HELD_WITH_DELIVERY_LIMIT &&
-      this.#virtualHost.profile !== "rabbitmq" &&
+      !serves(this.#virtualHost.profile, "free-returns") &&
       (await this.#virtualHost.inspector.queue(this.#queue))?.policy?.deliveryLimit !== undefined;
     const limit = isLimited ? MAX_HELD_WITH_DELIVERY_LIMIT : MAX_HELD_MESSAGES;
     if (passed > limit) {

@@ -2,9 +2,11 @@
  * A virtual host for programs that manage it, such as the gateway's HTTP API and command line: its reports and client operations,
  * with arguments, headers and properties as JSON. It is an ordinary client, so it cannot use other connections' exclusive queues.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
+import { serves } from "../core/ports/behaviours.ts";
 import { Credit } from "../core/ports/credit.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import { checkSize, type Delivery } from "../core/ports/message.ts";
@@ -134,7 +136,7 @@ export class Management {
 
   /** Policies and metadata; undefined without the RabbitMQ profile. */
   get settings(): Settings | undefined {
-    return this.#virtualHost.profile === "rabbitmq" ? this.#virtualHost.settings : undefined;
+    return serves(this.#virtualHost.profile, "live-policies") ? this.#virtualHost.settings : undefined;
   }
 
   /** Resolves when the change applies on every gateway. */
@@ -345,7 +347,7 @@ export class Management {
       throw error;
     }
     // Looking at a message must not use up the profile's default delivery limit.
-    if (after === "requeue" && this.#virtualHost.profile === "rabbitmq")
+    if (after === "requeue" && serves(this.#virtualHost.profile, "free-returns"))
       for (const delivery of taken) delivery.settle("release");
     if (after === "requeue") await this.#virtualHost.requeue(taken);
     else for (const delivery of taken) delivery.settle(after === "reject" ? "discard" : "complete");

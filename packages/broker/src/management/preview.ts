@@ -2,8 +2,10 @@
  * Predicts the result of declarations without changing anything, so that an import of definitions can find every refusal first.
  * It compares with the topology as it was when the previewer was created.
  */
+
 import type { QueuePolicy } from "@amqp/topology";
 import { isFault } from "@amqp/translator";
+import { type Profile, serves } from "../core/ports/behaviours.ts";
 import { comparedArguments, firstDifference } from "../core/ports/difference.ts";
 import type { ExchangeReport, Inspector, QueueReport } from "../core/ports/reports.ts";
 import {
@@ -46,7 +48,7 @@ export class Previewer {
 
   /** With live policies, only the declared arguments are compared. */
   get #hasLivePolicies(): boolean {
-    return this.#virtualHost.profile === "rabbitmq";
+    return serves(this.#virtualHost.profile, "live-policies");
   }
 
   exchange(name: string, declaration: ExchangeDeclaration): Preview {
@@ -81,7 +83,7 @@ export class Previewer {
 
   /** `type` is that of the source. */
   exchangeBinding(declaration: ExchangeBindingDeclaration, type: string): Preview {
-    if (this.#virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+    if (!serves(this.#virtualHost.profile, "routed-bindings")) return refuse("exchange-binding");
     const checked = this.binding({ ...declaration, exchange: declaration.source, queue: "" }, type);
     return this.#bindings.has(toKey(toExchangeBindingSpec(declaration))) ? "present" : checked;
   }
@@ -91,7 +93,7 @@ function toKey(spec: BindingSpec | ExchangeBindingSpec): string {
   return JSON.stringify(toRoutedPlace(spec));
 }
 
-function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport, profile?: string): Refusal | undefined {
+function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport, profile?: Profile): Refusal | undefined {
   const different = firstDifference([
     ["type", spec.kind, present.kind],
     ["durable", spec.durable, present.durable],
@@ -103,7 +105,7 @@ function exchangeDifference(spec: ExchangeSpec, present: ExchangeReport, profile
   return different && refuse("inequivalent-exchange", { exchange: spec.name, ...different });
 }
 
-function queueDifference(spec: QueueSpec, present: QueueReport, profile?: string): Refusal | undefined {
+function queueDifference(spec: QueueSpec, present: QueueReport, profile?: Profile): Refusal | undefined {
   const different = firstDifference([
     ["durable", spec.durable, present.durable],
     ["auto_delete", spec.autoDelete, present.autoDelete],

@@ -12,6 +12,7 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
+import { serves } from "../core/ports/behaviours.ts";
 import type { Profile, VirtualHost } from "../core/ports/virtual-host.ts";
 
 export type Address =
@@ -37,7 +38,7 @@ export function parseAddress(address: string, profile?: Profile): Address | Erro
     if (slash < 0) return { type: "name", name: address };
     return { type: "exchange", exchange: address.slice(0, slash), key: address.slice(slash + 1) };
   }
-  const former = profile === "rabbitmq" ? parseVersion1(address) : undefined;
+  const former = serves(profile, "version-1-addresses") ? parseVersion1(address) : undefined;
   if (former !== undefined) return former;
   const [, kind, ...parts] = address.split("/");
   const [name, key = "", more] = parts.map(decode);

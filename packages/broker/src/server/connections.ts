@@ -4,6 +4,7 @@
  */
 
 import type { Authenticator } from "../auth/authenticator.ts";
+import { serves } from "../core/ports/behaviours.ts";
 import type { Profile } from "../core/ports/virtual-host.ts";
 import type { Log } from "../logger.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
@@ -164,7 +165,8 @@ class AcceptedConnection implements Services, RegisteredConnection {
 
   refused(name: RefusalName, text: string = ""): void {
     this.#registry.refused(name);
-    if (this.profile === "rabbitmq" || this.#registry.hasAdvisedProfile || !text.includes("AMQP_PROFILE=")) return;
+    if (serves(this.profile, "all-arguments") || this.#registry.hasAdvisedProfile || !text.includes("AMQP_PROFILE="))
+      return;
     // Frameworks retry such a refusal for ever, and log it quietly.
     this.#registry.hasAdvisedProfile = true;
     this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${text}`);

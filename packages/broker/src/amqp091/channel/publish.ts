@@ -5,6 +5,7 @@
  * A negative routing result is provisional: the topology cache is synced and the lookup repeated. Publishes that arrived before a
  * sync began share it.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   decodeProperties,
@@ -14,6 +15,7 @@ import {
   peekProperty,
   replaceProperty,
 } from "@amqp/codec";
+import { serves } from "../../core/ports/behaviours.ts";
 import type { PublishOutcome } from "../../core/ports/jetstream.ts";
 import { checkSize } from "../../core/ports/message.ts";
 import { checkUserId, permittedRoute, REPLY_TO, type Route, type VirtualHost } from "../../core/ports/virtual-host.ts";
@@ -111,7 +113,7 @@ export class ChannelPublisher {
       bodySize > own
         ? refuse("message-too-large", { wanted: `${bodySize}`, present: `${own}` })
         : checkSize(this.#virtualHost, propertiesLength, bodySize);
-    const isAsRabbitMq = refusal?.name === "message-too-large" && this.#virtualHost.profile === "rabbitmq";
+    const isAsRabbitMq = refusal?.name === "message-too-large" && serves(this.#virtualHost.profile, "rabbitmq-errors");
     return isAsRabbitMq ? { ...refusal, code: 406 } : refusal;
   }
 

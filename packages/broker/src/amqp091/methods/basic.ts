@@ -1,8 +1,10 @@
 /** Class basic (60): publishing (see channel/publish), consuming, getting, settling. */
+
 import { randomBytes } from "node:crypto";
 import type { FieldsOf } from "@amqp/codec";
 import { toWord } from "@amqp/translator";
 import { checkConsumerArguments, consumerArguments } from "../../arguments/arguments.ts";
+import { serves } from "../../core/ports/behaviours.ts";
 import type { Outcome as SettleOutcome } from "../../core/ports/message.ts";
 import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
 import { tableToJson } from "../../message/json.ts";
@@ -125,7 +127,7 @@ export const BASIC: Handlers<"basic"> = {
 
   // Everything outstanding goes back, whatever `requeue` says (HIP §3). RabbitMQ refuses `requeue=false`.
   "basic.recover": (channel, { requeue }) => {
-    if (!requeue && channel.virtualHost.profile === "rabbitmq") return refuse("recover-in-place");
+    if (!requeue && serves(channel.virtualHost.profile, "strict-settlements")) return refuse("recover-in-place");
     const { unacked, transaction } = channel;
     const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
     settle(
@@ -148,7 +150,7 @@ function checkStreamConsumer(channel: Channel, queue: string, acknowledge: boole
 
 /** RabbitMQ 4.3 counts basic.reject and a closed channel as failed deliveries, but not basic.nack and basic.recover. */
 function nackOutcome({ virtualHost }: Channel): SettleOutcome {
-  return virtualHost.profile === "rabbitmq" ? "release" : "requeue";
+  return serves(virtualHost.profile, "free-returns") ? "release" : "requeue";
 }
 
 /** An invalid publish closes the channel now, before a commit could store the ones before it. */
@@ -201,7 +203,7 @@ function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.c
 function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how: SettleOutcome): Refusal | undefined {
   const { unacked, transaction } = channel;
   const tag = Number(deliveryTag);
-  if (multiple && tag !== 0 && channel.virtualHost.profile === "rabbitmq")
+  if (multiple && tag !== 0 && serves(channel.virtualHost.profile, "strict-settlements"))
     if (!unacked.has(tag) || transaction?.settlements.has(tag)) return refuse("unknown-tag", { tag: `${deliveryTag}` });
   if (transaction !== undefined) {
     const { settlements } = transaction;

@@ -2,7 +2,9 @@
  * The type of the handlers of an AMQP class, computed from the codec's table. A class file fails to compile if it lacks a method
  * that clients may send, or has a server-only one.
  */
+
 import type { ClassName, ContentMethodName, FieldsOf, MethodName, MethodsOf } from "@amqp/codec";
+import { serves } from "../../core/ports/behaviours.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Content, Outcome } from "../channel/command-queue.ts";
 
@@ -17,5 +19,5 @@ export type Handlers<Class extends ClassName> = {
 
 /** RabbitMQ removes CR and LF from the names in declarations, deletions and bindings. */
 export function withoutLineBreaks({ virtualHost }: Channel, name: string): string {
-  return virtualHost.profile === "rabbitmq" ? name.replace(/[\r\n]/g, "") : name;
+  return serves(virtualHost.profile, "line-breaks-removed") ? name.replace(/[\r\n]/g, "") : name;
 }

@@ -1,4 +1,5 @@
 /** Class tx (90). HIP §4 refuses it; the RabbitMQ profile serves it. */
+import { serves } from "../../core/ports/behaviours.ts";
 import { type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import { Transaction } from "../channel/transaction.ts";
@@ -7,7 +8,7 @@ import type { Handlers } from "./handlers.ts";
 
 export const TX: Handlers<"tx"> = {
   "tx.select": async (channel) => {
-    if (channel.virtualHost.profile !== "rabbitmq") return refuse("transactions");
+    if (!serves(channel.virtualHost.profile, "transactions")) return refuse("transactions");
     if (channel.confirms.selected) return refuse("transaction", { text: "cannot switch from confirm to tx mode" });
     await channel.published();
     channel.confirms.blocksWhenFull = false;
@@ -46,7 +47,7 @@ export const TX: Handlers<"tx"> = {
 };
 
 function notSelected({ virtualHost }: Channel): Refusal {
-  return virtualHost.profile === "rabbitmq"
+  return serves(virtualHost.profile, "transactions")
     ? refuse("transaction", { text: "channel is not transactional" })
     : refuse("transactions");
 }

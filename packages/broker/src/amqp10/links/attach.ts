@@ -4,6 +4,7 @@
 
 import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy, textOf } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
+import { serves } from "../../core/ports/behaviours.ts";
 import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
@@ -83,7 +84,7 @@ async function attachPublisher(link: Receiver, connection: LinkConnection): Prom
   link.accept({
     target: { type: "target", ...answer, ...(made !== undefined && DYNAMIC) },
     maxMessageSize: BigInt(connection.messageSize),
-    ...(connection.virtualHost.profile === "rabbitmq" && { offeredCapabilities: [DELAYED_DELIVERY] }),
+    ...(serves(connection.virtualHost.profile, "delayed-messages") && { offeredCapabilities: [DELAYED_DELIVERY] }),
   });
   if (link.detached) publisher.detached();
   else publisher.start();
@@ -170,7 +171,7 @@ async function findStream(
   { address, dynamic, capabilities }: Source,
   connection: LinkConnection,
 ): Promise<string | undefined> {
-  if (dynamic || connection.virtualHost.profile !== "rabbitmq") return undefined;
+  if (dynamic || !serves(connection.virtualHost.profile, "stream-queues")) return undefined;
   const parsed = parseAddress(address ?? "", connection.virtualHost.profile);
   if (!isAddress(parsed) || (parsed.type !== "queue" && parsed.type !== "name")) return undefined;
   const node = await find(parsed, connection, capabilities);

@@ -3,6 +3,7 @@
 
 import { ACCEPTED, type DeliveryState, fields } from "@amqp/codec10";
 import { type DetachEvent, type ErrorInput, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
+import { serves } from "../../core/ports/behaviours.ts";
 import { Credit } from "../../core/ports/credit.ts";
 import type { Delivery, Outcome } from "../../core/ports/message.ts";
 import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
@@ -95,7 +96,7 @@ export class Consumer implements OutgoingLink, Subscriber {
 
   /** Subscriber. */
   activated(isActive: boolean): void {
-    if (this.#connection.virtualHost.profile === "rabbitmq") this.#isActive = isActive;
+    if (serves(this.#connection.virtualHost.profile, "rabbitmq-annotations")) this.#isActive = isActive;
     this.#announceActivity();
   }
 

@@ -1,6 +1,8 @@
 // The annotations by which a client asks for a later delivery: of a message that it sends, or in the outcome `modified`.
+
 import { CodecError, type DeliveryState, type Entries, ErrorCondition, lookup, type Message } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
+import { serves } from "../../core/ports/behaviours.ts";
 import type { VirtualHost } from "../../core/ports/virtual-host.ts";
 import { toOperand } from "./filters.ts";
 
@@ -40,7 +42,7 @@ function readDueTime(annotations: Entries | undefined, { profile }: VirtualHost)
     return errorOf(ErrorCondition.INVALID_FIELD, `${name} must be a timestamp or a number of milliseconds`);
   const dueAt = Math.ceil(Number(value)) + (name === DELAY ? Date.now() : 0);
   if (dueAt <= Date.now()) return undefined;
-  if (profile === "rabbitmq") return dueAt;
+  if (serves(profile, "delayed-messages")) return dueAt;
   return errorOf(
     ErrorCondition.NOT_IMPLEMENTED,
     `${name} asks for a delay; leave it out, or set AMQP_PROFILE=rabbitmq`,

@@ -3,6 +3,7 @@
 
 import { dataSectionHead, type Entries, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
 import { errorOf, type Sender } from "@amqp/engine10";
+import { serves } from "../../core/ports/behaviours.ts";
 import type { Delivery } from "../../core/ports/message.ts";
 import type { Profile } from "../../core/ports/profile.ts";
 import { toAmqp10 } from "../../message/convert.ts";
@@ -17,11 +18,11 @@ const NO_BYTES = new Uint8Array(0);
  * properties object.
  */
 export class DeliveryEncoder {
-  readonly #isRabbitMq: boolean;
+  readonly #isAnnotated: boolean;
   #latest: CachedHead | undefined;
 
   constructor(profile?: Profile) {
-    this.#isRabbitMq = profile === "rabbitmq";
+    this.#isAnnotated = serves(profile, "rabbitmq-annotations");
   }
 
   /** The octets of a transfer, in pieces. */
@@ -39,10 +40,10 @@ export class DeliveryEncoder {
       priority: priority === DEFAULT_PRIORITY ? undefined : priority,
       // The time that it has waited here is taken off.
       ttl: ttl === undefined ? undefined : Math.max(0, ttl - Math.max(0, Date.now() - time)),
-      firstAcquirer: !redelivered && !(this.#isRabbitMq && wasAcquired),
+      firstAcquirer: !redelivered && !(this.#isAnnotated && wasAcquired),
       deliveryCount: failures,
     };
-    const messageAnnotations = this.#isRabbitMq ? withRabbitMqAnnotations(annotationsOf(front), delivery) : undefined;
+    const messageAnnotations = this.#isAnnotated ? withRabbitMqAnnotations(annotationsOf(front), delivery) : undefined;
     const pieces = [...front.patched({ header, deliveryAnnotations: null, messageAnnotations }), ...rest];
     if (ttl === undefined && carried === 0 && !isDeadLetter && pieces.at(-1) === body) {
       const head = Buffer.concat(pieces.slice(0, -1));

@@ -1,7 +1,9 @@
 // The annotation `x-cc`, by which a message names further routing keys, as the header `CC` does in AMQP 0-9-1.
+
 import { CodecError, ErrorCondition, lookup, type Message } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
 import { toName } from "@amqp/translator";
+import { serves } from "../../core/ports/behaviours.ts";
 import { permittedRoute, type Route, type VirtualHost } from "../../core/ports/virtual-host.ts";
 import { COPIES, toField } from "../../message/convert.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
@@ -23,7 +25,7 @@ export function furtherRoutes(
   { state }: IncomingDelivery,
   virtualHost: VirtualHost,
 ): Route[] | Refusal | ErrorInput {
-  if (virtualHost.profile !== "rabbitmq") return NO_ROUTES;
+  if (!serves(virtualHost.profile, "rabbitmq-annotations")) return NO_ROUTES;
   const keys = keysOf(message);
   if (keys === undefined) return INVALID;
   if (keys.length === 0) return NO_ROUTES;

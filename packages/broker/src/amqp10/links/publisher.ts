@@ -1,8 +1,10 @@
 // A link on which a client publishes: to a queue, to an exchange, or to each message's own address (the anonymous terminus).
 // Messages are published in arrival order. Each is settled when JetStream has stored it, and only then is its credit returned. A
 // message that is still unroutable after a topology sync is released.
+
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
+import { serves } from "../../core/ports/behaviours.ts";
 import { checkSize } from "../../core/ports/message.ts";
 import { checkUserId, permittedRoute, type Route, refuseDenied } from "../../core/ports/virtual-host.ts";
 import { freeing, MIN_FREED_BYTES } from "../../free.ts";
@@ -289,10 +291,12 @@ export class Publisher implements IncomingLink {
     if ((delivery.settled || isTargetDeleted) && !this.#link.detached) this.#connection.refused(refusal);
     const { vhost, virtualHost } = this.#connection;
     // RabbitMQ reports a deleted exchange as not found.
-    const saysDeleted = isTargetDeleted && (refusal.name === "no-queue" || virtualHost.profile !== "rabbitmq");
+    const saysDeleted =
+      isTargetDeleted && (refusal.name === "no-queue" || !serves(virtualHost.profile, "rabbitmq-errors"));
     // Its .NET client expects no description.
-    const deleted =
-      virtualHost.profile === "rabbitmq" ? { condition: DELETED } : errorOf(DELETED, textIn(refusal, vhost));
+    const deleted = serves(virtualHost.profile, "rabbitmq-errors")
+      ? { condition: DELETED }
+      : errorOf(DELETED, textIn(refusal, vhost));
     const error = saysDeleted ? deleted : toError(refusal, vhost);
     this.#confirms.reject(delivery, error, isTargetDeleted);
   }

@@ -5,6 +5,7 @@ import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
 import { exchangeArguments, queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
+import { serves } from "../../core/ports/behaviours.ts";
 import {
   type BindingSpec,
   changeExchangeBinding,
@@ -85,7 +86,7 @@ export async function answer(connection: LinkConnection, method: string, target:
 }
 
 function statusOf({ name, code }: Refusal, { virtualHost }: LinkConnection): number {
-  if (name === "invalid-argument" && virtualHost.profile === "rabbitmq") return 409;
+  if (name === "invalid-argument" && serves(virtualHost.profile, "rabbitmq-errors")) return 409;
   if (code === 403 || code === 404) return code;
   return name === "inequivalent-queue" || name === "inequivalent-exchange" ? 409 : 400;
 }
@@ -225,7 +226,7 @@ async function findBindings(
   toExchange: boolean,
   [source, destination = "", key]: readonly string[],
 ): Promise<readonly AnyBinding[] | Refusal> {
-  if (toExchange && virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+  if (toExchange && !serves(virtualHost.profile, "routed-bindings")) return refuse("exchange-binding");
   await virtualHost.sync();
   const between: readonly AnyBinding[] | undefined = toExchange
     ? virtualHost.inspector
@@ -238,7 +239,8 @@ async function findBindings(
 async function postBinding(connection: LinkConnection, { body }: Request): Promise<Answer | Refusal> {
   const { virtualHost, client, quota, bindingArguments } = connection;
   const fields = readBody(body, ["source", "destination_queue", "destination_exchange", "binding_key", "arguments"]);
-  if (fields.has("destination_exchange") && virtualHost.profile !== "rabbitmq") return refuse("exchange-binding");
+  if (fields.has("destination_exchange") && !serves(virtualHost.profile, "routed-bindings"))
+    return refuse("exchange-binding");
   const source = textField(fields, "source");
   const binding: AnyBinding = {
     ...(fields.has("destination_exchange")

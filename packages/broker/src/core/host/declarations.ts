@@ -2,6 +2,7 @@ import { routedKey, SETTINGS_KEY } from "@amqp/topology";
 import { type Named, toWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { checkKeyLength } from "../leader/bindings.ts";
+import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
@@ -178,7 +179,7 @@ export class Declarations {
   }
 
   async changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
-    if (this.#replica.context.profile !== "rabbitmq") return refuse("exchange-binding");
+    if (!serves(this.#replica.context.profile, "routed-bindings")) return refuse("exchange-binding");
     if (spec.source === "" || spec.destination === "") return refuse("default-exchange");
     const binding = {
       ...spec,

@@ -15,6 +15,7 @@ import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
+import { serves } from "../ports/behaviours.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
@@ -181,13 +182,16 @@ export class Replica {
     });
     if (options.trim !== undefined) options.witness?.follow(topology);
     const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
-    const names = profile === "rabbitmq" ? "escaped" : (options.names ?? (visits ? namesOf(topology) : "strict"));
+    const names = serves(profile, "escaped-names")
+      ? "escaped"
+      : (options.names ?? (visits ? namesOf(topology) : "strict"));
     const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? durableQueues(topology) : 0)) } = options;
-    const lease = new ReplicaLease(leases, topology, profile === "rabbitmq" ? PROFILE_NAMES : names, log, visits);
+    const hasProfileRecords = serves(profile, "live-policies");
+    const lease = new ReplicaLease(leases, topology, hasProfileRecords ? PROFILE_NAMES : names, log, visits);
     try {
       const starting = !visits && (await lease.others()).length === 0;
       lease.requireSameNames();
-      const needed = profile === "hip" ? findProfileRecord(topology) : undefined;
+      const needed = hasProfileRecords ? undefined : findProfileRecord(topology);
       if (needed !== undefined)
         throw new SettingsMismatch(
           `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
@@ -232,7 +236,7 @@ export class Replica {
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
     const { names = "strict", profile = "hip", codec } = options;
-    if (profile === "rabbitmq") for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
+    if (serves(profile, "routed-bindings")) for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
     this.#routingOptions = {
       topology,
       jetstream,

@@ -21,6 +21,7 @@ import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
 import { hasClosing, hasOpen, living, MAX_FILTERED_BINDINGS, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
+import { serves } from "../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
@@ -66,7 +67,7 @@ export function planBinding(
   binding: Pick<BindingSpec, "key" | "arguments">,
 ): readonly string[] | Refusal {
   const filters = bindingFilters(context, kind, exchange, binding.key);
-  if (!isRefusal(filters) || context.profile === "hip") return filters;
+  if (!isRefusal(filters) || !serves(context.profile, "routed-bindings")) return filters;
   const text = bindingError(kind, binding);
   return text === undefined ? (checkKeyLength(binding.key) ?? []) : refuse("invalid-binding", { text });
 }

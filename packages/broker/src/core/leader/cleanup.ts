@@ -8,6 +8,7 @@
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
 import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { TaskStatus, untilDone } from "../../util/background.ts";
+import { serves } from "../ports/behaviours.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { anyAbove } from "../storage/stream-search.ts";
@@ -87,7 +88,7 @@ export class Cleanup {
     );
     for (const name of this.#kept) if (!names.delete(name)) this.#kept.delete(name);
     for (const name of names) this.scheduleLater(name);
-    if (!isRepeat && this.#context.profile === "rabbitmq") await deleteOrphanStreams(this.#context);
+    if (!isRepeat && serves(this.#context.profile, "stream-queues")) await deleteOrphanStreams(this.#context);
   }
 
   close(): void {

@@ -2,6 +2,7 @@ import type { Queue } from "@amqp/topology";
 import { isRefusal } from "../../refusals.ts";
 import { atMost } from "../../util/at-most.ts";
 import { untilDone } from "../../util/background.ts";
+import { serves } from "../ports/behaviours.ts";
 import {
   type ConsumerState,
   type Held,
@@ -112,7 +113,7 @@ export class Leader {
     await this.#queues.deleteUnsubscribed();
     await this.#deadReplicas.flagAll();
     this.#expiry.begin();
-    if (this.#context.profile === "rabbitmq") this.#context.dueMessages.begin();
+    if (serves(this.#context.profile, "delayed-messages")) this.#context.dueMessages.begin();
     // Not awaited: a queue whose consumer has no leader stays locked.
     void untilDone(leaderTask(this.#context, "policies", "applying policies failed"), () =>
       this.#policies.applyToAll(),
@@ -259,7 +260,7 @@ function toOperations(
   const { profile, replicas, topology, jetstream, dueMessages } = context;
   // Under the profile gateways route from their caches. A repeated call needs the barrier too: the first may have ended before it.
   const routingChanged = async (): Promise<void> => {
-    if (profile === "rabbitmq") await replicas.barrier(topology.revision);
+    if (serves(profile, "routing-barrier")) await replicas.barrier(topology.revision);
   };
   return {
     ready: async () => {

@@ -14,6 +14,7 @@ import { applyChange, checkSettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
 import { levelPolicy } from "../policies/priorities.ts";
+import { serves } from "../ports/behaviours.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { exchangeLock, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 import { provisionStream } from "./stream-queues.ts";
@@ -127,7 +128,9 @@ export class Policies {
   #effective(queue: Queue): { readonly policy?: Queue["policy"]; readonly applied?: Queue["applied"] } {
     const { topology, profile } = this.#context;
     if (queue.level !== undefined) return { policy: levelPolicy(topology.queue(queue.level.queue) ?? queue) };
-    return profile === "rabbitmq" ? effectiveOfQueue(queue, topology.settings()) : { policy: declaredPolicy(queue) };
+    return serves(profile, "live-policies")
+      ? effectiveOfQueue(queue, topology.settings())
+      : { policy: declaredPolicy(queue) };
   }
 
   /** `plan` returns the write that is due, if any. A field that the write sets to undefined is removed from the record. */

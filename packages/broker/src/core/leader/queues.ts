@@ -12,6 +12,7 @@ import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts"
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
+import type { Profile } from "../ports/behaviours.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { isReplicated } from "../ports/replicated-queues.ts";
@@ -409,7 +410,7 @@ export class Queues {
 }
 
 /** In RabbitMQ's order: exclusive owner, then durable, auto_delete, arguments. */
-function difference(asker: Owner, spec: QueueSpec, present: Queue, profile: string): Refusal | undefined {
+function difference(asker: Owner, spec: QueueSpec, present: Queue, profile: Profile): Refusal | undefined {
   const queue = present.name;
   if (isForeign(asker.connection, present) || spec.exclusive !== (present.exclusive !== null))
     return refuse("queue-locked", { queue });

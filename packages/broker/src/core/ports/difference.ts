@@ -1,6 +1,8 @@
 /**
  * Describes how a declaration differs from the existing queue or exchange (406), in RabbitMQ's words.
  */
+import { type Profile, serves } from "./behaviours.ts";
+
 type Compared = readonly [argument: string, wanted: string | boolean, present: string | boolean];
 
 export interface Difference {
@@ -34,8 +36,8 @@ const COMPARED: Readonly<Record<string, RegExp>> = {
 };
 
 /** The pair of canonical arguments for {@link firstDifference}. `type` is that of the queue or exchange. */
-export function comparedArguments(wanted: string, present: string, type: string, profile?: string): Compared {
-  if (profile !== "rabbitmq" || wanted === present) return ["arguments", wanted, present];
+export function comparedArguments(wanted: string, present: string, type: string, profile?: Profile): Compared {
+  if (!serves(profile, "lenient-redeclaration") || wanted === present) return ["arguments", wanted, present];
   const pattern = COMPARED[type] ?? /^alternate-exchange$/;
   const compared = (args: string): string => JSON.stringify(readEntries(args).filter(([name]) => pattern.test(name)));
   return ["arguments", compared(wanted), compared(present)];

@@ -1,7 +1,9 @@
 /**
  * A message in core/: its address, opaque properties and a body. Every front end uses these types, which belong to no protocol.
  */
+
 import { type Refusal, refuse } from "../../refusals.ts";
+import { type Profile, serves } from "./behaviours.ts";
 
 /** Properties as the publisher's front end encoded them. core/ does not read them. */
 export type Properties = Uint8Array;
@@ -162,14 +164,14 @@ export const PROFILE_PROPERTIES_MAX_BYTES = 131_052;
 /** The refusal if a message of this size cannot be stored. */
 export function checkSize(
   virtualHost: {
-    readonly profile?: string;
+    readonly profile?: Profile;
     readonly maxMessageSize: number;
     encodedSize(propertiesLength: number): number;
   },
   propertiesLength: number,
   bodyLength: number,
 ): Refusal | undefined {
-  const limit = virtualHost.profile === "rabbitmq" ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX_BYTES;
+  const limit = serves(virtualHost.profile, "large-properties") ? PROFILE_PROPERTIES_MAX_BYTES : PROPERTIES_MAX_BYTES;
   if (propertiesLength > limit)
     return refuse("properties-too-large", { wanted: `${propertiesLength}`, present: `${limit}` });
   const { maxMessageSize } = virtualHost;

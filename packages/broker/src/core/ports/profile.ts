@@ -1,17 +1,18 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
+
 import { type Exchange, type NamespaceRecords, queueSettings, type Topology, toQueueSettings } from "@amqp/topology";
 import { checkKind, type ExchangeKind, type Fault, isFault, isRoutedKind, toName } from "@amqp/translator";
+import { type Profile, serves } from "./behaviours.ts";
 import { readArguments } from "./difference.ts";
 
-/** `hip`: HIP-1326 exactly. `rabbitmq`: also the RabbitMQ features that the HIP refuses, and escaped names. */
-export type Profile = "hip" | "rabbitmq";
+export type { Profile };
 
 /** The headers exchanges that RabbitMQ predeclares. */
 export const HEADERS_EXCHANGES: ReadonlySet<string> = new Set(["amq.headers", "amq.match"]);
 
 /** Returns the exchange type if the profile has it. */
 export function checkExchangeKind(kind: string, profile: Profile | undefined): ExchangeKind | Fault {
-  if (profile !== "rabbitmq") return checkKind(kind);
+  if (!serves(profile, "routed-bindings")) return checkKind(kind);
   if (isRoutedKind(kind)) return kind;
   const checked = checkKind(kind);
   if (!isFault(checked)) return checked;

@@ -13,6 +13,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { TaskStatus } from "../../util/background.ts";
+import { serves } from "../ports/behaviours.ts";
 import type { CommitOutcome } from "../ports/commit.ts";
 import type { JetStream, Permissions, Publication, PublishOutcome, PublishSink } from "../ports/jetstream.ts";
 import type { MessageContent, PropertyCodec } from "../ports/message.ts";
@@ -128,7 +129,7 @@ export class Routing {
     this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
     const delayStream = () => options.jetstream.sideStreams.ofDelays(options.topology.root);
     this.#delays = new Delays(delayStream, options.openDelays, options.log);
-    const permissions = options.profile === "rabbitmq" ? options.permissions : undefined;
+    const permissions = serves(options.profile, "gateway-routes-all") ? options.permissions : undefined;
     this.#rights = permissions && new PublishRights(permissions);
     this.#status = new TaskStatus({ name: "routing", failure: "a message could not be routed", log: options.log });
     for (const queue of options.topology.queues()) this.queueChanged(queue.name, queue);
@@ -187,7 +188,11 @@ export class Routing {
 
   publish(route: Route, publish: Publish): void {
     const { properties, body, sink, tag, format } = publish;
-    if (this.#options.profile === "hip" && route.hasAlternate !== true && !this.#backlog.has(sink.publisher ?? sink))
+    if (
+      !serves(this.#options.profile, "gateway-routes-all") &&
+      route.hasAlternate !== true &&
+      !this.#backlog.has(sink.publisher ?? sink)
+    )
       this.#jetstream.publish(route.subject, properties, body, sink, tag, format);
     else this.#submit([route], publish, false);
   }
@@ -276,7 +281,7 @@ export class Routing {
     }
     const { origin = routes[0].subject, failures } = publish.due ?? NOT_DUE;
     const isMarked = isDeadLetter || failures !== undefined;
-    const formerFailures = (this.#options.profile === "rabbitmq" && publish.formerFailures) || undefined;
+    const formerFailures = (serves(this.#options.profile, "former-failures") && publish.formerFailures) || undefined;
     const { accepted } = publish;
     const stored = accepted && ((index: number): void => accepted(targetsOf(plan, index), NONE));
     const tracked = this.#inFlight.track(sink, tag, copies, stored);
@@ -358,10 +363,9 @@ export class Routing {
   /** Starts a sync if the cache may lack a confirmed binding that decides where the message is stored. */
   #syncFor({ exchange, routingKey, subject, hasAlternate }: Route, arrival: number): Wait | undefined {
     if (arrival <= this.#syncedUpTo) return undefined;
-    const isCertain =
-      this.#options.profile === "rabbitmq"
-        ? this.#options.holdsLease()
-        : hasAlternate !== true || this.#topology.routes(exchange, routingKey, subject);
+    const isCertain = serves(this.#options.profile, "routing-barrier")
+      ? this.#options.holdsLease()
+      : hasAlternate !== true || this.#topology.routes(exchange, routingKey, subject);
     return isCertain ? undefined : this.#sync();
   }
 
@@ -447,7 +451,7 @@ export class Routing {
   }
 
   #priorityOf(message: Message): number | undefined {
-    return this.#options.profile === "rabbitmq" ? this.#options.codec.priorityOf?.(message) : undefined;
+    return serves(this.#options.profile, "priorities") ? this.#options.codec.priorityOf?.(message) : undefined;
   }
 
   #permitsAll(subjects: readonly string[]): boolean | Wait {

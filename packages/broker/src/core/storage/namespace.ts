@@ -4,8 +4,10 @@
  * It prefixes subjects, consumer names and keys. This is the whole tenant boundary: `@` occurs in no word of an exchange or
  * a queue (HIP §2), so neither clients without a namespace nor other tenants can name what is inside.
  */
+
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
 import { checkWord, type Fault, isWord, type Named, ROOT, toWord, WORD_OCTETS } from "@amqp/translator";
+import { serves } from "../ports/behaviours.ts";
 import type {
   ConsumerSpec,
   ConsumerState,
@@ -50,7 +52,7 @@ export function checkEscapedName(what: Named, name: string): Fault | undefined {
 /** The namespace of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
 export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace | undefined {
   if (typeof name !== "string") return undefined;
-  const isValid = profile === "hip" ? ORG.test(name) : checkEscapedName("queue", name) === undefined;
+  const isValid = !serves(profile, "escaped-names") ? ORG.test(name) : checkEscapedName("queue", name) === undefined;
   if (!isValid) return undefined;
   const org = toWord("queue", name);
   return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };

@@ -4,9 +4,11 @@
  * It lives as long as its replica's claim and lease. Whatever cannot wait for an answer from JetStream happens in one step at the
  * end of the tick.
  */
+
 import type { Handover, Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
 import { ownPriority } from "../../policies/priorities.ts";
+import { serves } from "../../ports/behaviours.ts";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
@@ -69,7 +71,7 @@ export class Owner {
     const rules = {
       isSingleActive: queue.policy?.isSingleActive === true,
       // As in RabbitMQ, only a quorum queue chooses its single active consumer by priority.
-      isRanked: profile === "rabbitmq" && queue.type === "quorum",
+      isRanked: serves(profile, "ranked-active-consumer") && queue.type === "quorum",
     };
     this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
     for (const { checkpoint } of inheritance.handovers)
