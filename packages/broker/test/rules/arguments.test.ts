@@ -122,8 +122,11 @@ it.for<[string, PlainTable, number, number]>([
   ["x-consistent-hash", { "hash-header": "h", "hash-property": "timestamp" }, 540, 406],
   ["x-delayed-message", { "x-delayed-type": "headers" }, 540, 200],
   ["x-delayed-message", {}, 540, 406],
-])("an exchange of the type %s with %j is answered %i, and %i under the profile", ([kind, args, ...codes]) => {
-  const answers = [{}, RABBITMQ].map((rules) => codeOf(exchangeArguments({ name: "x", kind }, fromPlain(args), rules)));
+])("a new exchange of the type %s with %j is answered %i, and %i under the profile", ([kind, args, ...codes]) => {
+  const answers = [{}, RABBITMQ].map((rules) => {
+    const read = exchangeArguments({ name: "x", kind }, fromPlain(args), rules);
+    return codeOf(isRefusal(read) ? read : read.faultIfNew);
+  });
   expect(answers).toEqual(codes);
 });
 

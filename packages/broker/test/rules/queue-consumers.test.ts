@@ -64,20 +64,23 @@ describe("a single active consumer", () => {
     const queue = new TestQueue({}, { isSingleActive: true }).consume(1, 1).consume(3, 9, { priority: 5 });
     queue.consume(2, 9).publish(2);
     expect(queue.delivered).toEqual(["1:1"]);
-    expect(queue.cancel(1)).toMatchObject({ delivered: ["1:1", "2:2"], activations: ["1 on", "2 on"] });
+    expect(queue.cancel(1)).toMatchObject({
+      delivered: ["1:1", "2:2"],
+      activations: ["1 on", "3 off", "2 off", "2 on"],
+    });
   });
 
   it("of a quorum queue yields to a higher priority once it has settled its messages", () => {
     const queue = new TestQueue({}, { isSingleActive: true, isRanked: true }).consume(2, 9).consume(1, 9).publish(1);
     expect(queue.consume(3, 9, { priority: 1 }).publish(1).delivered).toEqual(["2:1"]);
-    expect(queue.ack(1)).toMatchObject({ delivered: ["2:1", "3:2"], activations: ["2 on", "2 off", "3 on"] });
+    expect(queue.ack(1)).toMatchObject({ delivered: ["2:1", "3:2"], activations: ["2 on", "1 off", "2 off", "3 on"] });
   });
 
   it("keeps its role under a new owner", () => {
     const queue = new TestQueue({}, { isSingleActive: true });
     queue.join({ consumers: [specOf(1), specOf(2, { wasActive: true })] });
     for (const id of [1, 2]) queue.credit(id, 9, {}, queue.remote);
-    expect(queue.publish(2)).toMatchObject({ delivered: ["2:1", "2:2"], activations: ["2 on"] });
+    expect(queue.publish(2)).toMatchObject({ delivered: ["2:1", "2:2"], activations: ["2 on", "1 off"] });
   });
 
   it("is also how an exclusive consumer waits for its predecessor", () => {

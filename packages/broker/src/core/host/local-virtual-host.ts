@@ -435,7 +435,11 @@ export class LocalVirtualHost implements VirtualHost {
     format?: MessageFormat,
   ): void {
     const replies = new Map(routes.filter(({ isReply }) => isReply).map((route) => [route.routingKey, route]));
-    for (const route of replies.values()) this.#reply({ route, properties, format: format ?? "amqp-0-9-1", body });
+    for (const route of replies.values())
+      this.#reply(
+        { route, properties, format: format ?? "amqp-0-9-1", body },
+        route === routes[0] ? undefined : routes[0].routingKey,
+      );
     const told = this.#tracer === undefined ? sink : traced(this.#tracer, routes[0], properties, sink);
     this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format });
   }
@@ -463,10 +467,10 @@ export class LocalVirtualHost implements VirtualHost {
     return outcome;
   }
 
-  #reply({ route, properties, format, body }: Omit<RoutedMessage, "mandatory">): void {
+  #reply({ route, properties, format, body }: Omit<RoutedMessage, "mandatory">, routingKey?: string): void {
     const [only] = body;
     const whole = body.length === 1 && only !== undefined ? only : Buffer.concat(body);
-    this.#replies.send(route.routingKey, { properties, format, body: whole });
+    this.#replies.send(route.routingKey, { routingKey, properties, format, body: whole });
   }
 
   get maxMessageSize(): number {

@@ -69,7 +69,7 @@ function parse(address: string): readonly string[] {
   return isReplyAddress(address) ? (ADDRESS.exec(address.slice(PREFIX.length))?.slice(1) ?? []) : [];
 }
 
-function toDelivery(routingKey: string, { properties, format, body }: Reply): Delivery {
+function toDelivery(address: string, { routingKey = address, properties, format, body }: Reply): Delivery {
   return {
     queue: "",
     sequence: 0,

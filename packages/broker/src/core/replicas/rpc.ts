@@ -30,6 +30,8 @@ export interface ReplicaRpc {
 
 /** A direct reply on its way to a client. */
 export interface Reply {
+  /** Set if its address was in `CC` or `BCC`, instead of being its routing key. */
+  readonly routingKey?: string | undefined;
   readonly properties: Properties;
   readonly format: MessageFormat;
   readonly body: Uint8Array;

@@ -13,6 +13,7 @@ import { HEADER_NAMES, NO_PROPERTIES } from "../consume/message.ts";
 /** How long a gateway may take to answer. */
 const REPLY_TIMEOUT_MS = 2_000;
 const YES = "1";
+const KEY_HEADER = "Amqp-Routing-Key";
 
 export class NatsReplies implements ReplyTransport {
   readonly #connection: NatsConnection;
@@ -37,17 +38,20 @@ export class NatsReplies implements ReplyTransport {
         const format: MessageFormat = message.headers?.has(HEADER_NAMES["amqp-1.0"]) ? "amqp-1.0" : "amqp-0-9-1";
         const encoded = message.headers?.get(HEADER_NAMES[format]);
         const properties = encoded === undefined ? NO_PROPERTIES : Buffer.from(encoded, "base64");
-        receiver.deliver(client, { properties, format, body: message.data });
+        const key = message.headers?.has(KEY_HEADER) ? message.headers.get(KEY_HEADER) : undefined;
+        const routingKey = key && Buffer.from(key, "base64").toString();
+        receiver.deliver(client, { routingKey, properties, format, body: message.data });
       },
     });
     return () => subscription.unsubscribe();
   }
 
-  send(process: string, client: string, { properties, format, body }: Reply): void {
+  send(process: string, client: string, { routingKey, properties, format, body }: Reply): void {
     if (this.#connection.isClosed() || this.#connection.isDraining()) return;
     const block = headers();
     const { buffer, byteOffset, byteLength } = properties;
     block.set(HEADER_NAMES[format], Buffer.from(buffer, byteOffset, byteLength).toString("base64"));
+    if (routingKey !== undefined) block.set(KEY_HEADER, Buffer.from(routingKey).toString("base64"));
     this.#connection.publish(`${this.#prefix}${process}.${client}`, body, { headers: block });
   }
 
