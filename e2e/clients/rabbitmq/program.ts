@@ -1,214 +1,270 @@
-// A random program of declarations, bindings, publishes and reads. Its seed alone decides it, so two brokers run the same one.
-// Left out, as documented differences: hash exchanges, priorities beside length limits, and reject-publish on quorum queues.
-// A stream queue is read by offset, since RabbitMQ counts it late and takes `last` and times by chunk.
-// Priorities of quorum queues changed after RabbitMQ 4.2.
-import type { ConfirmChannel, ConsumeMessage, Options } from "amqplib";
-import { until } from "../../harness/patience.ts";
+// A random program that combines RabbitMQ's features. Its seed alone decides it, so two brokers run the same one.
+//
+// Dead letters travel in the background. So that both brokers still agree on every order, only the queue RETRY sends them back to
+// the other queues. The rest go through exchanges of their own into GRAVES, whose messages are compared as a set.
+//
+// Left out: delayed exchanges, whose plugin the reference lacks, and what changed after RabbitMQ 4.2 (the priorities of quorum
+// queues, and which of their returns count as failures). The programs also avoid the differences that compatibility.md lists.
+import type { Options } from "amqplib";
 import { type Random, randomOf } from "../../random/torture/random.ts";
+import type { Message, Step } from "./steps.ts";
 
-export interface Step {
-  readonly name: string;
-  run(channel: ConfirmChannel): Promise<unknown>;
-}
-
-export interface Program {
-  readonly steps: readonly Step[];
-  /** Receives all dead letters, which arrive in the background. */
-  readonly deadLetters: string;
-}
-
+export const RETRY = "retry";
+export const QUEUES: readonly string[] = [RETRY, "q.0", "q:1", "q 2", "q3"];
+export const GRAVES: readonly string[] = ["grave0", "grave1"];
+export const STREAM = "stream";
+const EXCHANGES = ["x.0", "x:1", "x2", "x3"];
+const PREDECLARED = ["amq.direct", "amq.topic", "amq.fanout", "amq.headers"];
+const DEAD_EXCHANGES = ["dead0", "dead1"];
+/** Has one destination, because the brokers hash differently. */
+const HASH = "hash";
 const KINDS = ["direct", "fanout", "topic", "topic", "headers"];
-const CLASSIC_ARGUMENTS = [
-  {},
-  { "x-ha-policy": "all" },
-  { "x-max-length": 2 },
-  { "x-max-length-bytes": 30 },
-  { "x-max-length": 3, "x-overflow": "reject-publish" },
-  { "x-max-length": 2, "x-overflow": "reject-publish-dlx" },
-  { "x-max-priority": 3 },
-  { "x-max-priority": 10 },
-];
-const QUORUM_ARGUMENTS = [{}, { "x-max-length": 3 }, { "x-delivery-limit": 1 }].map((more) => ({
-  "x-queue-type": "quorum",
-  ...more,
-}));
+const HOUR_MS = 3_600_000;
 
-const STREAM_ARGUMENTS = [
-  {},
-  { "x-max-age": "1h" },
-  { "x-max-length-bytes": 1_000_000, "x-stream-max-segment-size-bytes": 100_000 },
-  // Refused.
-  { "x-max-age": "1w" },
-  { "x-message-ttl": 1_000 },
-].map((more) => ({ "x-queue-type": "stream", ...more }));
+type Table = Record<string, unknown>;
 
-/** A call of amqplib whose result is only success or an error. */
-function call<M extends keyof ConfirmChannel>(
-  method: M,
-  ...args: ConfirmChannel[M] extends (...args: infer A) => unknown ? A : never
-): Step {
-  const run = async (channel: ConfirmChannel) =>
-    void (await Reflect.apply(channel[method] as () => unknown, channel, args));
-  return { name: `${String(method)} ${JSON.stringify(args)}`, run };
-}
+class Generator {
+  readonly #random: Random;
+  readonly #hasQuorum: boolean;
+  readonly #hasExpiry: boolean;
+  readonly #unbinds: Step[] = [];
+  #messages = 0;
 
-function publishing(exchange: string, key: string, body: string, options: Options.Publish): Step {
-  return {
-    name: `publish ${JSON.stringify([exchange, key, body, options])}`,
-    run: async (channel) => {
-      let isReturned = false;
-      channel.removeAllListeners("return").on("return", () => {
-        isReturned = true;
-      });
-      const error = await new Promise((resolve) => channel.publish(exchange, key, Buffer.from(body), options, resolve));
-      // A channel error arrives here at the latest.
-      await channel.checkExchange("amq.direct");
-      return { isConfirmed: error === null, isReturned };
-    },
-  };
-}
+  constructor(seed: number) {
+    this.#random = randomOf(seed, "differential");
+    this.#hasQuorum = this.#random.chance(0.4);
+    this.#hasExpiry = this.#random.chance(0.7);
+  }
 
-function getting(queue: string, outcome: string): Step {
-  return {
-    name: `get ${queue} and ${outcome}`,
-    run: async (channel) => {
-      const message = await channel.get(queue);
-      if (message === false) return "empty";
-      if (outcome === "ack") channel.ack(message);
-      else channel.reject(message, outcome === "requeue");
-      // The next step may use another connection.
-      await channel.checkQueue(queue);
-      const { exchange, routingKey, redelivered } = message.fields;
-      return { body: `${message.content}`, exchange, routingKey, redelivered };
-    },
-  };
-}
+  setup(): Step[] {
+    const { pick } = this.#random;
+    const hashed = pick([{}, { "hash-header": "a" }, { "hash-property": "message_id" }]);
+    return [
+      ...GRAVES.map((queue): Step => ["call", "assertQueue", queue]),
+      ...[...EXCHANGES, ...DEAD_EXCHANGES].map((exchange) => this.#declareExchange(exchange)),
+      ["call", "assertExchange", HASH, "x-consistent-hash", { arguments: hashed }],
+      ["call", "bindExchange", pick(EXCHANGES), HASH, "1"],
+      ...QUEUES.map((queue) => this.#declareQueue(queue)),
+      this.#declareStream(),
+      ...Array.from({ length: 18 }, () => this.#bind()),
+      ...Array.from({ length: 5 }, () => this.#bindGrave()),
+    ];
+  }
 
-function draining(queue: string): Step {
-  const get = getting(queue, "ack");
-  return {
-    name: `drain ${queue}`,
-    run: async (channel) => {
-      const messages = [await get.run(channel)];
-      while (messages.at(-1) !== "empty") messages.push(await get.run(channel));
-      return messages;
-    },
-  };
-}
+  next(): Step[] {
+    const { pick, integer, chance } = this.#random;
+    const [queue, exchange] = [pick(QUEUES), pick(EXCHANGES)];
+    const outcomes = ["ack", "ack", "requeue", "discard", "discard", "close"] as const;
+    const outcome = pick(this.#hasQuorum ? outcomes : ([...outcomes, "nack", "recover"] as const));
+    const options: Options.Consume = { noAck: chance(0.1), exclusive: chance(0.1) };
+    const weighted: readonly (readonly [number, () => Step[]])[] = [
+      [40, () => [["publish", this.#message()]]],
+      [12, () => [["get", queue, outcome]]],
+      [5, () => [["consume", queue, integer(1, 3), outcome, options]]],
+      [1, () => [["compete", queue, [pick([0, -1]), pick([1, 5])]]]],
+      [3, () => [["reply", pick(["key", "CC", "BCC"] as const), this.#message("")]]],
+      [3, () => [["transact", [this.#message(), this.#message()], queue, chance(0.7)]]],
+      [3, () => [["count", queue]]],
+      [2, () => [["read", pick(["first", "next", 0, "1h"]), `marker ${++this.#messages}`]]],
+      [5, () => [chance(0.7) ? this.#bind() : this.#bindGrave()]],
+      [2, () => [pick(this.#unbinds)]],
+      [4, () => [this.#policy()]],
+      [1, () => [["http", "DELETE", `${pick(["policies", "operator-policies"])}/VHOST/p${integer(0, 2)}`]]],
+      [1, () => [pick([this.#declareQueue(queue), this.#declareExchange(exchange), this.#declareStream(true)])]],
+      [1, () => [["call", "deleteExchange", exchange, { ifUnused: chance(0.5) }], this.#declareExchange(exchange)]],
+      [
+        1,
+        () => [
+          pick<Step>([
+            ["call", "deleteQueue", queue],
+            ["cancel", queue],
+          ]),
+          this.#declareQueue(queue),
+        ],
+      ],
+      [1, () => [["call", "deleteQueue", STREAM], this.#declareStream()]],
+      [1, () => [["call", "consume", queue, null, { arguments: { "x-stream-offset": "first" } }]]],
+      [1, () => [this.#hasExpiry ? ["call", "purgeQueue", queue] : ["purge", queue]]],
+      [
+        1,
+        () => [
+          [
+            "own",
+            exchange,
+            this.#key("a", "#"),
+            pick([{ exclusive: true }, { autoDelete: true }]),
+            this.#message(exchange),
+          ],
+        ],
+      ],
+    ];
+    return pick(weighted.flatMap(([weight, steps]) => Array<() => Step[]>(weight).fill(steps)))();
+  }
 
-/** Reads a stream queue up to the `marker`, which this step publishes. */
-function reading(queue: string, offset: unknown, marker: string): Step {
-  return {
-    name: `read ${queue} from ${offset}`,
-    run: async (channel) => {
-      const entries: object[] = [];
-      let isAtMarker = false;
-      const received = (message: ConsumeMessage | null) => {
-        if (message === null) return;
-        const { exchange, routingKey, redelivered } = message.fields;
-        const { headers, priority } = message.properties;
-        entries.push({ body: `${message.content}`, exchange, routingKey, redelivered, headers, priority });
-        channel.nack(message, false, true);
-        isAtMarker ||= `${message.content}` === marker;
-      };
-      await channel.prefetch(3);
-      const args = offset === undefined ? {} : { "x-stream-offset": offset };
-      const { consumerTag } = await channel.consume(queue, received, { arguments: args });
-      channel.sendToQueue(queue, Buffer.from(marker));
-      await channel.waitForConfirms();
-      await until(() => isAtMarker);
-      await channel.cancel(consumerTag);
-      return entries;
-    },
-  };
-}
+  /** Each entry is drawn with that probability. */
+  #some(probability: number, table: Record<string, readonly unknown[]>): Table {
+    const drawn = Object.entries(table).filter(() => this.#random.chance(probability));
+    return Object.fromEntries(drawn.map(([name, values]) => [name, this.#random.pick(values)]));
+  }
 
-function keyOf(random: Random, words: readonly string[]): string {
-  return Array.from({ length: random.integer(0, 3) }, () => random.pick(words)).join(".");
-}
+  #key(...words: string[]): string {
+    return Array.from({ length: this.#random.integer(0, 2) }, () => this.#random.pick(words)).join(".");
+  }
 
-function headersOf(random: Random): Record<string, unknown> {
-  return Object.fromEntries(
-    ["a", "b", "x-c"].filter(() => random.chance(0.4)).map((name) => [name, random.pick([1, 2, "1"])]),
-  );
-}
+  #headers(): Table {
+    return this.#some(0.4, { a: [1, 2, "1"], b: [1, true], "x-c": [1, 2] });
+  }
 
-export function programOf(seed: number, length: number): Program {
-  const random = randomOf(seed, "differential");
-  const names = (kind: string) => Array.from({ length: 5 }, (_, n) => `${seed}.${kind}${n}`);
-  const [exchanges, queues, deadLetters] = [names("x"), names("q"), `${seed}.dead`];
-  const stream = `${seed}.stream`;
-  const hasQuorum = random.chance(0.4);
-  const unbinds: Step[] = [];
-  const declareExchange = (name: string) =>
-    call("assertExchange", name, random.pick(KINDS), {
-      internal: random.chance(0.1),
-      autoDelete: random.chance(0.1),
-      ...(random.chance(0.3) && { alternateExchange: random.pick(exchanges) }),
+  #declareExchange(name: string): Step {
+    const { pick, chance } = this.#random;
+    const isDead = DEAD_EXCHANGES.includes(name);
+    const alternate = chance(0.4) && {
+      alternateExchange: pick(isDead ? DEAD_EXCHANGES : [...EXCHANGES, "amq.fanout"]),
+    };
+    const flags = {
+      internal: chance(0.1),
+      autoDelete: !isDead && chance(0.1),
+      arguments: this.#some(0.1, { note: [1] }),
+    };
+    return ["call", "assertExchange", name, pick(KINDS), { ...flags, ...alternate }];
+  }
+
+  /** The keys that are both arguments, with `x-`, and policy keys. */
+  #settings(probability: number): Table {
+    return this.#some(probability, {
+      "max-length": [1, 2, 4],
+      "max-length-bytes": [20, 40],
+      // A quorum queue of RabbitMQ rejects late, which the manual lists.
+      overflow: this.#hasQuorum ? ["drop-head"] : ["drop-head", "reject-publish", "reject-publish-dlx"],
+      "message-ttl": [HOUR_MS, 2 * HOUR_MS],
+      expires: [HOUR_MS],
     });
-  const declareQueue = (name: string) =>
-    call("assertQueue", name, {
-      deadLetterExchange: "",
-      deadLetterRoutingKey: deadLetters,
-      arguments: random.pick([...CLASSIC_ARGUMENTS, ...(hasQuorum ? QUORUM_ARGUMENTS : [])]),
-    });
-  const declareStream = (choices = STREAM_ARGUMENTS) =>
-    call("assertQueue", stream, { arguments: random.pick(choices) });
-  const createStream = () => declareStream(STREAM_ARGUMENTS.slice(0, 3));
-  const read = (offset: unknown = random.pick(["first", "next", undefined, 0, "1h"])) =>
-    reading(stream, offset, `marker ${steps.length}`);
-  const bind = () => {
-    const [kind, targets] = random.chance(0.7)
-      ? (["Queue", [...queues, stream, stream]] as const)
-      : (["Exchange", exchanges] as const);
-    const args = random.chance(0.5)
-      ? {}
-      : { "x-match": random.pick(["all", "any", "all-with-x", "any-with-x"]), ...headersOf(random) };
-    const binding = [
-      random.pick(targets),
-      random.pick(exchanges),
-      keyOf(random, ["a", "b", "*", "#", "#"]),
-      args,
-    ] as const;
-    unbinds.push(call(`unbind${kind}`, ...binding));
-    return call(`bind${kind}`, ...binding);
-  };
-  const steps: Step[] = [
-    call("assertQueue", deadLetters),
-    ...exchanges.map(declareExchange),
-    ...queues.map(declareQueue),
-    createStream(),
-    ...Array.from({ length: 16 }, bind),
-  ];
-  const publish = () =>
-    publishing(
-      random.pick(exchanges),
-      keyOf(random, ["a", "b"]),
-      `${steps.length}`.padEnd(random.integer(3, 20), "."),
-      {
-        mandatory: random.chance(0.5),
-        headers: headersOf(random),
-        ...(random.chance(0.1) && { CC: [keyOf(random, ["a", "b"])] }),
-        ...(!hasQuorum && random.chance(0.6) && { priority: random.integer(0, 5) }),
-      },
-    );
-  const get = () => getting(random.pick(queues), random.pick(["ack", "ack", "requeue", "discard"]));
-  const change = () => {
-    const [queue, exchange] = [random.pick(queues), random.pick(exchanges)];
-    return random.pick<readonly Step[]>([
-      [random.pick(unbinds)],
-      [random.pick(unbinds)],
-      [declareQueue(queue)],
-      [declareExchange(exchange)],
-      [call("deleteExchange", exchange, { ifUnused: random.chance(0.5) }), declareExchange(exchange)],
-      [call("deleteQueue", queue), declareQueue(queue)],
-      [declareStream()],
-      [call("deleteQueue", stream), createStream()],
-      [call("consume", queue, () => undefined, { arguments: { "x-stream-offset": "first" } })],
-      [{ name: `purge ${queue}`, run: (channel) => channel.purgeQueue(queue) }],
+  }
+
+  #deadLetters(exchanges: readonly string[], keys: readonly string[]): Table {
+    const key = this.#some(0.4, { "dead-letter-routing-key": keys });
+    return { "dead-letter-exchange": this.#random.pick(exchanges), ...key };
+  }
+
+  #declareQueue(name: string): Step {
+    const { chance } = this.#random;
+    const settings =
+      name === RETRY
+        ? this.#deadLetters(["", ...EXCHANGES], ["a", "a.b", "q3", RETRY])
+        : {
+            ...this.#settings(0.25),
+            ...(this.#hasExpiry && chance(0.1) && { "message-ttl": 0 }),
+            ...(chance(0.7) && this.#deadLetters(DEAD_EXCHANGES, ["a", "a.b"])),
+          };
+    const own =
+      this.#hasQuorum && chance(0.6)
+        ? { "queue-type": "quorum", ...this.#some(0.5, { "delivery-limit": [0, 1, -1] }) }
+        : this.#some(0.3, {
+            "max-priority": [1, 3, 10],
+            "single-active-consumer": [true],
+            "queue-mode": ["lazy"],
+            "ha-policy": ["all"],
+          });
+    const common = this.#some(0.15, { "consumer-timeout": [HOUR_MS] });
+    const args = Object.entries({ ...settings, ...own, ...common }).map(([key, value]) => [`x-${key}`, value]);
+    return [
+      "call",
+      "assertQueue",
+      name,
+      { durable: "queue-type" in own || chance(0.8), arguments: Object.fromEntries(args) },
+    ];
+  }
+
+  #declareStream(mayBeInvalid = false): Step {
+    const valid = [{}, { "x-max-age": "1h" }, { "x-max-length-bytes": 1e6, "x-stream-max-segment-size-bytes": 1e5 }];
+    const args = this.#random.pick([
+      ...valid,
+      ...(mayBeInvalid ? [{ "x-max-age": "1w" }, { "x-message-ttl": 1 }] : []),
     ]);
-  };
-  while (steps.length < length)
-    steps.push(...[random.pick([publish, publish, publish, publish, publish, get, get, read, bind, change])()].flat());
-  return { steps: [...steps, ...queues.map(draining), read("first")], deadLetters };
+    return ["call", "assertQueue", STREAM, { arguments: { "x-queue-type": "stream", ...args } }];
+  }
+
+  #policy(): Step {
+    const { pick, integer, chance } = this.#random;
+    const [number, isOperator, target] = [
+      integer(0, 2),
+      chance(0.2),
+      pick(["queues", "classic_queues", "quorum_queues"]),
+    ];
+    const definition = {
+      "max-length": 3,
+      ...this.#settings(0.3),
+      // RabbitMQ passes over a policy with this key for a classic queue, which the manual lists.
+      ...(target === "quorum_queues" && this.#some(0.5, { "delivery-limit": [1, 2] })),
+      ...(!isOperator && chance(0.5) && this.#deadLetters(DEAD_EXCHANGES, ["b"])),
+    };
+    const alternate = { "alternate-exchange": pick(EXCHANGES) };
+    const policy =
+      !isOperator && chance(0.3)
+        ? { pattern: pick(["^x", "[23]$", "^amq\\.t"]), "apply-to": "exchanges", definition: alternate }
+        : { pattern: pick(["^q", "^q.[01]", "^q.?[23]"]), "apply-to": target, definition };
+    // RabbitMQ chooses at random among policies of equal priority.
+    return [
+      "http",
+      "PUT",
+      `${isOperator ? "operator-" : ""}policies/VHOST/p${number}`,
+      { ...policy, priority: number },
+    ];
+  }
+
+  #bind(): Step {
+    const { pick, chance } = this.#random;
+    const source = pick([...EXCHANGES, ...EXCHANGES, ...PREDECLARED]);
+    if (chance(0.75)) return this.#binding("Queue", pick([...QUEUES, STREAM]), source, this.#headers());
+    return this.#binding("Exchange", pick([...EXCHANGES, HASH]), source, this.#headers());
+  }
+
+  #bindGrave(): Step {
+    const { pick, chance } = this.#random;
+    const headers = { ...this.#headers(), ...this.#some(0.3, { "x-first-death-reason": ["expired", "rejected"] }) };
+    if (chance(0.8)) return this.#binding("Queue", pick(GRAVES), pick(DEAD_EXCHANGES), headers);
+    return this.#binding("Exchange", pick(DEAD_EXCHANGES), pick(DEAD_EXCHANGES), headers);
+  }
+
+  #binding(kind: "Queue" | "Exchange", destination: string, source: string, headers: Table): Step {
+    const mode = this.#some(0.8, { "x-match": ["all", "any", "all-with-x", "any-with-x"] });
+    const binding = [
+      destination,
+      source,
+      this.#key("a", "b", "*", "#", "#"),
+      this.#random.chance(0.5) ? {} : { ...mode, ...headers },
+    ];
+    this.#unbinds.push(["call", `unbind${kind}`, ...binding]);
+    return ["call", `bind${kind}`, ...binding];
+  }
+
+  #message(
+    exchange = this.#random.pick([...EXCHANGES, ...EXCHANGES, ...PREDECLARED, HASH, "", "", "", "", ""]),
+  ): Message {
+    const { pick, integer } = this.#random;
+    const key = (): string => (exchange === "" ? pick([...QUEUES, STREAM, "none"]) : this.#key("a", "b"));
+    const body = `${++this.#messages}`.padEnd(integer(3, 20), ".");
+    const options = {
+      ...this.#some(0.5, {
+        mandatory: [true],
+        persistent: [true],
+        ...(!this.#hasQuorum && { priority: [0, 1, 2, 5] }),
+      }),
+      ...this.#some(0.2, {
+        CC: [[key()], [key(), key()]],
+        BCC: [[key()]],
+        expiration: [`${HOUR_MS}`],
+        messageId: ["id"],
+      }),
+    };
+    const expired = this.#hasExpiry && !("priority" in options) && this.#some(0.3, { expiration: ["0"] });
+    return { exchange, key: key(), body, options: { ...options, ...expired, headers: this.#headers() } };
+  }
+}
+
+export function programOf(seed: number, length: number): Step[] {
+  const generator = new Generator(seed);
+  const steps = generator.setup();
+  while (steps.length < length) steps.push(...generator.next());
+  return steps;
 }
