@@ -25,8 +25,10 @@ const TX = { select: (90 << 16) | 10, commit: (90 << 16) | 20, rollback: (90 << 
 function describe({ content, fields: { exchange, routingKey, redelivered }, properties }: Delivery): object {
   // RabbitMQ 4.3 added this header.
   const { "x-acquired-count": _, ...headers } = properties.headers ?? {};
-  const text = JSON.stringify({ body: `${content}`, exchange, routingKey, redelivered, ...properties, headers }, (name, value) =>
-    name === "time" ? undefined : typeof value === "string" && value.startsWith(REPLY_TO) ? REPLY_TO : value,
+  const text = JSON.stringify(
+    { body: `${content}`, exchange, routingKey, redelivered, ...properties, headers },
+    (name, value) =>
+      name === "time" ? undefined : typeof value === "string" && value.startsWith(REPLY_TO) ? REPLY_TO : value,
   );
   return JSON.parse(text);
 }
@@ -47,7 +49,9 @@ export class Client {
   /** Resolves to the step's result, or to the reply code that closed one of its channels. */
   async run([name, ...args]: Step): Promise<unknown> {
     this.#code = undefined;
-    const result = await Reflect.apply(this[name], this, args).catch((error: unknown) => this.#code ?? Promise.reject(error));
+    const result = await Reflect.apply(this[name], this, args).catch(
+      (error: unknown) => this.#code ?? Promise.reject(error),
+    );
     for (const channel of this.#open) await channel.close().catch(() => undefined);
     return this.#code ?? result;
   }
@@ -105,7 +109,8 @@ export class Client {
   async compete(queue: string, priorities: readonly number[]): Promise<unknown> {
     const [publisher, consumers] = [await this.#channel(), []] as [ConfirmChannel, Subscribed[]];
     await publisher.purgeQueue(queue);
-    for (const priority of priorities) consumers.push(await this.#subscribe(await this.#channel(), queue, 1, { priority }));
+    for (const priority of priorities)
+      consumers.push(await this.#subscribe(await this.#channel(), queue, 1, { priority }));
     for (const body of "abc") {
       await this.#publish(publisher, { exchange: "", key: queue, body, options: {} });
       await publisher.checkQueue(queue);
@@ -153,7 +158,8 @@ export class Client {
   /** Acknowledges a message of the queue and publishes others, in a transaction. */
   async transact(messages: readonly Message[], queue: string, commits: boolean): Promise<unknown> {
     const channel = this.#watch(await this.#connection.createChannel());
-    const tx = (method: number) => (channel as never as { rpc(...args: unknown[]): Promise<void> }).rpc(method, {}, method + 1);
+    const tx = (method: number) =>
+      (channel as never as { rpc(...args: unknown[]): Promise<void> }).rpc(method, {}, method + 1);
     const returned: object[] = [];
     channel.on("return", (message) => returned.push(describe(message)));
     await tx(TX.select);
@@ -198,7 +204,11 @@ export class Client {
     const received: Delivery[] = [];
     let isCancelled = false;
     await channel.prefetch(prefetch);
-    const { consumerTag } = await channel.consume(queue, (each) => (each ? received.push(each) : (isCancelled = true)), options);
+    const take = (message: Delivery | null): void => {
+      if (message === null) isCancelled = true;
+      else received.push(message);
+    };
+    const { consumerTag } = await channel.consume(queue, take, options);
     return { received, isCancelled: () => isCancelled, cancel: () => channel.cancel(consumerTag) };
   }
 
@@ -206,7 +216,8 @@ export class Client {
   async #settle(channel: Channel, queue: string, messages: readonly Delivery[], outcome: Outcome): Promise<void> {
     if (outcome === "ack" && messages.length > 0) channel.ackAll();
     if (outcome === "nack" && messages.length > 0) channel.nackAll(true);
-    if (outcome === "requeue" || outcome === "discard") for (const each of messages) channel.reject(each, outcome === "requeue");
+    if (outcome === "requeue" || outcome === "discard")
+      for (const each of messages) channel.reject(each, outcome === "requeue");
     if (outcome === "recover") await channel.recover();
     if (outcome === "close") await channel.close();
     await (outcome === "close" ? await this.#channel() : channel).checkQueue(queue);

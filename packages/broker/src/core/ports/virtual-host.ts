@@ -13,7 +13,14 @@ import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
 import type { Profile } from "./profile.ts";
-import type { ConsumerActivity, ConsumerReport, DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "./reports.ts";
+import type {
+  ConsumerActivity,
+  ConsumerReport,
+  DelayedQuery,
+  DelayedReport,
+  DescribedConnection,
+  Inspector,
+} from "./reports.ts";
 import type { SettingsChange } from "./settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
