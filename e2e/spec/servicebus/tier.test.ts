@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { arrayOf, encodeMessage, fields, type MessageInput, typed, type Value } from "@amqp/codec10";
 import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { connect, connectionString, manage, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const BODY = Buffer.from("x");
@@ -56,13 +56,11 @@ describe("a message", () => {
     expect(await send("events", { properties: { messageId: "x".repeat(129) } })).toMatchObject(NOT_ALLOWED);
   });
 
-  it("is one of at most 250 in a peek, and of at most 500 in a batch deletion", async () => {
+  it("is one of at most 250 in a peek", async () => {
     const queue = await open();
     const sdk = connect(connectionString(port));
-    await sdk.createSender(queue).sendMessages(range(501).map((body) => ({ body })));
+    await sdk.createSender(queue).sendMessages(range(251).map((body) => ({ body })));
     expect(await sdk.createReceiver(queue).peekMessages(300)).toHaveLength(250);
-    const deleted = await manage(client, queue, "batch-delete-messages", { "message-count": 4_000 });
-    expect(deleted["message-count"]).toBe(500);
   });
 });
 

@@ -7,9 +7,8 @@ import type { Queue } from "../queue/queue.ts";
 import { OK, type Operation } from "./operation.ts";
 import { LOST } from "./sessions.ts";
 
-/** Messages of one request, as in Azure's Premium tier. */
+/** Messages of one request, in every tier: SDKs that ask for this many end a purge at the first smaller answer. */
 const MAX_DELETE_MESSAGES = 4_000;
-const MAX_TIER_DELETE_MESSAGES = 500;
 /** Messages that are taken at once. */
 const MAX_FETCH_MESSAGES = 100;
 
@@ -17,8 +16,8 @@ export const batchDeleteMessages: Operation = {
   right: "Listen",
   moves: "Listen",
   isFinal: true,
-  async run(body, { receivedFrom, store }) {
-    const most = Math.min(body.number("message-count", 1), store.tier ? MAX_TIER_DELETE_MESSAGES : MAX_DELETE_MESSAGES);
+  async run(body, { receivedFrom }) {
+    const most = Math.min(body.number("message-count", 1), MAX_DELETE_MESSAGES);
     const latest = body.has("enqueued-time-utc") ? body.number("enqueued-time-utc") : Number.POSITIVE_INFINITY;
     const queue = receivedFrom(body.text("session-id"));
     if (queue === undefined) return LOST;
