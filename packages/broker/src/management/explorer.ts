@@ -256,12 +256,14 @@ export class AmqpQueueExplorer implements QueueExplorer {
   }
 
   async #take(count: number, held: Set<Delivery>): Promise<readonly Delivery[]> {
-    const get = (): ReturnType<VirtualHost["get"]> =>
-      this.#virtualHost.get(this.#client, this.#queue, { acknowledge: true });
+    // In the order of the answers, which is the queue's: concurrent requests may reach it in another order than they were made.
+    const batch: Delivery[] = [];
+    const get = async (): ReturnType<VirtualHost["get"]> => {
+      const answer = await this.#virtualHost.get(this.#client, this.#queue, { acknowledge: true });
+      if (!isRefusal(answer) && answer.delivery !== undefined) batch.push(answer.delivery);
+      return answer;
+    };
     const answers = await Promise.allSettled(Array.from({ length: count }, get));
-    const batch = answers.flatMap((answer) =>
-      answer.status === "rejected" || isRefusal(answer.value) ? [] : (answer.value.delivery ?? []),
-    );
     for (const delivery of batch) held.add(delivery);
     for (const answer of answers) {
       if (answer.status === "rejected") throw answer.reason;
