@@ -31,6 +31,11 @@ export const OPERATOR_POLICY_KEYS = {
   ),
   overflow: inProfile(choice("When full", "drop-head", "reject-publish", "reject-publish-dlx")),
   "delivery-limit": number("Delivery limit", "5", "A quorum queue redelivers a message at most this often."),
+  "delayed-retry-min": inProfile(
+    number("Retry delay", "1000", "A quorum queue waits this many milliseconds for each failure."),
+  ),
+  "delayed-retry-max": inProfile(number("Longest retry delay", "60000")),
+  "delayed-retry-type": inProfile(choice("Delayed retry", "disabled", "all", "failed", "returned")),
 };
 
 const QUEUE_POLICY_KEYS = {

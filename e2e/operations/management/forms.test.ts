@@ -26,7 +26,7 @@ async function accept(method: string, path: string, body: object = {}): Promise<
 
 it("the API accepts the example of every key", async () => {
   for (const [type, without] of Object.entries({
-    classic: /max-age|delivery|strategy/,
+    classic: /max-age|delivery|strategy|retry/,
     quorum: /max-(age|priority)/,
     stream: /^(?!x-max-age)/,
   }))

@@ -77,6 +77,11 @@ export interface QueuePolicy {
   readonly retainedBytes?: number;
   /** How long an AMQP 0-9-1 client may hold a delivery before its channel is closed. */
   readonly consumerTimeoutMs?: number;
+  /** Which returned messages wait before their next delivery: `failed` ones, those that were only `returned`, or `all`. */
+  readonly retryType?: "all" | "failed" | "returned" | "disabled";
+  /** They wait this long for each failure so far, and at most `retryMaxMs`. */
+  readonly retryMinMs?: number;
+  readonly retryMaxMs?: number;
 }
 
 /** A queue as stored under `q.<queue>`. */

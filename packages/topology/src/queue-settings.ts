@@ -123,6 +123,27 @@ export const QUEUE_SETTINGS = {
     queues: ["classic", "quorum"],
     merge: "lower",
   },
+  retryType: {
+    key: "delayed-retry-type",
+    value: { type: "choice", choices: ["all", "failed", "returned", "disabled"], fault: "invalid_delayed_retry_type" },
+    queues: ["quorum"],
+    merge: "policy",
+    isOperatorKey: true,
+  },
+  retryMinMs: {
+    key: "delayed-retry-min",
+    value: { type: "integer", min: 1, max: 315_360_000_000 },
+    queues: ["quorum"],
+    merge: "lower",
+    isOperatorKey: true,
+  },
+  retryMaxMs: {
+    key: "delayed-retry-max",
+    value: { type: "integer", min: 1, max: 315_360_000_000 },
+    queues: ["quorum"],
+    merge: "lower",
+    isOperatorKey: true,
+  },
   maxPriority: { key: "max-priority", value: { type: "integer", min: 0, max: 255 }, queues: ["classic"] },
   isSingleActive: {
     key: "single-active-consumer",

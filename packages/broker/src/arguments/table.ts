@@ -86,7 +86,9 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
     remedy: "set AMQP_PROFILE=rabbitmq, use quorum, or read the messages from NATS (AMQP_STREAM_KEEP)",
   },
   "x-stream-offset": { remedy: "set AMQP_PROFILE=rabbitmq, or read the messages from NATS (AMQP_STREAM_KEEP)" },
-  "x-delayed-retry-type": { remedy: "retry through a queue with x-message-ttl and a dead-letter exchange" },
+  "x-delayed-retry-type": {
+    remedy: "set AMQP_PROFILE=rabbitmq, or retry through a queue with x-message-ttl and a dead-letter exchange",
+  },
   "x-consumer-timeout": { remedy: "set AMQP_PROFILE=rabbitmq, or AMQP_CONSUMER_TIMEOUT" },
 };
 

@@ -109,6 +109,8 @@ export class Consuming {
   async #untilReturned(name: string): Promise<void> {
     const { localQueues, replicas } = this.#replica.context;
     const localQueue = localQueues.find(name);
+    const retries = localQueue?.deliveries.retries;
+    if (retries?.isOn === true) await atMost(REQUEUE_TIMEOUT_MS, retries.stored());
     // Later operations of this replica follow in order anyway.
     if (localQueue !== undefined && replicas.others.length > 0)
       await atMost(REQUEUE_TIMEOUT_MS, localQueue.confirmed());

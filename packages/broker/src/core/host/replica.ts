@@ -47,6 +47,7 @@ import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { startSweeps } from "../storage/bucket-sweeps.ts";
 import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
+import { retryLater } from "../streams/retry.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
 import type { ReplicaContext } from "./context.ts";
 import type { Health } from "./health.ts";
@@ -271,7 +272,12 @@ export class Replica {
       flaggedUpTo: async () => (topology.fleet().clean ? 0 : await jetstream.lastSequence()),
     });
     const queueContext = { jetstream, topology, peers, log, codec, tracer: options.tracer, deadLetters, profile };
-    const localQueues: LocalQueues = new LocalQueues({ ...queueContext, clock: SYSTEM_CLOCK, recoveries: RECOVERIES });
+    const localQueues: LocalQueues = new LocalQueues({
+      ...queueContext,
+      clock: SYSTEM_CLOCK,
+      recoveries: RECOVERIES,
+      retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
+    });
     // A visitor leads only if it has a change to make and no gateway could make it.
     const mayLead = (): boolean =>
       replicas.older.length === 0 &&

@@ -78,6 +78,14 @@ function faultOf(policy: Policy, keys: ReadonlyMap<string, Validator>): string |
     }
     if (!isValid(value)) return `'${key}' cannot be ${JSON.stringify(value)}`;
   }
+  const {
+    "delayed-retry-type": retry = "disabled",
+    "delayed-retry-min": min,
+    "delayed-retry-max": max,
+  } = policy.definition;
+  if (retry !== "disabled" && min === undefined)
+    return `delayed-retry-min is required when delayed-retry-type is ${retry}`;
+  if (Number(max) < Number(min)) return "delayed-retry-max must not be smaller than delayed-retry-min";
   return entries.length === 0 ? "the definition is empty" : undefined;
 }
 

@@ -3,8 +3,9 @@ import type { Handover, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { JetStream } from "../ports/jetstream.ts";
-import type { PropertyCodec } from "../ports/message.ts";
+import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
+import type { Retry } from "../ports/virtual-host.ts";
 import type { Grant, Ownership } from "../replicas/rpc.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
@@ -21,6 +22,8 @@ export interface QueueContext {
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetterPublisher, "send">;
+  /** Stores a delayed copy of the delivery for its queue, and settles it. */
+  readonly retryLater?: (delivery: Delivery, retry: Retry) => Promise<void>;
   readonly profile: Profile;
 }
 

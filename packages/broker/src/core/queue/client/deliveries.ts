@@ -10,6 +10,7 @@ import type { Outcome } from "../../ports/message.ts";
 import type { DeliverEvent, Message } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
+import { DelayedRetries } from "./delayed-retries.ts";
 import type { OwnerClient } from "./owner-client.ts";
 import type { LocalSubscription } from "./subscription.ts";
 import { QueueTraffic } from "./traffic.ts";
@@ -23,6 +24,7 @@ interface Address {
 export class Deliveries implements Settler {
   readonly unacked: UnackedDeliveries;
   readonly traffic: QueueTraffic = new QueueTraffic();
+  readonly retries: DelayedRetries;
   /** The queue's name as clients know it. */
   readonly visibleName: string;
   readonly #context: QueueContext;
@@ -43,6 +45,7 @@ export class Deliveries implements Settler {
     this.#owner = owner;
     this.#acks = acks;
     this.unacked = new UnackedDeliveries(acks);
+    this.retries = new DelayedRetries(context, queue.name, this.unacked, (held, outcome) => this.#end(held, outcome));
     this.visibleName = toName(queue.name);
     this.#isQuorum = queue.type === "quorum";
   }
@@ -100,6 +103,7 @@ export class Deliveries implements Settler {
 
   settled(delivery: UnackedDelivery, outcome: Outcome): void {
     if (outcome === "complete") this.traffic.acknowledged++;
+    else if (outcome !== "discard" && this.#isQuorum && this.retries.delay(delivery, outcome)) return;
     this.#end(delivery, outcome);
   }
 

@@ -72,6 +72,10 @@ export class UnackedDelivery implements Delivery {
     return this.#settler !== undefined;
   }
 
+  get hasContent(): boolean {
+    return this.properties !== NO_BYTES;
+  }
+
   settle(outcome: Outcome, properties?: Properties): void {
     const settler = this.#settler;
     if (settler === undefined) return;
@@ -111,6 +115,10 @@ export class UnackedDeliveries {
 
   values(): Iterable<UnackedDelivery> {
     return this.#bySequence.values();
+  }
+
+  holds(held: UnackedDelivery): boolean {
+    return this.#bySequence.get(held.sequence) === held;
   }
 
   /** Whether a client has received a later message of that level. */

@@ -1,0 +1,101 @@
+// The delayed retry of RabbitMQ 4.3's quorum queues. A delay is shown by an hour's wait, or by a lower bound.
+import type { ConfirmChannel } from "amqplib";
+import { expect, it } from "vitest";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { get, openConfirmChannel, queueName, send, until } from "../../harness/amqplib/session.ts";
+import { bootGateway } from "../../harness/booted.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { connect10, openReceiver } from "../../harness/rhea/session.ts";
+import { ownTarget } from "../../harness/target.ts";
+
+ownTarget({ AMQP_PROFILE: "rabbitmq" });
+
+const HOUR = 3_600_000;
+
+async function declare(type: string, min: number, more = {}): Promise<[ConfirmChannel, string]> {
+  const [channel, queue] = [await openConfirmChannel(), queueName()];
+  const retry = { "x-delayed-retry-type": type, "x-delayed-retry-min": min, ...more };
+  await channel.assertQueue(queue, { arguments: { "x-queue-type": "quorum", ...retry } });
+  await send(channel, queue, "returned");
+  return [channel, queue];
+}
+
+const RETURNS: Readonly<Record<string, (channel: ConfirmChannel, queue: string) => Promise<void>>> = {
+  "basic.reject": async (channel, queue) => channel.reject(await get(channel, queue)),
+  "basic.nack": async (channel, queue) => channel.nack(await get(channel, queue)),
+  "modified with delivery-failed": (_, queue) => returnOver10(queue, true),
+  released: (_, queue) => returnOver10(queue, false),
+};
+
+async function returnOver10(queue: string, hasFailed: boolean): Promise<void> {
+  const options = { source: `/queues/${queue}`, autoaccept: false, credit_window: 0 };
+  const { receiver, deliveries } = await openReceiver(await connect10(), options);
+  receiver.add_credit(1);
+  const delivery = await until(() => deliveries[0] ?? false);
+  if (hasFailed) delivery.modified({ delivery_failed: true });
+  else delivery.release();
+  // The answer to this attach follows the outcome.
+  await openReceiver(receiver.connection, { ...options, name: "later" });
+  await openReceiver(receiver.connection, { ...options, name: "still later" });
+}
+
+it.each([
+  ["all", "basic.reject", true],
+  ["all", "released", true],
+  ["failed", "modified with delivery-failed", true],
+  ["failed", "basic.nack", false],
+  ["failed", "released", false],
+  ["returned", "basic.nack", true],
+  ["returned", "basic.reject", false],
+  ["disabled", "basic.reject", false],
+])("with the type %s, %s delays the message: %s", async (type, how, isDelayed) => {
+  const [channel, queue] = await declare(type, HOUR);
+  await RETURNS[how]?.(channel, queue);
+  await send(channel, queue, "next");
+  expect(`${(await until(() => channel.get(queue))).content}`).toBe(isDelayed ? "next" : "returned");
+});
+
+it("the delay grows with each failure, and the delivery limit still applies", async () => {
+  const dead = queueName();
+  const lettering = { "x-delivery-limit": 2, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead };
+  const [channel, queue] = await declare("failed", 200, { "x-delayed-retry-max": HOUR, ...lettering });
+  await channel.assertQueue(dead);
+  let message = await get(channel, queue);
+  for (const failures of [1, 2]) {
+    const returnedAt = Date.now();
+    channel.reject(message);
+    message = await until(() => channel.get(queue));
+    expect(Date.now() - returnedAt).toBeGreaterThanOrEqual(200 * failures);
+    expect(message).toMatchObject({
+      fields: { redelivered: true },
+      properties: { headers: { "x-delivery-count": failures } },
+    });
+  }
+  channel.reject(message);
+  expect((await until(() => channel.get(dead))).properties.headers?.["x-first-death-reason"]).toBe("delivery_limit");
+});
+
+it("a policy sets the delay on every gateway, and its maximum limits it", async () => {
+  const first = await bootGateway({ args: ["--profile=rabbitmq"] });
+  const second = await bootGateway({
+    args: ["--profile=rabbitmq", "--management-port=0"],
+    env: { NATS_URL: first.natsUrl },
+  });
+  const [one, other] = (await Promise.all(
+    [first, second].map(async ({ port }) => await channelOf(await login(port, { user: "guest", password: "guest" }))),
+  )) as unknown as [ConfirmChannel, ConfirmChannel];
+  const put = async (definition: object): Promise<number> =>
+    (await new Http(managementUrl(second)).ask("PUT", "policies/%2F/retry", { pattern: "^jobs$", definition })).status;
+  await one.assertQueue("jobs", { arguments: { "x-queue-type": "quorum", "x-delayed-retry-max": 300 } });
+  expect(await put({ "delayed-retry-type": "all" })).toBe(400);
+  expect(await put({ "delayed-retry-type": "all", "delayed-retry-min": 9, "delayed-retry-max": 8 })).toBe(400);
+  expect(await put({ "delayed-retry-type": "all", "delayed-retry-min": HOUR })).toBe(201);
+  await publish(one, "", "jobs", "job");
+  await get(other, "jobs");
+  const closedAt = Date.now();
+  await other.close();
+  await until(() => one.get("jobs", { noAck: true }));
+  expect(Date.now() - closedAt).toBeGreaterThanOrEqual(300);
+  expect(await one.checkQueue("jobs")).toMatchObject({ messageCount: 0 });
+  for (const gateway of [second, first]) await gateway.stop();
+});
