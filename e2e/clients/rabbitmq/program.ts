@@ -4,7 +4,8 @@
 // the other queues. The rest go through exchanges of their own into GRAVES, whose messages are compared as a set.
 //
 // Left out: delayed exchanges, whose plugin the reference lacks, and what changed after RabbitMQ 4.2 (the priorities of quorum
-// queues, and which of their returns count as failures). The programs also avoid the differences that compatibility.md lists.
+// queues, and which of their returns count as failures). The programs also avoid the differences that compatibility.md and
+// rabbitmq-profile.md list.
 import type { Options } from "amqplib";
 import { type Random, randomOf } from "../../random/torture/random.ts";
 import type { Message, Step } from "./steps.ts";
@@ -26,14 +27,18 @@ type Table = Record<string, unknown>;
 class Generator {
   readonly #random: Random;
   readonly #hasQuorum: boolean;
-  readonly #hasExpiry: boolean;
+  /** A quorum queue of RabbitMQ rejects late, and its commits keep their acknowledgements after a rejection. */
+  readonly #hasRejections: boolean;
+  /** RabbitMQ routes a dead letter by its `BCC` keys too. */
+  readonly #hasDeadLetters: boolean;
   readonly #unbinds: Step[] = [];
   #messages = 0;
 
   constructor(seed: number) {
     this.#random = randomOf(seed, "differential");
     this.#hasQuorum = this.#random.chance(0.4);
-    this.#hasExpiry = this.#random.chance(0.7);
+    this.#hasRejections = !this.#hasQuorum && this.#random.chance(0.7);
+    this.#hasDeadLetters = this.#random.chance(0.8);
   }
 
   setup(): Step[] {
@@ -63,14 +68,22 @@ class Generator {
       [5, () => [["consume", queue, integer(1, 3), outcome, options]]],
       [1, () => [["compete", queue, [pick([0, -1]), pick([1, 5])]]]],
       [3, () => [["reply", pick(["key", "CC", "BCC"] as const), this.#message("")]]],
-      [3, () => [["transact", [this.#message(), this.#message()], queue, chance(0.7)]]],
+      [3, () => [["transact", [this.#message(), this.#message()], queue, !this.#hasRejections, chance(0.7)]]],
+      // RabbitMQ lets a message expire only at the head of its queue.
+      [
+        3,
+        () => [
+          ["purge", queue],
+          ["publish", { exchange: "", key: queue, body: `${++this.#messages}`, options: { expiration: "0" } }],
+        ],
+      ],
       [3, () => [["count", queue]]],
       [2, () => [["read", pick(["first", "next", 0, "1h"]), `marker ${++this.#messages}`]]],
       [5, () => [chance(0.7) ? this.#bind() : this.#bindGrave()]],
       [2, () => [pick(this.#unbinds)]],
-      [4, () => [this.#policy()]],
+      [4, () => this.#policy()],
       [1, () => [["http", "DELETE", `${pick(["policies", "operator-policies"])}/VHOST/p${integer(0, 2)}`]]],
-      [1, () => [pick([this.#declareQueue(queue), this.#declareExchange(exchange), this.#declareStream(true)])]],
+      [1, () => [pick([this.#declareQueue(queue), this.#declareExchange(exchange), this.#declareStream()])]],
       [1, () => [["call", "deleteExchange", exchange, { ifUnused: chance(0.5) }], this.#declareExchange(exchange)]],
       [
         1,
@@ -82,9 +95,8 @@ class Generator {
           this.#declareQueue(queue),
         ],
       ],
-      [1, () => [["call", "deleteQueue", STREAM], this.#declareStream()]],
+      [1, () => [["call", "deleteQueue", STREAM], this.#declareStream(true), this.#declareStream()]],
       [1, () => [["call", "consume", queue, null, { arguments: { "x-stream-offset": "first" } }]]],
-      [1, () => [this.#hasExpiry ? ["call", "purgeQueue", queue] : ["purge", queue]]],
       [
         1,
         () => [
@@ -130,18 +142,18 @@ class Generator {
   }
 
   /** The keys that are both arguments, with `x-`, and policy keys. */
-  #settings(probability: number): Table {
+  #settings(probability: number, mayReject: boolean): Table {
     return this.#some(probability, {
       "max-length": [1, 2, 4],
       "max-length-bytes": [20, 40],
-      // A quorum queue of RabbitMQ rejects late, which the manual lists.
-      overflow: this.#hasQuorum ? ["drop-head"] : ["drop-head", "reject-publish", "reject-publish-dlx"],
+      overflow: mayReject ? ["drop-head", "reject-publish", "reject-publish-dlx"] : ["drop-head"],
       "message-ttl": [HOUR_MS, 2 * HOUR_MS],
       expires: [HOUR_MS],
     });
   }
 
   #deadLetters(exchanges: readonly string[], keys: readonly string[]): Table {
+    if (!this.#hasDeadLetters) return {};
     const key = this.#some(0.4, { "dead-letter-routing-key": keys });
     return { "dead-letter-exchange": this.#random.pick(exchanges), ...key };
   }
@@ -152,13 +164,13 @@ class Generator {
       name === RETRY
         ? this.#deadLetters(["", ...EXCHANGES], ["a", "a.b", "q3", RETRY])
         : {
-            ...this.#settings(0.25),
-            ...(this.#hasExpiry && chance(0.1) && { "message-ttl": 0 }),
+            ...this.#settings(0.25, this.#hasRejections),
+            ...(chance(0.1) && { "message-ttl": 0 }),
             ...(chance(0.7) && this.#deadLetters(DEAD_EXCHANGES, ["a", "a.b"])),
           };
     const own =
-      this.#hasQuorum && chance(0.6)
-        ? { "queue-type": "quorum", ...this.#some(0.5, { "delivery-limit": [0, 1, -1] }) }
+      this.#hasQuorum && name !== RETRY && chance(0.6)
+        ? { "queue-type": "quorum", ...this.#some(0.5, { "delivery-limit": [0, 1, 5] }) }
         : this.#some(0.3, {
             "max-priority": [1, 3, 10],
             "single-active-consumer": [true],
@@ -184,17 +196,20 @@ class Generator {
     return ["call", "assertQueue", STREAM, { arguments: { "x-queue-type": "stream", ...args } }];
   }
 
-  #policy(): Step {
+  #policy(): Step[] {
     const { pick, integer, chance } = this.#random;
     const [number, isOperator, target] = [
       integer(0, 2),
       chance(0.2),
       pick(["queues", "classic_queues", "quorum_queues"]),
     ];
+    // RabbitMQ drops a queue's excess when a rejecting policy begins to apply.
+    // So such a policy has the highest priority, and begins on empty queues.
+    const mayReject = this.#hasRejections && !isOperator && number === 2;
     const definition = {
       "max-length": 3,
-      ...this.#settings(0.3),
-      // RabbitMQ passes over a policy with this key for a classic queue, which the manual lists.
+      ...this.#settings(0.3, mayReject),
+      // RabbitMQ passes over a policy with this key for a classic queue.
       ...(target === "quorum_queues" && this.#some(0.5, { "delivery-limit": [1, 2] })),
       ...(!isOperator && chance(0.5) && this.#deadLetters(DEAD_EXCHANGES, ["b"])),
     };
@@ -204,12 +219,9 @@ class Generator {
         ? { pattern: pick(["^x", "[23]$", "^amq\\.t"]), "apply-to": "exchanges", definition: alternate }
         : { pattern: pick(["^q", "^q.[01]", "^q.?[23]"]), "apply-to": target, definition };
     // RabbitMQ chooses at random among policies of equal priority.
-    return [
-      "http",
-      "PUT",
-      `${isOperator ? "operator-" : ""}policies/VHOST/p${number}`,
-      { ...policy, priority: number },
-    ];
+    const path = `${isOperator ? "operator-" : ""}policies/VHOST/p${number}`;
+    const purges = mayReject ? QUEUES.map((queue): Step => ["purge", queue]) : [];
+    return [...purges, ["http", "PUT", path, { ...policy, priority: number }]];
   }
 
   #bind(): Step {
@@ -252,13 +264,12 @@ class Generator {
       }),
       ...this.#some(0.2, {
         CC: [[key()], [key(), key()]],
-        BCC: [[key()]],
+        ...(!this.#hasDeadLetters && { BCC: [[key()]] }),
         expiration: [`${HOUR_MS}`],
         messageId: ["id"],
       }),
     };
-    const expired = this.#hasExpiry && !("priority" in options) && this.#some(0.3, { expiration: ["0"] });
-    return { exchange, key: key(), body, options: { ...options, ...expired, headers: this.#headers() } };
+    return { exchange, key: key(), body, options: { ...options, headers: this.#headers() } };
   }
 }
 

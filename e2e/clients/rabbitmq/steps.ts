@@ -25,6 +25,8 @@ const TX = { select: (90 << 16) | 10, commit: (90 << 16) | 20, rollback: (90 << 
 function describe({ content, fields: { exchange, routingKey, redelivered }, properties }: Delivery): object {
   // RabbitMQ 4.3 added this header.
   const { "x-acquired-count": _, ...headers } = properties.headers ?? {};
+  // RabbitMQ keeps this header even on a dead letter that got another routing key.
+  if (headers["x-death"] !== undefined) delete headers.CC;
   const text = JSON.stringify(
     { body: `${content}`, exchange, routingKey, redelivered, ...properties, headers },
     (name, value) =>
@@ -155,8 +157,8 @@ export class Client {
     return [answer, received.map(describe)];
   }
 
-  /** Acknowledges a message of the queue and publishes others, in a transaction. */
-  async transact(messages: readonly Message[], queue: string, commits: boolean): Promise<unknown> {
+  /** Gets a message of the queue and publishes others, in a transaction. */
+  async transact(messages: readonly Message[], queue: string, acks: boolean, commits: boolean): Promise<unknown> {
     const channel = this.#watch(await this.#connection.createChannel());
     const tx = (method: number) =>
       (channel as never as { rpc(...args: unknown[]): Promise<void> }).rpc(method, {}, method + 1);
@@ -164,7 +166,7 @@ export class Client {
     channel.on("return", (message) => returned.push(describe(message)));
     await tx(TX.select);
     const got = await channel.get(queue);
-    if (got) channel.ack(got);
+    if (got && acks) channel.ack(got);
     for (const { exchange, key, body, options } of messages) channel.publish(exchange, key, Buffer.from(body), options);
     await tx(commits ? TX.commit : TX.rollback);
     await this.#settle(channel, queue, [], "close");
