@@ -103,6 +103,7 @@ describe("queue arguments", () => {
     const [one, other] = [wanted, present].map((args) => (declare("classic", args) as { canonical: string }).canonical);
     const difference = firstDifference([["arguments", one as string, other as string]]);
     expect(difference).toEqual(expected && expect.objectContaining(expected));
+    expect(one).not.toBe(other);
   });
 });
 
@@ -130,6 +131,23 @@ it.for<[string, PlainTable, number, number]>([
   expect(answers).toEqual(codes);
 });
 
+it.for<[string, PlainTable, PlainTable, string | undefined]>([
+  ["topic", { "alternate-exchange": "a" }, { "alternate-exchange": "b" }, "alternate-exchange"],
+  ["topic", { note: 1, "hash-header": "a" }, { note: 2, "hash-header": "b" }, undefined],
+  ["x-consistent-hash", { "hash-header": "a" }, { "hash-header": "b" }, "hash-header"],
+  ["x-consistent-hash", { note: 1 }, { note: 2 }, undefined],
+  ["x-delayed-message", { "x-delayed-type": "topic" }, { "x-delayed-type": "direct" }, "x-delayed-type"],
+])(
+  "exchanges of the type %s with %j and with %j differ in %s, and keep their arguments",
+  ([kind, one, other, argument]) => {
+    const [wanted = "", present = ""] = [one, other].map(
+      (args) => (exchangeArguments({ name: "x", kind }, fromPlain(args), RABBITMQ) as { canonical: string }).canonical,
+    );
+    expect(firstDifference([["arguments", wanted, present]])?.argument).toBe(argument);
+    expect(wanted).not.toBe(present);
+  },
+);
+
 describe("consumer arguments", () => {
   const read = (table: FieldTable) => consumerArguments("q", table, RABBITMQ);
 
@@ -140,7 +158,9 @@ describe("consumer arguments", () => {
     [{ "x-stream-filter": "a" }, { filterValues: ["a"] }, "stream"],
     [{ "x-stream-filter": ["a", "b"] }, { filterValues: ["a", "b"] }, "stream"],
     [{ "x-stream-match-unfiltered": true }, { matchesUnfiltered: true }, "stream"],
-    [{ "x-stream-offset": 0 }, { offset: expect.anything() }, "stream"],
+    [{ "x-stream-offset": 7 }, { offset: 7 }, "stream"],
+    [{ "x-stream-offset": "last" }, { offset: "last" }, "stream"],
+    [{ "x-stream-offset": new Date(5_000) }, { offset: new Date(5_000) }, "stream"],
   ])("%j gives %j, on: %s", ([args, settings, types]) => {
     expect(read(fromPlain(args))).toEqual({ priority: 0, ...settings });
     const fitting = TYPES.filter((type) => checkConsumerArguments("q", fromPlain(args), type) === undefined);

@@ -76,6 +76,11 @@ describe("a single active consumer", () => {
     expect(queue.ack(1)).toMatchObject({ delivered: ["2:1", "3:2"], activations: ["2 on", "1 off", "2 off", "3 on"] });
   });
 
+  it("is told nothing when a waiting consumer leaves", () => {
+    const queue = new TestQueue({}, { isSingleActive: true }).consume(1, 9).consume(2, 9);
+    expect(queue.cancel(2).activations).toEqual(["1 on", "2 off"]);
+  });
+
   it("keeps its role under a new owner", () => {
     const queue = new TestQueue({}, { isSingleActive: true });
     queue.join({ consumers: [specOf(1), specOf(2, { wasActive: true })] });
@@ -123,6 +128,14 @@ describe("selectors and groups", () => {
         .delivered.join(" "),
     ).toBe("1:1 1:2 2:3 2:5");
     expect(queue.ack(2).delivered.at(-1)).toBe("2:4");
+  });
+
+  it("forgets the oldest of more than 10,000 groups, unless it has an unsettled message", () => {
+    const queue = new TestQueue().consume(1, 20_000, { keepsGroups: true });
+    queue.publish([{ group: "held" }, { group: "settled" }]).ack(2);
+    queue.publish(Array.from({ length: 10_000 }, (_, n) => ({ group: `${n}` })));
+    queue.consume(2, 9, { keepsGroups: true, priority: 1 }).publish([{ group: "held" }, { group: "settled" }]);
+    expect(queue.delivered.slice(-2)).toEqual(["1:10003", "2:10004"]);
   });
 
   it("binds no group to a consumer that does not keep groups", () => {
@@ -197,6 +210,44 @@ describe("takeovers", () => {
     expect([queue.entry(3).failures, queue.state.size]).toEqual([2, { messages: 2, bytes: 2 }]);
   });
 
+  it("restores the group and the changed properties of a held message from its report", () => {
+    const held = [{ ...report(1), consumer: 1, group: "g", properties: "AQ==" }];
+    const queue = unsynced().join({ consumers: [specOf(1, { keepsGroups: true })], held });
+    queue.arrive([{ group: "g" }, { group: "g" }, {}]);
+    expect(queue.consume(2, 9, { keepsGroups: true }).delivered).toEqual(["2:3"]);
+    expect([...(queue.entry(1).properties ?? [])]).toEqual([1]);
+  });
+
+  it.for([
+    [1_000, [1]],
+    [999, []],
+  ] as const)("takes the changed properties of a mark with the time %i: %j", ([time, properties]) => {
+    const queue = unsynced();
+    queue.state.began([[1, time, 0, "AQ=="]], { bytes: 0 });
+    queue.level().flagUpTo(1);
+    expect([...(queue.arrive(1).entry(1).properties ?? [])]).toEqual(properties);
+  });
+
+  it("flags what a gateway reports as delivered", () => {
+    const queue = unsynced()
+      .join({ highest: [["level-0", 1]] })
+      .arrive(2);
+    expect([1, 2].map((sequence) => queue.entry(sequence).isSeen)).toEqual([true, false]);
+  });
+
+  it("flags a delivered message that could not be read when it arrives again", () => {
+    const queue = new TestQueue().publish(1).get().settle(1, "requeue");
+    queue.state.unreadable(queue.entry(1));
+    expect([queue.ready, queue.level().isSynced]).toEqual([[], false]);
+    expect(queue.arrive([{ sequence: 1 }]).entry(1).isSeen).toBe(true);
+  });
+
+  it("does not take back a reported message below the position", () => {
+    const queue = new TestQueue();
+    queue.state.takeoverCompleted(queue.level(), recovered);
+    expect([...queue.join({ held: [report(9), report(10)] }).state.ledger.entries.keys()]).toEqual([10]);
+  });
+
   it("forgets reported messages that JetStream no longer has, and removes committed ones", () => {
     const queue = unsynced()
       .join({ held: [report(3), report(7)] })
@@ -242,6 +293,27 @@ describe("takeovers", () => {
     expect(queue.state.unloaded(queue.level(), 9)).toEqual([queue.entry(3)]);
     queue.state.loaded(queue.entry(3), message as never);
     expect(queue.pass(0).delivered).toHaveLength(3);
+  });
+
+  it("counts a message in the budget of all queues while it is ready or another gateway holds it", () => {
+    const [queue, cache] = [new TestQueue(), { bytes: 0 }];
+    queue.state.began([], cache);
+    const mebibytes = (_: unknown) => Math.round(cache.bytes / MIB);
+    expect([
+      mebibytes(queue.publish(Array(3).fill({ bytes: MIB }))),
+      mebibytes(queue.consume(1, 1)),
+      mebibytes(queue.settle(1, "requeue")),
+      mebibytes(queue.consume(2, 1, {}, queue.remote)),
+      mebibytes(queue.ack(1, queue.remote)),
+      mebibytes(queue.state.ended()),
+    ]).toEqual([3, 2, 3, 3, 2, 0]);
+  });
+
+  it("keeps only 1 MiB of a queue once all queues have 256 MiB", () => {
+    const queue = new TestQueue();
+    queue.state.began([], { bytes: 256 * MIB });
+    queue.publish(Array(3).fill({ bytes: 400_000 }));
+    expect([queue.state.unloaded(queue.level(), 9), queue.state.ledger.hasEvicted]).toEqual([[queue.entry(3)], true]);
   });
 });
 

@@ -1,6 +1,6 @@
 // The rules by which messages leave a queue: length limits, expiry, outcomes, the delivery limit and purges.
 import { describe, expect, it } from "vitest";
-import { DEAD_LETTER, TestQueue } from "./queue.ts";
+import { DEAD_LETTER, settlement, TestQueue } from "./queue.ts";
 
 const sized = (...sizes: number[]) => sizes.map((bytes) => ({ bytes }));
 
@@ -73,6 +73,19 @@ describe("length limits", () => {
     expect(queue.pass(0).state.size).toEqual({ messages: 2, bytes: 20 });
     expect(queue.publish(3)).toMatchObject({ dead: ["maxlen 1", "maxlen 2", "maxlen 3"], ready: [4] });
     expect(queue.state.size).toEqual({ messages: 2, bytes: 11 });
+  });
+
+  it("dead-letters a dropped message that had not arrived, although the queue has room again", () => {
+    const queue = new TestQueue({ maxLength: 1, ...DEAD_LETTER });
+    for (const sequence of [1, 2]) queue.state.foundInBacklog(queue.level(), sequence, 1);
+    queue.pass(0).state.policyChanged(DEAD_LETTER);
+    expect(queue.publish(2)).toMatchObject({ dead: ["maxlen 1"], ready: [2] });
+  });
+
+  it("stops dropping when the bytes fit", () => {
+    const queue = new TestQueue({ maxBytes: 25 });
+    for (const sequence of [1, 2, 3, 4]) queue.state.foundInBacklog(queue.level(), sequence, 10);
+    expect(queue.pass(0).state.size).toEqual({ messages: 2, bytes: 20 });
   });
 
   it.for([
@@ -169,6 +182,21 @@ describe("outcomes", () => {
     expect(queue.entry(1)).toMatchObject({ ...entry, isReturned: true });
   });
 
+  it("keeps the properties that a consumer changed, up to 8 MiB for a queue", () => {
+    const queue = new TestQueue().publish(4).get(4);
+    const amend = (sequence: number, outcome: "release" | "discard") => {
+      const properties = Buffer.alloc(4 * 2 ** 20).toString("base64");
+      queue.state.sessions.settle(queue.local, { ...settlement(sequence, outcome), properties });
+    };
+    const amended = () => queue.ready.filter((sequence) => queue.entry(sequence).properties !== undefined);
+    amend(1, "release");
+    amend(2, "discard");
+    amend(3, "release");
+    expect(amended()).toEqual([1, 3]);
+    amend(4, "release");
+    expect(amended()).toEqual([3, 4]);
+  });
+
   it("removes an acknowledged message, and ignores a later copy of it", () => {
     const queue = new TestQueue().publish(1).get().ack(1);
     expect(queue.publish([{ sequence: 1, attempts: 2 }])).toMatchObject({ ready: [], settled: ["ack 1", "ack 1"] });
@@ -245,7 +273,7 @@ describe("purges", () => {
 
   it("removes the ready messages in a gap of the queue's record", () => {
     const queue = new TestQueue().publish(3).get();
-    for (const sequence of [4, 5]) queue.state.foundInBacklog(queue.level(), sequence, 7);
+    for (const sequence of [4, 5]) queue.state.foundInBacklog(queue.level(), sequence, sequence + 2);
     queue.state.excluded(queue.level(), [1, 2, 4]);
     expect([queue.settled, queue.state.size]).toEqual([["ack 2"], { messages: 2, bytes: 8 }]);
   });

@@ -195,3 +195,7 @@ it("makes the bindings before the first forbidden one", async () => {
     refusal: { text: "read access to exchange 'y' in vhost 'v' refused for user 'u.1'" },
   });
 });
+
+it("gives a user no rights in a virtual host without a permission", () => {
+  expect(Rights.of(rightsOf(ALL).user, "other")).toBeUndefined();
+});

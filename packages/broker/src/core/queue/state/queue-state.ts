@@ -301,7 +301,7 @@ export class QueueState {
     this.#pulls.stepped(this.delivered - before, now);
     if (this.consumers.turns.wanted(1) === 0) this.#creditSince = Number.POSITIVE_INFINITY;
     for (const level of this.levels) this.#dropDeadHead(level, now);
-    const limit = this.policy === undefined ? undefined : dropHeadLimit(this.policy);
+    const limit = dropHeadLimit(this.policy);
     if (limit !== undefined && !this.hasCredit) this.#trim(limit, now);
   }
 
