@@ -27,3 +27,10 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - run: bash .ci/clients
       - run: .ci/long
+      - run: .ci/coverage
+        if: ${{ !cancelled() }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: coverage
+          path: coverage

@@ -1,5 +1,6 @@
 // What every test file leaves as it found it, for the next one in the same process: vitest runs this before each file
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
+import { takeCoverage } from "node:v8";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeEach } from "vitest";
 import { cpuSeconds } from "./cpu-time.ts";
@@ -19,6 +20,8 @@ afterAll(async ({}, file) => {
   await releaseAll();
   Object.assign(file.meta, { cpuSeconds: cpuSeconds() - cpuAtStart });
   stopOwnTime();
+  // For .ci/coverage, because vitest kills this process at the end.
+  takeCoverage();
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);
 });
