@@ -9,6 +9,6 @@ const tests = globSync("{spec,clients,faults}/*/*.test.ts", { cwd })
   .map((name) => readFileSync(join(cwd, name), "utf8"))
   .join("\n");
 
-it.each(Object.keys(DIFFERENCES))("a test asks about %s", (id) => {
+it.each(Object.keys(DIFFERENCES))("the difference %s has a test", (id) => {
   expect(tests).toContain(`differs("${id}")`);
 });

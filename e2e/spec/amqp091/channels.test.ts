@@ -23,7 +23,7 @@ describe("a connection", () => {
     expect(closed).toBe(true);
   });
 
-  it("advertises what it honours", async () => {
+  it("advertises its capabilities", async () => {
     const { connection } = await connect();
     const { capabilities } = connection.serverProperties as unknown as {
       capabilities: Partial<Record<string, boolean>>;
@@ -63,7 +63,7 @@ describe("a channel", () => {
     }
   });
 
-  it("closes alone where its message is too large, though its number is used again at once", async () => {
+  it("closes only itself after an oversized message, even if its number is reused at once", async () => {
     const connection = await connect();
     const [failing, other] = [await openConfirmChannel(connection), await openChannel(connection)];
     failing.publish("", queueName(), Buffer.alloc(20_000_000));

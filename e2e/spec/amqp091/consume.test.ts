@@ -21,7 +21,7 @@ import { differs } from "../differences.ts";
 const first = (consumer: Consumer): Message => consumer.messages[0] as Message;
 
 describe("basic.consume", () => {
-  it("delivers what is ready and what comes, in order, with rising tags", async () => {
+  it("delivers ready and later messages in order, with rising tags", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b");
@@ -135,7 +135,7 @@ describe("basic.consume", () => {
     await consume(await openChannel(), queue);
   });
 
-  it("exclusively, is refused with 403 where someone consumes", async () => {
+  it("exclusively, is refused with 403 if the queue has a consumer", async () => {
     const [one, two] = [await openChannel(), await openChannel()];
     const queue = await newQueue(one);
     await consume(one, queue);
@@ -144,7 +144,7 @@ describe("basic.consume", () => {
 });
 
 describe("basic.cancel", () => {
-  it("ends the deliveries and keeps what was delivered for settling", async () => {
+  it("ends the deliveries, and leaves the delivered messages to be settled", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a");
@@ -170,7 +170,7 @@ describe("basic.cancel", () => {
     for (let i = 0; i < 3; i++) await channel.cancel((await consume(channel, queue, { consumerTag: "mine" })).tag);
   });
 
-  it("hands on at once what is not yet delivered", async () => {
+  it("passes undelivered messages to other consumers at once", async () => {
     const [one, two] = [await openConfirmChannel(), await openChannel()];
     const queue = await newQueue(one);
     await one.prefetch(2);
@@ -183,7 +183,7 @@ describe("basic.cancel", () => {
 });
 
 describe("basic.get", () => {
-  it("answers false where the queue is empty", async () => {
+  it("answers get-empty for an empty queue", async () => {
     const channel = await openChannel();
     expect(await channel.get(await newQueue(channel))).toBe(false);
   });
@@ -209,7 +209,7 @@ describe("basic.get", () => {
 });
 
 describe("basic.qos", () => {
-  it("bounds what a consumer holds, and an ack makes room", async () => {
+  it("limits a consumer's unacknowledged messages, and an ack makes room", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await channel.prefetch(2);
@@ -224,7 +224,7 @@ describe("basic.qos", () => {
     expect(await consumer.received(4)).toEqual(["a", "b", "c", "d"]);
   });
 
-  it("holds for each consumer declared after it, not those before", async () => {
+  it("applies to later consumers, and not to earlier ones", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     const unbounded = await consume(channel, queue);

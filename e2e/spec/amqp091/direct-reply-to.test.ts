@@ -50,7 +50,7 @@ describe("direct reply-to", () => {
     }
   });
 
-  it("tells the server another address than the client says, and leaves the rest of the properties", async () => {
+  it("replaces the reply address, and keeps the other properties", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await replies(channel);
@@ -63,7 +63,7 @@ describe("direct reply-to", () => {
     expect(request.properties.replyTo).toMatch(/^amq\.rabbitmq\.reply-to\..{10,}$/);
   });
 
-  it("lets the server ask whether its client is still there", async () => {
+  it("lets the server check whether its client is still connected", async () => {
     const client = await openChannel();
     const received = await replies(client);
     const server = await openConfirmChannel();
@@ -84,7 +84,7 @@ describe("direct reply-to", () => {
     await server.waitForConfirms();
   });
 
-  it("ends with its consumer, after which another one can be made", async () => {
+  it("ends with its consumer, after which the client can start another", async () => {
     const channel = await openChannel();
     const { consumerTag } = await channel.consume(REPLY_TO, () => undefined, { noAck: true });
     await channel.cancel(consumerTag);

@@ -113,7 +113,7 @@ describe("on the wire", () => {
     socket.destroy();
   });
 
-  it("basic.recover-async", async () => {
+  it("refuses basic.recover-async, and names basic.recover", async () => {
     const socket = await open();
     socket.send(1, "basic.recover-async", { requeue: true });
     if (differs("recover-async")) {

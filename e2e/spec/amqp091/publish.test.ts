@@ -19,7 +19,7 @@ import {
   until,
 } from "../../harness/amqplib/session.ts";
 
-describe("a message arrives as it was sent", () => {
+describe("a message arrives unchanged", () => {
   it("with every property", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
@@ -71,7 +71,7 @@ describe("a message arrives as it was sent", () => {
     expect(properties.headers).toEqual(headers);
   });
 
-  it("with none", async () => {
+  it("without properties", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     channel.sendToQueue(queue, Buffer.from("body"), { headers: undefined } as Options.Publish);
@@ -82,7 +82,7 @@ describe("a message arrives as it was sent", () => {
     expect(properties.headers ?? {}).toEqual({});
   });
 
-  it.each([0, 1, 4_088, 131_063, 131_064, 131_065, 1_048_576, 4_000_000])("with a body of %i octets", async (size) => {
+  it.each([0, 1, 4_088, 131_063, 131_064, 131_065, 1_048_576, 4_000_000])("with a body of %i bytes", async (size) => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     const body = Buffer.alloc(size, Buffer.from("0123456789abc"));
@@ -127,7 +127,7 @@ describe("a message arrives as it was sent", () => {
     expect(consumer.messages.map(({ content }) => content.length)).toEqual(sizes);
   });
 
-  it("with octets that are no text", async () => {
+  it("with a binary body", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     const body = Buffer.from(Array.from({ length: 1_024 }, (_, i) => i & 255));
@@ -136,7 +136,7 @@ describe("a message arrives as it was sent", () => {
     expect((await get(channel, queue)).content.equals(body)).toBe(true);
   });
 
-  it("twice where the same message-id is sent twice", async () => {
+  it("twice if the same message-id is sent twice", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     for (const text of ["a", "b"]) channel.sendToQueue(queue, Buffer.from(text), { messageId: "same" });
@@ -155,7 +155,7 @@ describe("a message arrives as it was sent", () => {
 });
 
 describe("mandatory", () => {
-  it("returns what no queue takes: 312 with properties and body, then confirms it", async () => {
+  it("returns an unroutable message with 312, its properties and its body, and then confirms it", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     const order: string[] = [];
@@ -175,7 +175,7 @@ describe("mandatory", () => {
     expect(message?.content.toString()).toBe("body");
   });
 
-  it.each([0, 300_000])("returns a body of %i octets", async (size) => {
+  it.each([0, 300_000])("returns a body of %i bytes", async (size) => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "fanout");
     const returned: Message[] = [];
@@ -199,7 +199,7 @@ describe("mandatory", () => {
     expect(await drain(channel, queue)).toEqual(["a", "a.b"]);
   });
 
-  it("sees at once what another connection declares, binds, unbinds and deletes", async () => {
+  it("sees another connection's declarations, bindings and deletions at once", async () => {
     const [publisher, other] = [await openConfirmChannel(), await openChannel()];
     const exchange = await newExchange(other, "direct");
     const queue = await newQueue(other);
@@ -222,7 +222,7 @@ describe("mandatory", () => {
     expect(await isReturned()).toBe(true);
   });
 
-  it("without it, what no queue takes is confirmed and gone", async () => {
+  it("without it, an unroutable message is confirmed and dropped", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     channel.on("return", () => expect.unreachable());
@@ -265,7 +265,7 @@ describe("expiration", () => {
     expect(await drain(await openChannel(), queue)).toEqual([]);
   });
 
-  it("never delivers what has expired, and the rest in order", async () => {
+  it("delivers no expired message, and the others in order", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     channel.sendToQueue(queue, Buffer.from("short"), { expiration: "60" });

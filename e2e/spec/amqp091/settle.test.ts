@@ -22,7 +22,7 @@ import { differs } from "../differences.ts";
 const unknown = { fields: { deliveryTag: 7 } } as Message;
 
 describe("settling", () => {
-  it("ack settles one, and it never comes again", async () => {
+  it("ack removes one message for good", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b");
@@ -99,7 +99,7 @@ describe("settling", () => {
     expect(await drain(channel, queue)).toEqual(["back"]);
   });
 
-  it("basic.get sees what was just handed back, flagged as redelivered", async () => {
+  it("basic.get finds a message that was just requeued, flagged as redelivered", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a");
@@ -110,7 +110,7 @@ describe("settling", () => {
     }
   });
 
-  it("a consumer gets again what it handed back", async () => {
+  it("a consumer gets its requeued message again", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await channel.prefetch(1);
@@ -122,7 +122,7 @@ describe("settling", () => {
     expect(consumer.messages.map(({ fields }) => fields.redelivered)).toEqual([false, true]);
   });
 
-  it("what is refused by one consumer may go to another", async () => {
+  it("a message that one consumer requeues may go to another", async () => {
     const [first, second] = [await openConfirmChannel(), await openChannel()];
     const queue = await newQueue(first);
     await first.prefetch(1);
@@ -139,17 +139,17 @@ describe("settling", () => {
 describe("an unknown delivery tag", () => {
   const text = "PRECONDITION_FAILED - unknown delivery tag 7";
 
-  it("ack: 406", async () => {
+  it("is refused with 406 by ack", async () => {
     const channel = await openChannel();
     expect(await refusalOf(channel, () => channel.ack(unknown))).toEqual(channelRefusal(406, text, "basic.ack"));
   });
 
-  it("nack: 406", async () => {
+  it("is refused with 406 by nack", async () => {
     const channel = await openChannel();
     expect(await refusalOf(channel, () => channel.nack(unknown))).toEqual(channelRefusal(406, text, "basic.nack"));
   });
 
-  it("reject: 406", async () => {
+  it("is refused with 406 by reject", async () => {
     const channel = await openChannel();
     expect(await refusalOf(channel, () => channel.reject(unknown))).toEqual(channelRefusal(406, text, "basic.reject"));
   });
@@ -184,7 +184,7 @@ describe("an unknown delivery tag", () => {
     expect((await refusalOf(second, () => second.ack(message))).code).toBe(406);
   });
 
-  it("requeues what the refused channel held", async () => {
+  it("requeues the messages of the refused channel", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b");
@@ -213,7 +213,7 @@ describe("an unknown delivery tag", () => {
 });
 
 describe("a tag that was never given out, with multiple", () => {
-  it.each(["ack", "nack"] as const)("%s: 406, and what is held is settled by nobody", async (verb) => {
+  it.each(["ack", "nack"] as const)("%s is refused with 406, and settles no message", async (verb) => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b", "c");
@@ -223,7 +223,7 @@ describe("a tag that was never given out, with multiple", () => {
     expect(await drain(await openChannel(), queue)).toEqual(["a", "b", "c"]);
   });
 
-  it("a tag that was given out and settled takes those below it along", async () => {
+  it("a settled tag still settles the lower ones", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b", "c");
@@ -261,7 +261,7 @@ describe("basic.recover", () => {
     expect(await consumer.received(4)).toEqual(["a", "b", "a", "b"]);
   });
 
-  it("is answered where nothing is held", async () => {
+  it("is answered if no message is unacknowledged", async () => {
     await (await openChannel()).recover();
   });
 });
@@ -290,7 +290,7 @@ describe("requeue at once, in order", () => {
     expect(messages.every(({ fields }) => fields.redelivered)).toBe(true);
   });
 
-  it("goes to a waiting consumer, before what is newer", async () => {
+  it("goes to a waiting consumer before newer messages", async () => {
     const [holding, waiting] = [await openConfirmChannel(), await openChannel()];
     const queue = await newQueue(holding);
     await send(holding, queue, "a", "b");
@@ -302,7 +302,7 @@ describe("requeue at once, in order", () => {
     expect(await consumer.received(2)).toEqual(["a", "b"]);
   });
 
-  it("what no socket was given is not flagged as redelivered", async () => {
+  it("a message that was never written to a socket is not flagged as redelivered", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b");

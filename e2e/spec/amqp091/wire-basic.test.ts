@@ -109,7 +109,7 @@ describe("an empty queue name", () => {
     ],
     ["basic.get", (socket) => socket.send(1, "basic.get", { queue: "", noAck: true })],
     ["basic.consume", (socket) => socket.send(1, "basic.consume", { ...CONSUME, queue: "" })],
-  ])("is refused with 404 by %s where none was declared", async (name, act) => {
+  ])("is refused with 404 by %s if the channel has declared none", async (name, act) => {
     const socket = await open();
     act(socket);
     const { classId, methodId } = METHODS[name];
@@ -124,7 +124,7 @@ describe("frames", () => {
   const PAYLOAD = FRAME - 8;
 
   // Some clients count frame-max without the eight octets around a payload; RabbitMQ calls it its fudge.
-  it("up to eight octets above frame-max are taken, and never sent", async () => {
+  it("are accepted up to eight bytes above frame-max, but never sent that large", async () => {
     const socket = await open({ frameMax: FRAME });
     const queue = await declare(socket);
     socket.send(1, "basic.consume", { ...CONSUME, queue, noAck: true });
@@ -144,7 +144,7 @@ describe("frames", () => {
   });
 
   it.each([0, 1, PAYLOAD - 1, PAYLOAD, PAYLOAD + 1, 2 * PAYLOAD, 2 * PAYLOAD + 1, 100_000])(
-    "a body of %i octets in small frames",
+    "carry a body of %i bytes in parts",
     async (size) => {
       const socket = await open({ frameMax: FRAME });
       const queue = await declare(socket);
@@ -159,7 +159,7 @@ describe("frames", () => {
     },
   );
 
-  it("a body may come in frames of any size, empty ones too", async () => {
+  it("a body may arrive in frames of any size, including empty ones", async () => {
     const socket = await open();
     const queue = await declare(socket);
     socket.send(1, "basic.publish", { exchange: "", routingKey: queue, mandatory: false, immediate: false });
@@ -194,7 +194,7 @@ describe("frames", () => {
     expect(new Set(bodies)).toEqual(new Set(["11", "22"]));
   });
 
-  it("carry the properties' octets through unchanged", async () => {
+  it("carry the properties byte for byte", async () => {
     const socket = await open();
     const queue = await declare(socket);
     socket.send(1, "basic.consume", { ...CONSUME, queue, noAck: true });
@@ -217,7 +217,7 @@ describe("frames", () => {
 });
 
 describe("content too large", () => {
-  it("is refused on the channel, and the connection goes on", async () => {
+  it("is refused on the channel, and the connection stays open", async () => {
     const socket = await open();
     socket.send(1, "basic.publish", { exchange: "", routingKey: "x", mandatory: false, immediate: false });
     // Under the profile, a body may use the room that its properties leave.
@@ -247,7 +247,7 @@ describe("large properties", () => {
     return { headers: headers(octets - encodeProperties({ headers: headers(0) }).length) };
   };
 
-  it("of 48,750 octets arrive as they were sent", async () => {
+  it("of 48,750 bytes arrive unchanged", async () => {
     const socket = await open();
     const queue = await declare(socket);
     socket.send(1, "basic.consume", { ...CONSUME, queue, noAck: true });
@@ -290,7 +290,7 @@ describe("basic.cancel from the server", () => {
     return socket;
   }
 
-  it("goes to a client that announced consumer_cancel_notify", async () => {
+  it("is sent to a client that announced consumer_cancel_notify", async () => {
     const socket = await deleteUnder({});
     const received = [await socket.next(), await socket.next()];
     const names = received.map((each) => (each.kind === "method" ? each.method.name : each.kind));
@@ -304,8 +304,8 @@ describe("basic.cancel from the server", () => {
   });
 });
 
-describe("what is answered for old clients", () => {
-  it("access.request", async () => {
+describe("requests of old clients", () => {
+  it("access.request is answered", async () => {
     const socket = await open();
     const fields = { realm: "/data", exclusive: false, passive: true, active: true, write: true, read: true };
     socket.send(1, "access.request", fields);
@@ -317,7 +317,7 @@ describe("what is answered for old clients", () => {
     await declare(await open(), { ticket: 101 });
   });
 
-  it("confirm.select twice", async () => {
+  it("confirm.select may be sent twice", async () => {
     const socket = await open();
     for (let i = 0; i < 2; i++) {
       socket.send(1, "confirm.select", { nowait: false });
@@ -325,7 +325,7 @@ describe("what is answered for old clients", () => {
     }
   });
 
-  it("basic.cancel of nobody's tag", async () => {
+  it("basic.cancel of an unknown tag is answered", async () => {
     const socket = await open();
     socket.send(1, "basic.cancel", { consumerTag: "nobody", nowait: false });
     expect(await socket.expect("basic.cancel-ok")).toEqual({ consumerTag: "nobody" });
@@ -352,7 +352,7 @@ describe("delivery tags", () => {
     });
   });
 
-  it("may be acknowledged before they are read: the messages come whole", async () => {
+  it("may be acknowledged before they are read, and still arrive whole", async () => {
     const [consumer, publisher] = [await open(), await open()];
     const queue = await declare(consumer, { exclusive: false, autoDelete: true });
     const count = 16; // more than the operating system takes of them

@@ -44,7 +44,7 @@ describe("a channel exception", () => {
     expect((await socket.expect("channel.close")).replyCode).toBe(404);
   });
 
-  it("that meets the client's own channel.close: it is answered, and the number free after both", async () => {
+  it("that crosses the client's own channel.close is answered, and frees the number after both", async () => {
     const socket = await open();
     socket.send(1, "basic.get", GET);
     socket.send(1, "channel.close", CLOSE);
@@ -93,7 +93,7 @@ describe("channels close and open", () => {
   });
 });
 
-describe("what a client sent", () => {
+describe("an invalid frame", () => {
   it.each(["connection.close", "the end of the socket"])("before %s is done", async (end) => {
     const channel = await openChannel();
     const [source, target] = [await newQueue(channel), await newQueue(channel)];
@@ -179,7 +179,7 @@ describe("503", () => {
     await expectClose(socket, 503, "COMMAND_INVALID - unimplemented method", "queue.declare-ok");
   });
 
-  it("a method that nobody knows", async () => {
+  it("is refused if its method is unknown", async () => {
     const socket = await open();
     socket.frame(FrameType.METHOD, 1, Buffer.from([0, 60, 0, 99]));
     if (differs("syntax-errors"))
@@ -245,14 +245,14 @@ describe("505", () => {
   const startPublish = (socket: AmqpSocket) =>
     socket.send(1, "basic.publish", { exchange: "", routingKey: "x", mandatory: false, immediate: false });
 
-  it("a method where a content header is due", async () => {
+  it("is refused if it is a method in place of a content header", async () => {
     const socket = await open();
     startPublish(socket);
     socket.send(1, "basic.get", GET);
     await expectClose(socket, 505, noHeader, "basic.publish");
   });
 
-  it("a body where a content header is due", async () => {
+  it("is refused if it is a body in place of a content header", async () => {
     const socket = await open();
     startPublish(socket);
     socket.frame(FrameType.BODY, 1, Buffer.alloc(1));
@@ -267,7 +267,7 @@ describe("505", () => {
     await expectClose(socket, 505, text, "basic.publish");
   });
 
-  it.each(["method", "header"])("a %s where a body is due", async (what) => {
+  it.each(["method", "header"])("is refused if it is a %s in place of a body", async (what) => {
     const socket = await open();
     startPublish(socket);
     socket.frame(FrameType.HEADER, 1, HEADER_OF_5);

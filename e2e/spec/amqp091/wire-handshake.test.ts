@@ -54,7 +54,7 @@ describe.concurrent("the protocol header", () => {
     expect(await socket.expect("connection.start")).toMatchObject({ versionMajor: 0, versionMinor: 9 });
   });
 
-  it("may come octet by octet", async () => {
+  it("may arrive byte by byte", async () => {
     const socket = await connect();
     for (const octet of PROTOCOL_HEADER) {
       socket.write(Buffer.from([octet]));
@@ -79,11 +79,11 @@ describe.concurrent("login", () => {
   const amqplain = (login: string, password: string) =>
     encodeTable(fromPlain({ LOGIN: login, PASSWORD: password })).subarray(4);
 
-  it("takes PLAIN", async () => {
+  it("accepts PLAIN", async () => {
     await (await connect()).login({ response: "\0guest\0guest" });
   });
 
-  it("takes AMQPLAIN", async () => {
+  it("accepts AMQPLAIN", async () => {
     await (await connect()).login({ mechanism: "AMQPLAIN", response: amqplain("guest", "guest") });
   });
 
@@ -150,7 +150,7 @@ describe.concurrent("connection.open", () => {
     await socket.expectClosed();
   });
 
-  it("takes the empty name where there is but one vhost", async () => {
+  it("accepts the empty name if there is only one virtual host", async () => {
     const socket = await connect();
     await socket.login();
     socket.tune();
@@ -167,7 +167,7 @@ describe.concurrent("connection.close", () => {
     await socket.expect("connection.close-ok");
   });
 
-  it("by the server: what comes after is ignored, close-ok ends it", async () => {
+  it("by the server ignores later frames, and ends with close-ok", async () => {
     const socket = await open();
     await socket.channel();
     socket.send(7, "queue.purge", { queue: "x", nowait: false });
@@ -188,7 +188,7 @@ describe.concurrent("connection.close", () => {
 });
 
 describe.concurrent("heartbeats", () => {
-  it("come from the server within each interval", async () => {
+  it("are sent by the server within each interval", async () => {
     const socket = await open({ heartbeat: 1 });
     const beat = setInterval(() => socket.frame(FrameType.HEARTBEAT, 0, Buffer.alloc(0)), 400);
     const received = await socket.collect(3_500); // longer than a silent peer is borne

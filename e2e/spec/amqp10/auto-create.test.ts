@@ -46,7 +46,7 @@ describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
     await channel.assertExchange("c", "topic", { durable: true });
   });
 
-  it("a login creates only what it may configure", async () => {
+  it("a login creates only entities that it may configure", async () => {
     const connection = await as("app");
     await openSender(connection, "own-queue");
     for (const type of ["queue", "topic"] as const) {
@@ -60,7 +60,7 @@ describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
 
   // In the other profile NATS enforces the rights, so the gateway learns of a refusal only when the node is used.
   if (profile === "rabbitmq")
-    it("a login creates only what it may use", async () => {
+    it("a login creates only entities that it may use", async () => {
       const connection = await as("owner");
       const anonymous = await openSender(connection, ANONYMOUS_PRODUCER);
       const denied = { condition: "amqp:unauthorized-access" };
@@ -83,7 +83,7 @@ describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
     await expect((await administer()).checkExchange("refused")).rejects.toThrow("404");
   });
 
-  it("a temporary queue does not come back, and a path creates nothing", async () => {
+  it("a deleted temporary queue is not created again, and a path creates nothing", async () => {
     const connection = await as("admin");
     for (const address of ["amq-gen-gone", "amq-topic-gone", "/queues/missing"])
       await expect(openSender(connection, address)).rejects.toMatchObject({ condition: "amqp:not-found" });

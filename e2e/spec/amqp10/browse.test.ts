@@ -27,7 +27,7 @@ async function drain({ receiver }: Received, credit: number): Promise<void> {
   await drained;
 }
 
-it("shows what is ready and what comes, whatever the browser answers, and takes nothing", async () => {
+it("shows ready and later messages, and removes none, whatever their outcome", async () => {
   const [channel, queue] = [await openConfirmChannel(), queueName()];
   await channel.assertQueue(queue);
   await sendTexts(channel, queue, "0", "1", "2");
@@ -48,7 +48,7 @@ it("shows what is ready and what comes, whatever the browser answers, and takes 
   );
 });
 
-it("shows nothing that a consumer has or has settled, and again what was released", async () => {
+it("shows no unacknowledged or settled message, but shows a released one", async () => {
   const [channel, queue] = [await openConfirmChannel(), queueName()];
   await channel.assertQueue(queue);
   await sendTexts(channel, queue, "0", "1", "2", "3", "4", "5");
@@ -69,7 +69,7 @@ it("shows nothing that a consumer has or has settled, and again what was release
   expect(after.texts).toEqual(["1", "4", "5"]);
 });
 
-it("ends where the client drains: it gets what is there, as many as it has credit for, and then its credit back", async () => {
+it("answers a drain with the ready messages up to the credit, and returns the rest of the credit", async () => {
   const [channel, queue] = [await openConfirmChannel(), queueName()];
   await channel.assertQueue(queue);
   const browser = await browse(await connect10(), queue, NONE);
@@ -82,7 +82,7 @@ it("ends where the client drains: it gets what is there, as many as it has credi
   expect(browser.texts).toEqual(["0", "1", "2"]);
 });
 
-it("shows what bindings bring, those too that are made meanwhile, and ends with the queue", async () => {
+it("shows the messages of all bindings, including later ones, and ends with the queue", async () => {
   const [channel, queue, exchange] = [await openConfirmChannel(), queueName(), exchangeName()];
   await channel.assertExchange(exchange, "topic");
   await channel.assertQueue(queue);

@@ -97,7 +97,7 @@ describe("on an open connection", () => {
     peer.socket.destroy();
   });
 
-  it("a message that is none is rejected, and the link goes on", async () => {
+  it("a malformed message is rejected, and the link stays open", async () => {
     const peer = new RawPeer();
     await peer.attach();
     const transfer = (deliveryId: number, payload: Uint8Array) =>
@@ -120,7 +120,7 @@ describe("on an open connection", () => {
     peer.socket.destroy();
   });
 
-  it("a message with malformed annotations that no queue takes is released, and the link goes on", async () => {
+  it("an unroutable message with malformed annotations is released, and the link stays open", async () => {
     const peer = new RawPeer();
     await peer.attach();
     const annotations = Buffer.from("005372c10702a30161a101ff", "hex"); // a text that is not UTF-8
@@ -145,7 +145,7 @@ describe("before a connection is open", () => {
   });
 });
 
-it("others go on meanwhile", async () => {
+it("other clients are served meanwhile", async () => {
   const connection = await connectTo(gateway.port);
   const { receiver, texts } = await openReceiver(connection, { source: { dynamic: true } });
   expect(await send(await openSender(connection, receiver.source.address), { body: "still there" })).toBe("accepted");

@@ -27,7 +27,7 @@ async function rejection(sender: Sender, message: Message | Buffer, format?: num
   return delivery?.remote_state?.error?.condition;
 }
 
-it("a consumer of a missing topic is told that there is no such exchange", async () => {
+it("a consumer of a missing topic is refused with the exchange's name", async () => {
   await expect(openReceiver(await connect10(), consumerOf(exchangeName(), "topic"))).rejects.toMatchObject({
     condition: "amqp:not-found",
     description: expect.stringContaining("no exchange"),
@@ -58,7 +58,7 @@ describe("a selector", () => {
     expect(messages.map(({ first_acquirer }) => first_acquirer)).toEqual([true, true]);
   });
 
-  it("on a queue's consumer looks past 999 messages, and a drain answers that there is none beyond", async () => {
+  it("on a queue's consumer looks past 999 messages, and a drain finds none beyond them", async () => {
     const queue = await queueWith(...Array.from({ length: 1_000 }, () => "alice"), "bob");
     const bob = await openReceiver(await connect10(), {
       ...consumerOf(queue, "queue", "who = 'bob'"),
@@ -113,7 +113,7 @@ describe("a producer", () => {
     expect(delivery.remote_state).toBeUndefined();
   });
 
-  it.each(["queue", "topic"] as const)("without an address is told of an unknown %s", async (type) => {
+  it.each(["queue", "topic"] as const)("without an address gets a rejection for an unknown %s", async (type) => {
     const [connection, message] = [await connect10(), textMessage(queueName(), type, "lost")];
     const sender = await openSender(connection, ANONYMOUS_PRODUCER);
     expect(await rejection(sender, message)).toBe("amqp:not-found");
@@ -214,7 +214,7 @@ describe("absolute-expiry-time", () => {
     }
   });
 
-  it("makes a dead letter without a consumer, which does not expire again", async () => {
+  it("dead-letters a message without a consumer, and the dead letter does not expire again", async () => {
     const [dead, connection] = [await queueWith(), await connect10()];
     const { queue } = await (await openChannel()).assertQueue(queueName(), {
       deadLetterExchange: "",

@@ -41,7 +41,7 @@ afterAll(async () => {
   await releaseAll();
 });
 
-describe("where anybody may connect", () => {
+describe("without authentication", () => {
   it.each([
     ["by PLAIN", {}],
     ["by ANONYMOUS", { username: undefined, password: undefined }],
@@ -75,7 +75,7 @@ it("a client connects over TLS by its password", async ({ skip }) => {
   expect((await connectTo(port, tls)).is_open()).toBe(true);
 });
 
-it("a client is whom its certificate names, where one is required", async ({ skip }) => {
+it("a required certificate names the client's user", async ({ skip }) => {
   const reason = missingOpenssl();
   if (reason !== undefined) skip(reason);
   const authority = new Authority();
@@ -93,10 +93,10 @@ it("a client is whom its certificate names, where one is required", async ({ ski
   expect(await send(sender, { user_id: "guest", body: "1" })).toBe("rejected");
 });
 
-describe("where a token is the password", () => {
+describe("with a token as the password", () => {
   const bearer = async (org: string) => ({ username: "anybody", password: await token(key, { org }) });
 
-  it("a client comes to the queues of its organisation, and to no others", async () => {
+  it("a client reaches only the queues of its organisation", async () => {
     const old = await login(tenants.port, await bearer("acme").then(({ password }) => ({ password })));
     await (await old.createChannel()).assertQueue("orders");
     const acme = await connectTo(tenants.port, await bearer("acme"));
@@ -115,7 +115,7 @@ describe("where a token is the password", () => {
   });
 });
 
-it("whoever guesses by one protocol is slowed down in both", async () => {
+it("failed logins in one protocol slow down both", async () => {
   const issuer = { AMQP_JWT_JWKS: keys.url, AMQP_JWT_ISSUER: ISSUER, AMQP_JWT_AUDIENCE: AUDIENCE };
   const env = { AMQP_AUTH: "jwt", AMQP_LOGIN_DELAY: "1", AMQP_HANDSHAKE_TIMEOUT: "2", ...issuer };
   const gateway = await bootGateway({ env });
@@ -137,7 +137,7 @@ it("whoever guesses by one protocol is slowed down in both", async () => {
   await gateway.stop();
 });
 
-describe("where the users are those of NATS", () => {
+describe("with the users of NATS", () => {
   let port: number;
 
   beforeAll(async () => {
@@ -153,7 +153,7 @@ describe("where the users are those of NATS", () => {
   const as = ({ user, password }: { readonly user: string; readonly password: string }) =>
     connectTo(port, { username: user, password });
 
-  it("each may do what NATS permits it, browsing included, and learns what it may not", async () => {
+  it("each user has its NATS permissions, also for browsing, and a refusal names the missing one", async () => {
     const sender = await openSender(await as(app), "invoices");
     expect(await send(sender, { body: "1" })).toBe("accepted");
     const reading = await as(consumer);

@@ -95,7 +95,7 @@ describe("management", () => {
     expect((await request("GET", receiver.source.address)).status).toBe(404);
   });
 
-  it("serves AMQP 0-9-1 clients what it declared, and their queues to AMQP 1.0", async () => {
+  it("shares its queues with AMQP 0-9-1 clients in both directions", async () => {
     request = await openManagement(await connect10());
     const [channel, queue, other] = [await openChannel(), queueName(), queueName()];
     await request("PUT", `/queues/${queue}`, {});

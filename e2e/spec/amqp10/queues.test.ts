@@ -10,7 +10,7 @@ import { connect10, openReceiver, openSender, send } from "../../harness/rhea/se
 const digest = (octets: Buffer): string => createHash("sha256").update(octets).digest("hex");
 
 describe("a message", () => {
-  it("goes from AMQP 1.0 to AMQP 0-9-1 with its properties", async () => {
+  it("keeps its properties from AMQP 1.0 to AMQP 0-9-1", async () => {
     const [channel, queue] = [await openChannel(), queueName()];
     await channel.assertQueue(queue);
     const sender = await openSender(await connect10(), `/queues/${queue}`);
@@ -31,7 +31,7 @@ describe("a message", () => {
     });
   });
 
-  it("goes from AMQP 0-9-1 to AMQP 1.0 with its properties, and says where it was published", async () => {
+  it("keeps its properties from AMQP 0-9-1 to AMQP 1.0, and names its exchange and key", async () => {
     const [channel, queue, exchange] = [await openConfirmChannel(), queueName(), exchangeName()];
     await channel.assertExchange(exchange, "topic");
     await channel.assertQueue(queue);
@@ -58,7 +58,7 @@ describe("a message", () => {
     ["a text", "text"],
     ["octets", message.data_section(Buffer.from([0, 255]))],
     ["octets larger than a frame", message.data_section(Buffer.alloc(300_000, "x"))],
-  ])("with %s goes from AMQP 1.0 to AMQP 1.0 as it is", async (_, body) => {
+  ])("with %s is unchanged between AMQP 1.0 clients", async (_, body) => {
     const [channel, queue] = [await openChannel(), queueName()];
     await channel.assertQueue(queue);
     const connection = await connect10();
@@ -70,7 +70,7 @@ describe("a message", () => {
     expect(JSON.stringify(messages[0]?.body)).toBe(JSON.stringify(body));
   });
 
-  it("that is nothing but a body stays what it is", async () => {
+  it("with only a body gains no sections", async () => {
     const [channel, queue] = [await openChannel(), queueName()];
     await channel.assertQueue(queue);
     const connection = await connect10();
@@ -109,7 +109,7 @@ describe("a message", () => {
     expect(bodies.map(digest).sort()).toEqual(sent.map(digest).sort());
   });
 
-  it("larger than JetStream takes is refused before it is whole", async () => {
+  it("above the size limit is refused before it is complete", async () => {
     const [channel, queue] = [await openChannel(), queueName()];
     await channel.assertQueue(queue);
     const sender = await openSender(await connect10(), queue);
@@ -136,7 +136,7 @@ describe("an address", () => {
     expect(texts).toEqual(["1", "2"]);
   });
 
-  it("of each message decides where a link has none", async () => {
+  it("of each message applies if the link has none", async () => {
     const [channel, queue] = [await openChannel(), queueName()];
     await channel.assertQueue(queue);
     const sender = await openSender(await connect10(), { target: {} });
@@ -152,7 +152,7 @@ describe("an address", () => {
     ["/exchanges/missing/key", "amqp:not-found"],
     ["/unknown/form", "amqp:invalid-field"],
     ["/queues/not.one.word", "amqp:not-found"],
-  ])("%s is refused, and the connection goes on", async (address, condition) => {
+  ])("%s is refused, and the connection stays open", async (address, condition) => {
     const connection = await connect10();
     await expect(openSender(connection, address)).rejects.toMatchObject({ condition });
     await expect(openReceiver(connection, address)).rejects.toMatchObject({ condition });

@@ -18,7 +18,7 @@ async function filled(count: number): Promise<{ readonly queue: string; readonly
 const ALL = { autoaccept: false, credit_window: 100 };
 
 describe("an outcome", () => {
-  it("counts what has failed, and neither what was released nor what was merely modified", async () => {
+  it("counts failed deliveries, but not released or merely modified ones", async () => {
     const { queue } = await filled(1);
     const { deliveries, messages } = await openReceiver(await connect10(), { source: queue, ...ALL });
     const settle = [
@@ -35,7 +35,7 @@ describe("an outcome", () => {
     expect(messages.map((message) => message.first_acquirer)).toEqual([true, false, false, false]);
   });
 
-  it("of rejected, and of modified where it is undeliverable, takes the message out of the queue", async () => {
+  it("of rejected, or of modified with undeliverable-here, removes the message", async () => {
     const { queue, channel } = await filled(3);
     const { deliveries } = await openReceiver(await connect10(), { source: queue, ...ALL });
     await until(() => deliveries.length === 3);
@@ -46,7 +46,7 @@ describe("an outcome", () => {
     expect(deliveries).toHaveLength(3);
   });
 
-  it("of rejected makes a dead letter where the queue has an exchange for them, which is the same message", async () => {
+  it("of rejected dead-letters the same message if the queue has a dead-letter exchange", async () => {
     const [channel, queue, dead] = [await openConfirmChannel(), queueName(), queueName()];
     await channel.assertQueue(dead);
     await channel.assertQueue(queue, { deadLetterExchange: "", deadLetterRoutingKey: dead });
@@ -84,7 +84,7 @@ describe("an outcome", () => {
     expect(confirmed).toEqual(["accepted", "modified"]);
   });
 
-  it("that never came gives the messages back in their order, to whichever protocol", async () => {
+  it("that is missing requeues the messages in order, for either protocol", async () => {
     const { queue, channel } = await filled(20);
     const connection = await connect10();
     const { deliveries } = await openReceiver(connection, { source: queue, ...ALL });
@@ -98,7 +98,7 @@ describe("an outcome", () => {
     expect(got.every(({ fields }) => fields.redelivered)).toBe(true);
   });
 
-  it("is counted for whoever lost its connection", async () => {
+  it("counts as a failure if the client lost its connection", async () => {
     const { queue } = await filled(1);
     const connection = await connect10();
     const { deliveries } = await openReceiver(connection, { source: queue, ...ALL });
@@ -111,7 +111,7 @@ describe("an outcome", () => {
 });
 
 describe("credit", () => {
-  it("is never exceeded, and a link without any holds nobody up", async () => {
+  it("is never exceeded, and a link without credit blocks no other", async () => {
     const { queue } = await filled(10);
     const connection = await connect10();
     const idle = await openReceiver(connection, { source: queue, ...ALL, credit_window: 0 });
@@ -137,7 +137,7 @@ describe("credit", () => {
     for (const share of [old, ...links.map(({ texts }) => texts.length)]) expect(share).toBeGreaterThanOrEqual(90);
   });
 
-  it("that is drained where nothing is ready comes back within 50 ms, though others wait there too", async () => {
+  it("that is drained on an empty queue returns within 50 ms, although other consumers wait", async () => {
     const { queue, channel } = await filled(0);
     await channel.consume(queue, () => undefined);
     const { receiver } = await openReceiver(await connect10(), { source: queue, ...ALL, credit_window: 0 });
@@ -153,7 +153,7 @@ describe("credit", () => {
     expect(times.sort((a, b) => a - b)[4]).toBeLessThan(50);
   });
 
-  it("that is drained brings what is there, and is given back", async () => {
+  it("that is drained delivers the ready messages, and the rest is returned", async () => {
     const { queue, channel } = await filled(3);
     const { receiver, texts } = await openReceiver(await connect10(), { source: queue, ...ALL, credit_window: 0 });
     // First as much as there is, then more.
@@ -184,7 +184,7 @@ it("a queue that is deleted ends its links with the reason", async () => {
   expect(await closed).toMatchObject({ condition: "amqp:resource-deleted" });
 });
 
-it("what is sent settled arrives, and one that cannot ends the link", async () => {
+it("a presettled message is stored, and one that cannot be ends the link", async () => {
   const { queue } = await filled(0);
   const connection = await connect10();
   const sender = await openSender(connection, { target: queue, snd_settle_mode: 1 });

@@ -77,14 +77,14 @@ async function unsubscribe(connection: Connection, name: string, capabilities: r
   if (opened.receiver.error) throw opened.receiver.error;
 }
 
-it("every link gets what is published from its attach on, whatever the replica and the protocol", async () => {
+it("every link gets the messages published after its attach, through any gateway and protocol", async () => {
   const receivers = [await subscribe(await connect(0), "s"), await subscribe(await connect(1), "s")];
   await say("old");
   expect(await send(await openSender(await connect(1), "/exchanges/news/x"), { body: "new" })).toBe("accepted");
   for (const { texts } of receivers) await expect.poll(() => texts).toEqual(["old", "new"]);
 });
 
-it("what nobody has subscribed to is accepted from clients that call it a topic", async () => {
+it("a message without subscribers is accepted from clients that address a topic", async () => {
   const connection = await connect(0);
   const topic = await openSender(connection, { target: { address: "news", capabilities: ["topic"] } });
   expect(await send(topic, { body: "1" })).toBe("accepted");
@@ -123,7 +123,7 @@ describe("an address", () => {
     await channel.deleteExchange("x");
   });
 
-  it("that is a queue's too means the exchange to clients that say topic", async () => {
+  it("that a queue also has means the exchange to clients that address a topic", async () => {
     await channel.assertQueue("news");
     const { texts } = await subscribe(await connect(0), "s");
     await say("published");
@@ -138,7 +138,7 @@ describe("a subscription whose expiry-policy is", () => {
     ["session-end", ["shared"]],
     ["connection-close", []],
   ])(
-    "%s, with %o, keeps what comes while its link is detached, and ends in time",
+    "%s, with %o, keeps messages while its link is detached, and ends in time",
     async (expiry_policy, capabilities) => {
       const connection = await connect(1);
       const source = { address: "news", expiry_policy, capabilities };
@@ -162,7 +162,7 @@ describe("a subscription whose expiry-policy is", () => {
 });
 
 describe("a durable subscription", () => {
-  it("keeps what comes while its client is away, on whichever replica it returns, until it is closed", async () => {
+  it("keeps messages while its client is away, on any gateway, until it is closed", async () => {
     const first = await subscribe(await connect(0), "sub", DURABLE);
     const { source } = first.receiver as unknown as { readonly source: object };
     expect(source).toMatchObject({ expiry_policy: "never", capabilities: ["topic"], distribution_mode: "copy" });
@@ -178,7 +178,7 @@ describe("a durable subscription", () => {
     await close(third);
   });
 
-  it("goes to its container's latest link, and is another container's own", async () => {
+  it("moves to its container's latest link, and is separate for another container", async () => {
     const first = await subscribe(await connect(0), "sub", DURABLE);
     const stolen = new Promise((resolve) => first.receiver.once("receiver_close", resolve));
     const second = await subscribe(await connect(1), "sub", DURABLE);
@@ -191,7 +191,7 @@ describe("a durable subscription", () => {
     for (const each of [second, other]) await close(each);
   });
 
-  it("has one link after two replicas were asked in the same moment, and loses nothing", async () => {
+  it("has one link after simultaneous attaches on two gateways, and loses nothing", async () => {
     for (let round = 0; round < 5; round++) {
       const connections = [await connect(0), await connect(1)];
       // The one that the other has displaced may have been attached by then, or not.
@@ -206,7 +206,7 @@ describe("a durable subscription", () => {
     }
   });
 
-  it("that is global is one for all containers: locked while it is in use", async () => {
+  it("that is global is shared by all containers, and locked while in use", async () => {
     const wanted = { capabilities: ["global"], isDurable: true };
     const first = await subscribe(await connect(0), "sub", wanted);
     const second = subscribe(await connect(1, "other"), "sub", wanted);
@@ -234,7 +234,7 @@ describe("a shared subscription", () => {
     for (const each of receivers) await close(each);
   });
 
-  it("ends with its last link where it is not durable", async () => {
+  it("ends with its last link unless it is durable", async () => {
     const first = await subscribe(await connect(0), "sub", SHARED);
     const second = await subscribe(await connect(1), "sub|2", SHARED);
     await detach(first);
@@ -275,7 +275,7 @@ describe("a selector", () => {
     await expect.poll(() => texts).toEqual(["96", "97", "98", "99"]);
   });
 
-  it("of no-local leaves out what the client itself publishes", async () => {
+  it("of no-local leaves out the client's own messages", async () => {
     const connection = await connect(0);
     const filter = { "no-local": types.wrap_described([], 0x0000468c00000003) };
     const { texts } = await openReceiver(connection, { name: "s", source: { address: "news", filter } });
@@ -285,7 +285,7 @@ describe("a selector", () => {
     await expect.poll(() => texts).toEqual(["other", "0-9-1"]);
   });
 
-  it("that is another one makes the subscription anew, unless it is in use", async () => {
+  it("that changes recreates the subscription, unless it is in use", async () => {
     const first = await subscribe(await connect(0), "sub", { ...SHARED_DURABLE, selector: "number = 1" });
     const wanted = { ...SHARED_DURABLE, selector: "number = 2" };
     const second = subscribe(await connect(1), "sub|2", wanted);

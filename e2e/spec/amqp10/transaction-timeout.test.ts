@@ -32,7 +32,7 @@ beforeEach(async () => {
 
 const ready = async (queue: string): Promise<number> => (await channel.checkQueue(queue)).messageCount;
 
-it("gives back what the client has settled in it, and publishes nothing", async () => {
+it("requeues the messages that were settled in it, and publishes nothing", async () => {
   const client = await Transactor.connect(gateway.port);
   const [source, sender] = [await client.receiver("from", 1), await client.sender("to")];
   const txn = await client.declare();

@@ -52,7 +52,7 @@ describe("a transaction", () => {
     expect(await textsOf(from)).toEqual(["2"]);
   });
 
-  it("that is rolled back publishes nothing, and gives back what it had settled", async () => {
+  it("that is rolled back publishes nothing, and requeues the messages that it settled", async () => {
     const [source, sender] = [await client.receiver(from, 1), await client.sender(to)];
     const txn = await client.declare();
     const first = await client.take(source);
@@ -81,7 +81,7 @@ describe("a transaction", () => {
     expect(await ready(to)).toBe(0);
   });
 
-  it("is beside others, and beside what is in none", async () => {
+  it("is independent of other transactions, and of work outside them", async () => {
     const sender = await client.sender(to);
     const [first, second] = [await client.declare(), await client.declare()];
     await client.send(sender, "first", first);
@@ -92,7 +92,7 @@ describe("a transaction", () => {
     expect(await textsOf(to)).toEqual(["first"]);
   });
 
-  it("is refused where one of its messages is not its client's any more", async () => {
+  it("is refused if its client no longer holds one of its messages", async () => {
     const [source, sender] = [await client.receiver(from, 1), await client.sender(to)];
     const txn = await client.declare();
     client.accept(await client.take(source), txn);
@@ -109,7 +109,7 @@ describe("a transaction", () => {
     expect(await client.send(await client.sender(to), "a", Buffer.from("none"))).toMatchObject(unknown);
   });
 
-  it("that is not declared gives back what is settled in it", async () => {
+  it("that is not declared requeues the messages that are settled in it", async () => {
     const source = await client.receiver(from, 3);
     client.accept(await client.take(source), Buffer.from("none"));
     expect(await client.ended(source)).toMatchObject({ condition: "amqp:transaction:unknown-id" });

@@ -83,7 +83,7 @@ describe("routing", () => {
 });
 
 describe("a binding", () => {
-  it("is made once, however often, and undone at once", async () => {
+  it("exists once however often it is bound, and ends with one unbind", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     const queue = await newQueue(channel);
@@ -132,7 +132,7 @@ describe("refusals", () => {
     expect(refusal).toEqual(channelRefusal(404, noExchange(exchange), "queue.bind"));
   });
 
-  it("unbind: what is not bound, or not there at all, counts as unbound", async () => {
+  it("unbind succeeds for a missing binding, queue or exchange", async () => {
     const channel = await openChannel();
     const [queue, exchange] = [await newQueue(channel), await newExchange(channel, "direct")];
     await channel.unbindQueue(queue, exchange, "never");
@@ -140,7 +140,7 @@ describe("refusals", () => {
     await channel.unbindQueue(queue, exchangeName(), "k");
   });
 
-  it.each(["#.a", "a.#.b", "#.#"])("topic key %s where # stands before the end", async (key) => {
+  it.each(["#.a", "a.#.b", "#.#"])("the topic key %s, with # before its end", async (key) => {
     const channel = await openChannel();
     const [queue, exchange] = [await newQueue(channel), await newExchange(channel, "topic")];
     const bind = () => channel.bindQueue(queue, exchange, key);

@@ -43,7 +43,7 @@ describe("exchange.declare", () => {
     );
   });
 
-  it("names the type first where several things differ", async () => {
+  it("names the type first if several things differ", async () => {
     const channel = await openChannel();
     const exchange = await newExchange(channel, "direct");
     const flags = { durable: false, autoDelete: true, internal: true };
@@ -60,12 +60,12 @@ describe("exchange.declare", () => {
     else expect(refusal.text).toBe(words);
   });
 
-  it("answers a passive declare where the exchange exists, whatever its flags", async () => {
+  it("answers a passive declare of an existing exchange, whatever its flags", async () => {
     const channel = await openChannel();
     await channel.checkExchange(await newExchange(channel, "topic"));
   });
 
-  it("refuses a passive declare of what does not exist with 404", async () => {
+  it("refuses a passive declare of a missing exchange with 404", async () => {
     const channel = await openChannel();
     const exchange = exchangeName();
     expect(await refusalOf(channel, () => channel.checkExchange(exchange))).toEqual(
@@ -91,7 +91,7 @@ describe("a predeclared exchange", () => {
     ["amq.direct", "direct", ""],
     ["amq.fanout", "fanout", ""],
     ["amq.topic", "topic", ".#"],
-  ] as const)("%s is there, can be declared again, bound and published to", async (exchange, kind, rest) => {
+  ] as const)("%s exists, and can be declared again, bound and published to", async (exchange, kind, rest) => {
     const channel = await openConfirmChannel();
     await channel.checkExchange(exchange);
     await channel.assertExchange(exchange, kind);
@@ -131,7 +131,7 @@ describe("a predeclared exchange", () => {
 });
 
 describe("an alternate exchange", () => {
-  it("gets what no queue takes, with the exchange and key of its publisher", async () => {
+  it("gets unroutable messages, with their original exchange and key", async () => {
     const channel = await openConfirmChannel();
     const alternate = await newExchange(channel, "fanout");
     const exchange = exchangeName();
@@ -167,13 +167,13 @@ describe("an alternate exchange", () => {
 });
 
 describe("exchange.delete", () => {
-  it("takes what does not exist for deleted", async () => {
+  it("succeeds for a missing exchange", async () => {
     const channel = await openChannel();
     await channel.deleteExchange(exchangeName());
     await channel.deleteExchange(exchangeName(), { ifUnused: true });
   });
 
-  it("refuses if-unused with 406 while a binding stands, and deletes once none does", async () => {
+  it("refuses if-unused with 406 while a binding exists, and deletes it afterwards", async () => {
     const channel = await openChannel();
     const exchange = await newExchange(channel, "direct");
     const queue = await newQueue(channel);
@@ -187,7 +187,7 @@ describe("exchange.delete", () => {
     expect((await refusalOf(again, () => again.checkExchange(exchange))).code).toBe(404);
   });
 
-  it("drops its bindings for good and keeps what they had queued", async () => {
+  it("removes its bindings for good, and keeps the queued messages", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     const queue = await newQueue(channel);
@@ -211,7 +211,7 @@ describe("exchange.delete", () => {
 });
 
 describe("an auto-delete exchange", () => {
-  it("stays until it had a binding, and goes with its last one", async () => {
+  it("is deleted with its last binding, and not before its first", async () => {
     const channel = await openChannel();
     const exchange = exchangeName();
     await channel.assertExchange(exchange, "direct", { autoDelete: true });

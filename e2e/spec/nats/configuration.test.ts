@@ -156,7 +156,7 @@ describe("the bucket", () => {
     expect((await natsClient.keys("x.")).filter((key) => key === "x." || key === "x._")).toEqual([]);
   });
 
-  it("forgets what is deleted", async () => {
+  it("removes the records of deleted entities", async () => {
     const channel = await openChannel();
     const [exchange, queue] = [exchangeName(), queueName()];
     await channel.assertExchange(exchange, "fanout");
@@ -168,7 +168,7 @@ describe("the bucket", () => {
     expect(await natsClient.keys(queue)).toEqual([]);
   });
 
-  it("shows that somebody serves: a presence lease", async () => {
+  it("has a presence lease while a gateway serves", async () => {
     // Where the gateway was held up it has a new one, and its former one expires.
     const leases = async () => (await natsClient.keys("r.")).filter((key) => key.startsWith("r."));
     await expect.poll(leases).toHaveLength(1);

@@ -52,7 +52,7 @@ const bindings = fc.array(
 );
 
 describe("JetStream and the translator agree", () => {
-  it("takes the antichain of any bindings as filters, and delivers what matches says, once", async () => {
+  it("accepts the antichain of any bindings as filters, and delivers each matching message once", async () => {
     for (const [round, drawn] of fc.sample(bindings, { numRuns: 60, seed: 1326 }).entries()) {
       const given = drawn.flatMap(([kind, exchange, key]) => {
         const filters = toFilters(kind, exchange, key);
@@ -84,7 +84,7 @@ describe("JetStream and the translator agree", () => {
     expect(verdicts.refused).toBeGreaterThan(20);
   });
 
-  it("stores a key of 255 octets behind an exchange of 128", async () => {
+  it("stores a key of 255 bytes with an exchange name of 128", async () => {
     for (const key of ["k".repeat(255), `${"k.".repeat(127)}k`, "é".repeat(127)]) {
       const subject = toSubject("x".repeat(128), key);
       if (isFault(subject)) throw new Error(subject.text);

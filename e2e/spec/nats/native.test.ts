@@ -65,7 +65,7 @@ describe("a native reader", () => {
     }
   });
 
-  it("reads the text or the octets of AMQP 1.0, and the whole message with what the header Amqp10-Head has", async () => {
+  it("reads the text or binary body of an AMQP 1.0 message, and the whole message with the header Amqp10-Head", async () => {
     const queue = await newQueue(await openConfirmChannel());
     const read = await listen(`amqp._.${queue}`);
     const sender = await openSender(await connect10(), `/queues/${queue}`);
@@ -141,7 +141,7 @@ describe("a native reader", () => {
     await drain(channel, queue);
   });
 
-  it("reads what no queue takes, but for a mandatory message that came back", async () => {
+  it("reads unroutable messages, except for returned mandatory ones", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     const read = await listen(`amqp.${exchange}.>`);

@@ -322,7 +322,7 @@ describe("management", () => {
 describe("definitions without the profile", () => {
   beforeAll(() => boot("hip"));
 
-  it("carry RabbitMQ's hashes, and are refused whole where a right would be widened", async () => {
+  it("carry RabbitMQ's hashes, and are refused as a whole if a right would be widened", async () => {
     const users = [{ name: "moved", password_hash: "kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR", tags: "" }];
     const permission = { user: "moved", vhost: "shop", ...ALL };
     const file = { users, permissions: [permission] };

@@ -86,7 +86,7 @@ it("stay the same after a restart, but for a name that is new", async () => {
   expect(certificate.verify(new X509Certificate(before.ca).publicKey)).toBe(true);
 });
 
-it("are not made beside a certificate that is named, nor where nobody asks", async () => {
+it("are not created beside a configured certificate, or without the setting", async () => {
   const env = { AMQP_TLS_DEVELOPMENT: "1", AMQP_TLS_CERT: "x", AMQP_TLS_KEY: "y" };
   expect(await refusalToBoot({ env })).toContain("set one of the two");
   const { dataDir: other } = await bootGateway();

@@ -78,12 +78,12 @@ describe("a port that is shared", () => {
     expect(await answerTo(port, `${GET}${upgrade}${key}`)).not.toContain("101 Switching");
   });
 
-  it("is not shared where nothing asks for it", async () => {
+  it("is not shared unless a setting asks for it", async () => {
     const { port } = await bootGateway();
     expect(await answerTo(port, GET)).toBe("AMQP\0\0\x09\x01");
   });
 
-  it("logs what to set where a client begins TLS and the port has none", async () => {
+  it("logs the missing setting if a client begins TLS on a port without it", async () => {
     const gateway = await bootGateway();
     await answerTo(gateway.port, "\x16\x03\x01\x02\0");
     const reasons = (): unknown[] => gateway.lines.map(({ reason }) => reason);
@@ -95,7 +95,7 @@ describe("the second port of Service Bus", () => {
   const line = ({ lines }: BootedGateway): string =>
     lines.find(({ msg }) => /Azure Service Bus (on port|is served)/.test(msg))?.msg ?? "";
 
-  it("is the emulator's where that is free, and does not keep a gateway from starting where it is taken", async () => {
+  it("is the emulator's if that is free, and does not prevent the start if it is taken", async () => {
     const env = { AMQP_SERVICEBUS_CONFIG: entityFile([]) };
     const [one, other] = [await bootGateway({ env }), await bootGateway({ env })];
     const taken = /^port 5300 on .* is taken: Azure Service Bus is served on the other ports alone$/;
@@ -107,7 +107,7 @@ describe("the second port of Service Bus", () => {
     expect(line(await bootGateway({ env: { ...env, AMQP_SERVICEBUS_ADMIN_PORT: "none" } }))).toBe("");
   });
 
-  it("that is asked for has to be free", async () => {
+  it("must be free if it is configured", async () => {
     const taken = createServer().listen(0, "127.0.0.1");
     await new Promise((resolve) => taken.once("listening", resolve));
     const { port } = taken.address() as AddressInfo;

@@ -91,7 +91,7 @@ describe("a page", () => {
     expect(await outcome({ origin, headers: host === undefined ? {} : { host } })).toBe(ends);
   });
 
-  it("is no matter where a client names the server itself, as Python's does", async () => {
+  it("is ignored if a client names the server itself, as Python's does", async () => {
     expect(await outcome({ origin: `http://127.0.0.1:${gateway.port}` })).toBe(1005);
   });
 });

@@ -48,7 +48,7 @@ describe("a single active consumer", () => {
     expect(received).toEqual(["a 1", "a 2", "a 3", "b 4", "b 5", "c 6"]);
   });
 
-  it("cannot be exclusive, which would keep out those that are to follow it", async () => {
+  it("cannot be exclusive, which would exclude its successors", async () => {
     const channel = await openChannel();
     const queue = queueName();
     await channel.assertQueue(queue, options);
@@ -59,7 +59,7 @@ describe("a single active consumer", () => {
 });
 
 describe("consumer priorities", () => {
-  it("are numbers", async () => {
+  it("must be numbers", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
     const consume = () => channel.consume(queue, () => {}, { arguments: { "x-priority": "10" } });

@@ -59,7 +59,7 @@ describe("a time to live", () => {
     expect(await drain(channel, queue)).toEqual(["long"]);
   });
 
-  it("ends those that wait for a busy consumer when they are due", async () => {
+  it("removes waiting messages on time while the consumer is busy", async () => {
     const channel = await openConfirmChannel();
     const dead = await newQueue(channel);
     const letters = { deadLetterExchange: "", deadLetterRoutingKey: dead };
@@ -75,7 +75,7 @@ describe("a time to live", () => {
     expect((await next(channel, dead)).content.toString()).toBe("later");
   });
 
-  it("ends one that comes while a client holds all others", async () => {
+  it("removes a new message while a client holds all others", async () => {
     const channel = await openConfirmChannel();
     const dead = await newQueue(channel);
     const queue = await declare(channel, { messageTtl: 300, deadLetterExchange: "", deadLetterRoutingKey: dead });
@@ -86,7 +86,7 @@ describe("a time to live", () => {
     expect((await next(channel, dead)).content.toString()).toBe("late");
   });
 
-  it("drops messages where there is no dead-letter exchange", async () => {
+  it("drops messages without a dead-letter exchange", async () => {
     const channel = await openConfirmChannel();
     const queue = await declare(channel, { messageTtl: 100 });
     await send(channel, queue, "1", "2");
@@ -114,7 +114,7 @@ describe("a time to live", () => {
 });
 
 describe("a dead letter", () => {
-  it("says where it was, why it left, and when, in RabbitMQ's form", async () => {
+  it("records its queue, reason and time in RabbitMQ's form", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "direct");
     const dead = await newQueue(channel);
@@ -160,7 +160,7 @@ describe("a dead letter", () => {
     expect(headersOf(letter)).toMatchObject({ "x-first-death-queue": first, "x-last-death-queue": second });
   });
 
-  it("says where it first came from, however often it was retried", async () => {
+  it("records its first death, however often it was retried", async () => {
     const channel = await openConfirmChannel();
     const exchange = await newExchange(channel, "topic");
     const [work, retry] = [queueName(), queueName()];
@@ -177,7 +177,7 @@ describe("a dead letter", () => {
     ]);
   });
 
-  it("goes on saying how it was published when it has been round", async () => {
+  it("keeps its original exchange and key after a round trip", async () => {
     const channel = await openConfirmChannel();
     const [work, wait] = [queueName(), queueName()];
     await channel.assertQueue(work, { deadLetterExchange: "", deadLetterRoutingKey: wait });
@@ -210,7 +210,7 @@ describe("a dead letter", () => {
     expect(await channel.checkQueue(queue)).toMatchObject({ messageCount: 0 });
   });
 
-  it("is dropped where its exchange does not exist, and follows its alternate exchange", async () => {
+  it("is dropped if its exchange is missing, and follows an alternate exchange", async () => {
     const channel = await openConfirmChannel();
     const [left, exchange] = [await newQueue(channel), exchangeName()];
     const queue = await declare(channel, { deadLetterExchange: exchange });

@@ -64,7 +64,7 @@ describe("queue.declare", () => {
   it.each([
     [{}, "received the value '70000' of type 'signedint' but current is none"],
     [{ "x-message-ttl": 80_000 }, "received '70000' but current is '80000'"],
-  ])("names the argument that differs, where %o was declared", async (declared, rest) => {
+  ])("names the argument that differs from %o", async (declared, rest) => {
     const channel = await openChannel();
     const queue = queueName();
     await channel.assertQueue(queue, { arguments: { "x-expires": 90_000, ...declared } });
@@ -74,14 +74,14 @@ describe("queue.declare", () => {
     expect(refusal).toEqual(channelRefusal(406, `PRECONDITION_FAILED - ${text}`, "queue.declare"));
   });
 
-  it("names durable first where several things differ", async () => {
+  it("names durable first if several things differ", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
     const refusal = await refusalOf(channel, () => channel.assertQueue(queue, { durable: false, autoDelete: true }));
     expect(refusal.text).toContain("inequivalent arg 'durable'");
   });
 
-  it("takes x-queue-type=classic for what a queue is anyway", async () => {
+  it("treats x-queue-type=classic as the default", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
     await channel.assertQueue(queue, { arguments: { "x-queue-type": "classic" } });
@@ -111,7 +111,7 @@ describe("queue.declare", () => {
     ["x-max-length", 10],
     ["x-max-length-bytes", 1_000],
     ["x-max-priority", 5],
-  ])("refuses %s where it is not built, and names it", async (argument, value) => {
+  ])("refuses %s by name unless it is served", async (argument, value) => {
     const channel = await openChannel();
     const queue = queueName();
     const declare = () => channel.assertQueue(queue, { arguments: { [argument]: value } });
@@ -144,7 +144,7 @@ describe("queue.declare", () => {
     ).toEqual({ queue, messageCount: 2, consumerCount: 0 });
   });
 
-  it("refuses a passive declare of what does not exist with 404", async () => {
+  it("refuses a passive declare of a missing queue with 404", async () => {
     const channel = await openChannel();
     const queue = queueName();
     expect(await refusalOf(channel, () => channel.checkQueue(queue))).toEqual(
@@ -154,7 +154,7 @@ describe("queue.declare", () => {
 });
 
 describe("counts", () => {
-  it("declare-ok counts ready messages and consumers, not what is unacknowledged", async () => {
+  it("declare-ok counts ready messages and consumers, but no unacknowledged messages", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b", "c");
@@ -166,7 +166,7 @@ describe("counts", () => {
     expect(await channel.assertQueue(queue)).toEqual({ queue, messageCount: 1, consumerCount: 1 });
   });
 
-  it("get-ok counts what is left", async () => {
+  it("get-ok counts the remaining messages", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b", "c");
@@ -175,7 +175,7 @@ describe("counts", () => {
     expect((await get(channel, queue)).fields).toMatchObject({ messageCount: 0 });
   });
 
-  it("counts what was requeued", async () => {
+  it("counts requeued messages", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a", "b");
@@ -185,7 +185,7 @@ describe("counts", () => {
 });
 
 describe("queue.delete", () => {
-  it("counts 0 where nothing is to be deleted", async () => {
+  it("counts 0 for a missing queue", async () => {
     const channel = await openChannel();
     expect(await channel.deleteQueue(queueName())).toEqual({ messageCount: 0 });
     expect(await channel.deleteQueue(queueName(), { ifEmpty: true, ifUnused: true })).toEqual({ messageCount: 0 });
@@ -236,7 +236,7 @@ describe("queue.delete", () => {
     );
   });
 
-  it("deletes with if-empty and if-unused where both hold", async () => {
+  it("deletes with if-empty and if-unused if both hold", async () => {
     const channel = await openChannel();
     const queue = await newQueue(channel);
     await channel.deleteQueue(queue, { ifEmpty: true, ifUnused: true });
@@ -254,7 +254,7 @@ describe("queue.delete", () => {
 });
 
 describe("queue.purge", () => {
-  it("drops and counts what is ready, and spares what is unacknowledged", async () => {
+  it("removes and counts ready messages, and spares unacknowledged ones", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "held", "b", "c");
@@ -265,7 +265,7 @@ describe("queue.purge", () => {
     expect(await drain(channel, queue)).toEqual(["held"]);
   });
 
-  it("purges what was requeued", async () => {
+  it("purges requeued messages", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
     await send(channel, queue, "a");
@@ -275,7 +275,7 @@ describe("queue.purge", () => {
     expect(await drain(channel, queue)).toEqual(["new"]);
   });
 
-  it("refuses what does not exist with 404", async () => {
+  it("refuses a missing queue with 404", async () => {
     const channel = await openChannel();
     const queue = queueName();
     expect(await refusalOf(channel, () => channel.purgeQueue(queue))).toEqual(

@@ -32,7 +32,7 @@ const NAMES = [
 ].map((name) => (name.length > 200 ? name : `${name} ${process.pid} ${Date.now()}`.trim()));
 
 describe("a name", () => {
-  it.each(NAMES)("%s is a queue's and an exchange's, wherever it is used", async (name) => {
+  it.each(NAMES)("%s names a queue and an exchange in every operation", async (name) => {
     const channel = await openConfirmChannel();
     expect((await channel.assertQueue(name, { exclusive: true })).queue).toBe(name);
     await channel.assertExchange(name, "topic", { durable: false, autoDelete: true });
@@ -48,7 +48,7 @@ describe("a name", () => {
     expect((await refusalOf(channel, () => channel.checkExchange(name))).code).toBe(404);
   });
 
-  it("is told apart from what looks like it", async () => {
+  it("is distinct from similar ones", async () => {
     const channel = await openConfirmChannel();
     const alike = ["a.b", "a=2Eb", "a=b", "a-b", "a#2Eb"].map((name) => `alike-${process.pid}-${name}`);
     for (const queue of alike) await channel.assertQueue(queue, { exclusive: true });
@@ -107,7 +107,7 @@ describe("a routing key", () => {
     ["a*", ["a*"]],
     ["*.*", [".", "a.", ".a", "a.*", "a.#"]],
     ["#", KEYS],
-  ])("is taken by the topic binding %s where RabbitMQ's is", async (bound, taken) => {
+  ])("matches the topic binding %s as in RabbitMQ", async (bound, taken) => {
     const channel = await openConfirmChannel();
     const [exchange, queue] = [exchangeName(), queueName()];
     await channel.assertExchange(exchange, "topic");

@@ -73,7 +73,7 @@ describe("an exclusive queue", () => {
     expect((await get(second, queue)).content.toString()).toBe("hello");
   });
 
-  it("takes what other connections publish", async () => {
+  it("accepts messages from other connections", async () => {
     const owner = await openChannel();
     const queue = queueName();
     await owner.assertQueue(queue, { exclusive: true });
@@ -96,7 +96,7 @@ describe("an exclusive queue", () => {
     expect(await refusalOf(owner, declare)).toEqual(locked(queue, "queue.declare"));
   });
 
-  it("outlives its channel and goes with its connection", async () => {
+  it("outlives its channel, and is deleted with its connection", async () => {
     const connection = await connect();
     const channel = await openChannel(connection);
     const queue = queueName();
@@ -118,7 +118,7 @@ describe("an exclusive queue", () => {
 });
 
 describe("an auto-delete queue", () => {
-  it("stays while no consumer ever came", async () => {
+  it("stays until it has had a consumer", async () => {
     const connection = await connect();
     const queue = queueName();
     await (await openChannel(connection)).assertQueue(queue, { autoDelete: true });
@@ -126,7 +126,7 @@ describe("an auto-delete queue", () => {
     expect(await exists(queue)).toBe(true);
   });
 
-  it("goes when its last consumer is cancelled, not before", async () => {
+  it("is deleted when its last consumer is cancelled, and not before", async () => {
     const channel = await openChannel();
     const queue = queueName();
     await channel.assertQueue(queue, { autoDelete: true });
@@ -137,7 +137,7 @@ describe("an auto-delete queue", () => {
     await until(async () => !(await exists(queue)));
   });
 
-  it.each(["channel", "connection"])("goes when its last consumer's %s closes", async (what) => {
+  it.each(["channel", "connection"])("is deleted when its last consumer's %s closes", async (what) => {
     const connection = await connect();
     const channel = await openChannel(connection);
     const queue = queueName();

@@ -94,7 +94,7 @@ describe("published keys", () => {
 });
 
 // What ends is answered, though it cannot have been; whatever else is asked of such a name hears why it cannot be.
-describe("a name that cannot be, where something is asked of it", () => {
+describe("an invalid name in other operations", () => {
   const NOBODY = `test-${unique}-no.body`;
   const EXCHANGES = ["amq.fanout", NOBODY, `${NOBODY}.*`, "a b", "x".repeat(200)];
 

@@ -27,7 +27,7 @@ describe.each(Object.entries(CASES) as [RefusalName, readonly Case[]][])("%s", (
 });
 
 describe("the table of refusals", () => {
-  it.each(rows)("has a case for %s, or says where it is tried", (name) => {
+  it.each(rows)("has a case for %s, or names the file that tests it", (name) => {
     expect([CASES[name], ELSEWHERE[name]].filter((each) => each !== undefined)).toHaveLength(1);
   });
 

@@ -134,7 +134,7 @@ describe("queues", () => {
     expect((await latest.getQueueRuntimeProperties("partitioned")).activeMessageCount).toBe(1);
   });
 
-  it("come page by page", async () => {
+  it("are listed in pages", async () => {
     await latest.createTopic("paged");
     for (const each of ["a", "b", "c", "d", "e"]) await latest.createSubscription("paged", each);
     const pages = latest.listSubscriptions("paged").byPage({ maxPageSize: 2 });
@@ -159,7 +159,7 @@ describe("queues", () => {
 });
 
 describe("topics, subscriptions and rules", () => {
-  it("are what their clients made of them", async () => {
+  it("have the properties that their clients set", async () => {
     for (const [version, client] of clients) {
       const topic = `events-${version}`;
       expect(await client.createTopic(topic, { userMetadata: "x" })).toMatchObject({ name: topic, userMetadata: "x" });
@@ -197,7 +197,7 @@ describe("topics, subscriptions and rules", () => {
     }
   });
 
-  it("made by twenty programs at once are there once", async () => {
+  it("exist once after twenty programs created them together", async () => {
     const outcomes = await Promise.all(
       Array.from({ length: 20 }, async () => {
         const client = new ServiceBusAdministrationClient(connectionString(port));
@@ -222,7 +222,7 @@ describe("topics, subscriptions and rules", () => {
 });
 
 describe("errors", () => {
-  it("say that the rules of a subscription are too large", async () => {
+  it("report that the rules of a subscription are too large", async () => {
     await latest.createTopic("ruled");
     await latest.createSubscription("ruled", "s");
     const rules = connect(connectionString(port)).createRuleManager("ruled", "s");
@@ -235,7 +235,7 @@ describe("errors", () => {
     });
   });
 
-  it("have the codes by which frameworks go on", async () => {
+  it("have the codes that frameworks depend on", async () => {
     for (const [, client] of clients) {
       const missing = { code: "MessageEntityNotFoundError" };
       await expect(client.getQueue("none")).rejects.toMatchObject(missing);
@@ -259,7 +259,7 @@ describe("errors", () => {
     await expect(client.getQueue("from-file")).rejects.toMatchObject({ code: "UnauthorizedRequestError" });
   });
 
-  it("whoever sends no XML, or a document type, is told so", async () => {
+  it("a body that is not XML, or has a document type, is refused with its reason", async () => {
     await expect(latest.getNamespaceProperties()).resolves.toMatchObject({
       name: "sbemulatorns",
       messagingSku: "Standard",

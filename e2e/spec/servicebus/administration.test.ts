@@ -44,7 +44,7 @@ async function received(
 }
 
 describe("an entity", () => {
-  it("is served by each replica as soon as it is made, and listed as it was sent", async () => {
+  it("is served by every gateway as soon as it is created, and listed unchanged", async () => {
     const properties = { LockDuration: "PT30S", UserMetadata: "of billing", EnableBatchedOperations: "false" };
     const made = await administration.create("queue", "Billing/Orders", properties);
     expect(made.properties).toMatchObject({ ...properties, MaxDeliveryCount: "10", Status: "Active" });
@@ -65,7 +65,7 @@ describe("an entity", () => {
     expect(await other.administration.get("BILLING/orders")).toEqual(made);
   });
 
-  it("is made once by twenty programs that start together", async () => {
+  it("is created once by twenty programs that start together", async () => {
     const administrations = Array.from({ length: 20 }, (_, index) => (index % 2 === 0 ? one : other).administration);
     const topology = async (each: ServiceBusAdministration): Promise<readonly string[]> => [
       await failure(each.create("topic", "shared", {})),
@@ -82,7 +82,7 @@ describe("an entity", () => {
     expect(await ruleNames(rules)).toEqual(["$Default", "[r]"]);
   });
 
-  it("that is deleted ends its links, and is empty when it is made again", async () => {
+  it("that is deleted ends its links, and is empty when it is created again", async () => {
     await administration.create("queue", "deleted", { RequiresDuplicateDetection: "true" });
     const client = connect(other.connection);
     const sender = client.createSender("deleted");
@@ -107,7 +107,7 @@ describe("an entity", () => {
     expect(await administration.counts("deleted")).toMatchObject({ active: 0, deadLetter: 0, scheduled: 0, size: 0 });
   });
 
-  it("tells what is wrong with a description", async () => {
+  it("names the fault of an invalid description", async () => {
     const create = (path: string, properties = {}, kind: "queue" | "subscription" = "queue"): Promise<string> =>
       failure(administration.create(kind, path, properties));
     expect(await create("q?")).toMatch(/^invalid: "q\?" is not a valid entity name/);
@@ -172,7 +172,7 @@ describe("a change", () => {
     expect((await receiver.receiveMessages(1)).map(({ body }) => body)).toEqual(["y"]);
   });
 
-  it("of where messages go takes those along that are there, and those that are scheduled", async () => {
+  it("of the forwarding target applies to stored and scheduled messages", async () => {
     for (const name of ["from", "to"]) await administration.create("queue", name, {});
     const sender = connect(other.connection).createSender("from");
     await sender.sendMessages([{ body: 1 }, { body: 2 }]);

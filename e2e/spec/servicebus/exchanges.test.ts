@@ -62,7 +62,7 @@ it("goes through the rules of the topic, with the routing key as its label", asy
   expect(await administration.counts("orders/Subscriptions/large")).toMatchObject({ active: 0 });
 });
 
-it("comes once, also where the replica that brings it ends, and in order where none does", async () => {
+it("arrives once, even if its gateway ends, and otherwise in order", async () => {
   const channel = await open(other);
   await channel.assertExchange("events", "fanout");
   const { administration } = other;
@@ -89,10 +89,10 @@ it("comes once, also where the replica that brings it ends, and in order where n
   expect((await bodies()).toSorted((first, second) => first - second)).toEqual([...numbers, ...more]);
 });
 
-describe("what was confirmed", () => {
+describe("a confirmed message", () => {
   const action = { name: "r", filter: "1=1", action: "SET sys.TimeToLive = ttl", createdAt: 0 };
 
-  it("comes to each subscription, or is dead-lettered there", async () => {
+  it("reaches each subscription, or is dead-lettered there", async () => {
     const { administration } = one;
     await administration.create("topic", "kept", {});
     await administration.create("subscription", "kept/Subscriptions/all", {});
@@ -121,7 +121,7 @@ describe("what was confirmed", () => {
     expect(await administration.counts("kept/Subscriptions/dropped")).toMatchObject({ active: 2, deadLetter: 0 });
   });
 
-  it("comes also where it is as large as an exchange takes", async () => {
+  it("arrives at the largest size that an exchange accepts", async () => {
     const [exchange, key] = ["x".repeat(128), "k".repeat(250)];
     await one.administration.create("topic", exchange, {});
     await one.administration.create("subscription", `${exchange}/Subscriptions/all`, {});
@@ -132,7 +132,7 @@ describe("what was confirmed", () => {
     expect((await received(one, exchange, "all", 1))[0]).toMatchObject({ subject: key });
   });
 
-  it("comes also where the subscriptions get more copies than can be stored at once", async () => {
+  it("arrives even if its copies exceed one batch", async () => {
     const Action = { SqlExpression: "SET mark = 1" };
     const Rules = Array.from({ length: 1_000 }, (_, index) => ({
       Name: `r${index}`,
@@ -150,7 +150,7 @@ describe("what was confirmed", () => {
   });
 });
 
-it("is told in the log where the exchange is a direct one", async () => {
+it("is reported in the log if the exchange is a direct one", async () => {
   const channel = await open(one);
   await channel.assertExchange("commands", "direct");
   await one.administration.create("topic", "commands", {});

@@ -31,7 +31,7 @@ const subscriptions = [
 ];
 const topics = [{ Name: "events", Subscriptions: subscriptions }];
 
-it("is what the gateway reads again", async () => {
+it("can be read by a gateway again", async () => {
   const { port } = await startNamespace(queues, {}, topics);
   const file = join(temporaryFolder("amqp-export"), "Config.json");
   const exported = start(["servicebus", "export", file], { SERVICEBUS_CONNECTION: connectionString(port) });
@@ -44,7 +44,7 @@ it("is what the gateway reads again", async () => {
   expect((await again.end).out).toBe(readFileSync(file, "utf8"));
 });
 
-it("says what is wrong with the connection string or the key", async () => {
+it("names the fault of the connection string or the key", async () => {
   const { port } = await startNamespace([]);
   const run = (connection: string) => start(["servicebus", "export"], { SERVICEBUS_CONNECTION: connection }).end;
   expect(await run("Endpoint=sb://x")).toMatchObject({

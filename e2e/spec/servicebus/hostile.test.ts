@@ -58,7 +58,7 @@ describe("a message is rejected", () => {
   });
 });
 
-it("a message that is too large is refused at once, and seen by operators; its sender goes on", async () => {
+it("an oversized message is refused at once and reported to operators, and its sender continues", async () => {
   const sender = connect(connectionString(gateway.port)).createSender("plain");
   const large = { body: Buffer.alloc(9_000_000) };
   await expect(sender.sendMessages(large)).rejects.toMatchObject({
@@ -106,7 +106,7 @@ describe("$management", () => {
   const statusOf = ({ delivery }: Taken): Record<string, unknown> =>
     Object.fromEntries(new Message(delivery.message).applicationProperties ?? []);
 
-  it("answers whatever numbers it is asked with", async () => {
+  it("answers requests with any numbers", async () => {
     const client = await open();
     const answers = await client.receiver("asked/$management", 100);
     const numbers = [-5, 0, 1.5, Number.NaN, 1e300];

@@ -50,7 +50,7 @@ await attempt(() => client.createReceiver("orders").receiveMessages(1));
 await client.close();
 `;
 
-it("an identity may do what it has the rights for, and others nothing", async ({ skip }) => {
+it("an identity has only its own rights, and unknown ones have none", async ({ skip }) => {
   const reason = missingOpenssl();
   if (reason !== undefined) skip(reason);
   const authority = new Authority();
@@ -100,7 +100,7 @@ it("a link ends with the token that opened it", async () => {
   client.destroy();
 });
 
-it("a gateway does not start with tokens for nobody, nor with identities without tokens", async () => {
+it("a gateway does not start with tokens but no identities, or with identities but no tokens", async () => {
   const entities = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "orders" }]) };
   const fail = async (given: Readonly<Record<string, string | undefined>>): Promise<string> => {
     const own = Object.fromEntries(Object.entries({ ...entities, ...given }).filter(([, text]) => text !== undefined));

@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 
 describe("a key", () => {
-  it("lets its clients do what it has the rights for", async () => {
+  it("gives its clients exactly its rights", async () => {
     const sending = connect(connectionString(port, KEYS.sender.key, "sender"));
     await sending.createSender("orders").sendMessages({ body: "x" });
     const refused = sending.createReceiver("orders").receiveMessages(1, { maxWaitTimeInMs: 1_000 });
@@ -35,7 +35,7 @@ describe("a key", () => {
   it.each([
     ["that is not configured", "SAS_KEY_VALUE", "RootManageSharedAccessKey"],
     ["with another text", "b3RoZXI=", "sender"],
-  ])("%s lets nobody in", async (_, key, name) => {
+  ])("%s admits no client", async (_, key, name) => {
     const sent = connect(connectionString(port, key, name))
       .createSender("orders")
       .sendMessages({ body: "x" });
@@ -43,7 +43,7 @@ describe("a key", () => {
   });
 });
 
-it("a client learns that there is no such entity, or no Service Bus at all", async () => {
+it("a client learns that the entity, or Service Bus itself, is missing", async () => {
   const send = (to: number, key?: string, name?: string): Promise<void> =>
     connect(connectionString(to, key, name))
       .createSender("nosuch")
@@ -54,7 +54,7 @@ it("a client learns that there is no such entity, or no Service Bus at all", asy
 });
 
 describe("a gateway does not start", () => {
-  it("with an entity that cannot be as the file says", async () => {
+  it("with an invalid entity in the file", async () => {
     const file = entityFile([{ Name: "orders", Properties: { AutoDeleteOnIdle: "PT1M" } }]);
     const line = await refusalToBoot({ env: { AMQP_SERVICEBUS_CONFIG: file } });
     expect(line).toContain("orders: AutoDeleteOnIdle is at least PT5M");

@@ -66,7 +66,7 @@ describe("$management", () => {
     expect(third?.body).toBe(3);
   });
 
-  it("delivers a scheduled message when its time has come", async () => {
+  it("delivers a scheduled message when it is due", async () => {
     const sender = open().createSender("scheduled");
     const due = new Date(Date.now() + 2_000);
     await sender.scheduleMessages([{ body: "a" }, { body: "b" }], due);
@@ -80,7 +80,7 @@ describe("$management", () => {
     for (const [body, time] of came) if (body !== "now") expect(time).toBeGreaterThanOrEqual(Number(due));
   });
 
-  it("cancels what is scheduled, once", async () => {
+  it("cancels a scheduled message once", async () => {
     const sender = open().createSender("cancelled");
     const [number] = await sender.scheduleMessages({ body: "never" }, new Date(Date.now() + 3_600_000));
     const cancelled = number as NonNullable<typeof number>;
@@ -104,7 +104,7 @@ describe("$management", () => {
     expect(await scheduled()).toEqual([]);
   });
 
-  it("deletes the oldest messages, but for those that are locked, deferred or scheduled", async () => {
+  it("deletes the oldest messages, except for locked, deferred and scheduled ones", async () => {
     const sender = open().createSender("purged");
     const send = (...bodies: readonly number[]): Promise<void> => sender.sendMessages(bodies.map((body) => ({ body })));
     await send(1, 2, 3, 4, 5, 6);
@@ -155,7 +155,7 @@ describe("$management", () => {
     expect(await other.peekMessages(1)).toEqual([]);
   });
 
-  it("answers an operation that it does not know with 501, and others with what they lack", async () => {
+  it("answers an unknown operation with 501, and names the missing field of others", async () => {
     const options = { host: "127.0.0.1", port, username: "RootManageSharedAccessKey", reconnect: false };
     const connection = new Connection({ ...options, transport: "tcp" } as never);
     await connection.open();

@@ -60,7 +60,7 @@ async function expectEmpty(receiver: ServiceBusReceiver): Promise<void> {
 }
 
 describe("a queue", () => {
-  it("gives a message back as it was sent, locked until it is completed", async () => {
+  it("delivers a message unchanged, and locks it until it is completed", async () => {
     const { receiver } = open("plain");
     const sent = {
       body: { order: 1 },
@@ -140,7 +140,7 @@ describe("a queue", () => {
     await expectEmpty(receiver);
   });
 
-  it("deletes what it hands out to a client that wants that", async () => {
+  it("deletes messages on delivery in receive-and-delete mode", async () => {
     const { send } = open("delete");
     await send(1, 2, 3);
     const receiver = client.createReceiver("delete", { receiveMode: "receiveAndDelete" });
@@ -150,7 +150,7 @@ describe("a queue", () => {
     await expectEmpty(client.createReceiver("delete"));
   });
 
-  it("hands an abandoned message out again, with what was changed", async () => {
+  it("redelivers an abandoned message with its changed properties", async () => {
     const { send, receiver } = open("abandon");
     await send("x");
     await receiver.abandonMessage(await one(receiver), { attempt: "first" });
@@ -159,7 +159,7 @@ describe("a queue", () => {
     await receiver.completeMessage(again);
   });
 
-  it("keeps a deferred message for who asks for it by its number", async () => {
+  it("keeps a deferred message until it is requested by its number", async () => {
     const { send, receiver } = open("defer");
     await send("later", "now");
     const later = await one(receiver);
@@ -181,7 +181,7 @@ describe("a queue", () => {
     await expect(receiver.receiveDeferredMessages(number)).rejects.toMatchObject({ code: "MessageNotFound" });
   });
 
-  it("puts aside what a client declares dead, with its reason", async () => {
+  it("dead-letters a message with the client's reason", async () => {
     const { send, receiver } = open("dead");
     await send("x");
     const options = { deadLetterReason: "why", deadLetterErrorDescription: "because", tried: 3 };
@@ -215,7 +215,7 @@ describe("a queue", () => {
     await expectEmpty(receiver);
   });
 
-  it("puts expired messages aside where it is told to", async () => {
+  it("dead-letters expired messages if it is configured to", async () => {
     const { send, receiver } = open("expiring");
     await send("x");
     const [peeked] = await receiver.peekMessages(1);

@@ -56,7 +56,7 @@ describe("a queue with sessions", () => {
     expect((await receive(b, 1))[0]?.body).toBe(2);
   });
 
-  it("finds a session that has messages for who asks for any", async () => {
+  it("gives a session with messages to a client that accepts any", async () => {
     const waiting = connect(connectionString(port)).acceptNextSession("next");
     await send("next", [
       ["x", 1],
@@ -104,7 +104,7 @@ describe("a queue with sessions", () => {
     await second.completeMessage(again as ServiceBusReceivedMessage);
   });
 
-  it("counts what each holder abandons, until it is a dead letter", async () => {
+  it("counts the abandons of all holders, up to the delivery limit", async () => {
     await send("poison", [["a", 1]]);
     for (const deliveryCount of [0, 1, 2]) {
       const session = await client.acceptSession("poison", "a");
@@ -117,7 +117,7 @@ describe("a queue with sessions", () => {
     expect(letter).toMatchObject({ body: 1, deadLetterReason: "MaxDeliveryCountExceeded", deliveryCount: 3 });
   });
 
-  it("gives what was abandoned again before what comes later", async () => {
+  it("redelivers an abandoned message before later ones", async () => {
     const bodies = Array.from({ length: 10 }, (_, index) => index);
     await send(
       "again",
@@ -145,7 +145,7 @@ describe("a queue with sessions", () => {
     expect(await second.getSessionState()).toBeNull();
   });
 
-  it("lets nobody but its holder renew its lock, see or change its state, or receive what is deferred", async () => {
+  it("lets only its holder renew its lock, use its state, or receive its deferred messages", async () => {
     await send("held", [["a", 1]]);
     const session = await client.acceptSession("held", "a");
     await session.setSessionState("the holder's");
@@ -188,7 +188,7 @@ describe("a queue with sessions", () => {
     expect(await second.peekMessages(1)).toEqual([]);
   });
 
-  it("defers and dead-letters as others do, and refuses what has no session", async () => {
+  it("defers and dead-letters like other queues, and refuses a message without a session", async () => {
     await send("dead", [
       ["a", "deferred"],
       ["a", "dead"],

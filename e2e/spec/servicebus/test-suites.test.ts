@@ -46,7 +46,7 @@ describe("health", () => {
 });
 
 describe("a reset", () => {
-  it("deletes messages and what is remembered of them, while clients stay connected", async () => {
+  it("deletes messages and their duplicate history, while clients stay connected", async () => {
     const client = connect(connectionString(port));
     const [orders, unique] = [client.createSender("orders"), client.createSender("unique")];
     await orders.sendMessages([{ body: 1 }, { body: 2 }]);
@@ -66,7 +66,7 @@ describe("a reset", () => {
     expect(next?.body).toBe(6);
   });
 
-  it("is refused to web pages, and to whoever shows a wrong token", async () => {
+  it("is refused to web pages, and for a wrong token", async () => {
     expect((await reset("$messages", { Origin: "http://127.0.0.1:1" })).status).toBe(401);
     expect((await reset("$messages", { Authorization: "SharedAccessSignature sr=x&sig=x&se=1&skn=x" })).status).toBe(
       401,
@@ -77,7 +77,7 @@ describe("a reset", () => {
 describe("a key name of its own", () => {
   const named = (name: string): string => connectionString(port, "SAS_KEY_VALUE", name);
 
-  it("has a namespace that begins with the entities of the file, and that nobody else sees", async () => {
+  it("has a private namespace that begins with the entities of the file", async () => {
     const [one, other] = [connect(named("run-1")), connect(named("run-2"))];
     await one.createSender("orders").sendMessages({ body: "first" });
     await other.createSender("orders").sendMessages({ body: "second" });

@@ -77,7 +77,7 @@ async function drain(...entity: [string] | [string, string]): Promise<ServiceBus
 }
 
 describe("a topic", () => {
-  it("gives its subscriptions what a NATS client publishes", async () => {
+  it("gives its subscriptions the messages of a NATS client", async () => {
     const natsClient = await openNats(natsUrl);
     await natsClient.stream.publish("amqp-sb.managed.m.due", "plain");
     await natsClient.close();
@@ -88,7 +88,7 @@ describe("a topic", () => {
     await receiver.completeMessage(message as ServiceBusReceivedMessage);
   });
 
-  it("gives each subscription what its rules take, changed by their actions", async () => {
+  it("gives each subscription the messages that its rules match, changed by their actions", async () => {
     const order = (amount: number, region: string): ServiceBusMessage => ({
       body: amount,
       subject: "order",
@@ -192,7 +192,7 @@ describe("a topic", () => {
     expect(Date.now()).toBeGreaterThanOrEqual(Number(due));
   });
 
-  it("tries more and more seldom what it can never give to its subscriptions", async () => {
+  it("backs off from a message that it can never give to its subscriptions", async () => {
     const natsClient = await openNats(natsUrl);
     await natsClient.stream.publish("amqp-sb.later.m.due", Buffer.alloc(8 * 1024 * 1024 - 10));
     await natsClient.close();
@@ -242,14 +242,14 @@ describe("a queue", () => {
     await expect(client.createReceiver("first").receiveMessages(1)).rejects.toThrow("forwards its messages");
   });
 
-  it("takes a message once where it detects duplicates", async () => {
+  it("accepts a message once with duplicate detection", async () => {
     const message = (messageId: string, body: number): ServiceBusMessage => ({ messageId, body });
     await send("once", message("a", 1), message("b", 2), message("a", 3));
     await client.createSender("once").sendMessages([message("b", 4), message("c", 5), message("c", 6)]);
     expect((await drain("once")).map(({ body }) => body)).toEqual([1, 2, 5]);
   });
 
-  it("takes a message once too where others forward to it", async () => {
+  it("also accepts a forwarded message once", async () => {
     const message = (messageId: string, body: number): ServiceBusMessage => ({ messageId, body });
     await send("to-once", message("f", 1), message("f", 2));
     await client.createSender("to-once").sendMessages([message("g", 3), message("f", 4), message("g", 5)]);
@@ -257,7 +257,7 @@ describe("a queue", () => {
     expect((await drain("once")).map(({ body }) => body)).toEqual([1, 3, 7]);
   });
 
-  it("takes all others where some of the messages that are sent at once are duplicates", async () => {
+  it("accepts the other messages of a batch that has duplicates", async () => {
     await send("once", { messageId: "0", body: 0 });
     const sender = client.createSender("once");
     const ids = [0, 1, 2, 3, 2, 4, 5, 1, 6, 7];

@@ -49,7 +49,7 @@ describe("a transaction over entities", () => {
     client.destroy();
   });
 
-  it("sends through the entity whose messages it completes, where its client does so", async () => {
+  it("sends via the entity whose messages it completes, if its client asks for that", async () => {
     const sdk = connect(connectionString(port));
     const client = await Transactor.connect(port, putToken(port));
     const via = (destination: string): Promise<Sender> =>
@@ -129,7 +129,7 @@ describe("a transaction over entities", () => {
     expect(received?.body).toEqual(Buffer.from("deferred"));
   });
 
-  it("sends no duplicates where they are detected", async () => {
+  it("sends no duplicates to an entity that detects them", async () => {
     const client = await Transactor.connect(port, putToken(port));
     const once = await client.sender("once");
     for (const text of ["first", "second"]) {
@@ -155,7 +155,7 @@ describe("a transaction over entities", () => {
     client.destroy();
   });
 
-  it("fails where a lock was lost before it is committed", async () => {
+  it("fails if a lock was lost before the commit", async () => {
     const sdk = connect(connectionString(port));
     await sdk.createSender("short").sendMessages({ body: Buffer.from("in") });
     const client = await Transactor.connect(port, putToken(port));

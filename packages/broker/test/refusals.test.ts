@@ -53,7 +53,7 @@ describe.each(ROWS)("the refusal %s", (name, row) => {
   });
 });
 
-describe("what is not implemented", () => {
+describe("the unimplemented features", () => {
   it("is a channel exception, so that the connection survives (HIP §4)", () => {
     for (const [, row] of ROWS) if (row.code === 540) expect(row.scope).toBe("channel");
   });
@@ -68,7 +68,7 @@ describe("what is not implemented", () => {
     }
   });
 
-  it("lists what HIP §4 lists", () => {
+  it("are those of HIP §4", () => {
     const table = notImplemented();
     const listed = table.map((row) => row.what).join("\n");
     for (const what of [

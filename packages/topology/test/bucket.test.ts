@@ -63,7 +63,7 @@ describe("the bucket on JetStream", () => {
       ),
     );
 
-  it("writes a key that it deleted again with one request, and finds out where somebody else wrote it", async () => {
+  it("writes a key that it deleted with one request, and detects another writer", async () => {
     await fresh();
     const reads: string[] = [];
     const subscription = connection.subscribe(`$JS.API.STREAM.MSG.GET.KV_${name}`, {
@@ -197,7 +197,7 @@ describe("the bucket on JetStream", () => {
     });
   });
 
-  it("tells after a restart what was deleted meanwhile, also where no marker is left of it", async () => {
+  it("reports the deletions during a restart, even if their markers have expired", async () => {
     await fresh();
     await bucket.create("purged", octets("1"));
     await bucket.create("kept", octets("1"));
@@ -227,7 +227,7 @@ describe("the bucket on JetStream", () => {
     expect(lost).toEqual([]);
   });
 
-  it("makes another consumer within seconds where its own is taken away", async () => {
+  it("replaces its deleted consumer within seconds", async () => {
     await fresh();
     const { told, watch } = await follow();
     const manager = await jetstreamManager(connection);
@@ -239,7 +239,7 @@ describe("the bucket on JetStream", () => {
     expect(told).toEqual(["a=1"]);
   });
 
-  it("says that it is lost where the connection closes or the stream is deleted", async () => {
+  it("reports its loss if the connection closes or the stream is deleted", async () => {
     await fresh();
     const own = await server.connect();
     const closed = await follow(await openBucket(own, { name }));
@@ -254,7 +254,7 @@ describe("the bucket on JetStream", () => {
     await waiting;
   });
 
-  it("says that it is lost where somebody else has made the bucket anew, whatever that has by now", async () => {
+  it("reports its loss if the bucket was recreated, whatever it now contains", async () => {
     await fresh();
     await bucket.create("old", octets("1"));
     const { watch, lost } = await follow();
@@ -266,7 +266,7 @@ describe("the bucket on JetStream", () => {
     expect(lost[0]?.message).toContain("made anew");
   });
 
-  it("makes an existing bucket without expiry fit, and keeps what is in it", async () => {
+  it("adapts an existing bucket without expiry, and keeps its contents", async () => {
     const kv = await new Kvm(connection).create("plain", { history: 5 });
     await kv.put("a", "1");
     await kv.put("a", "2");

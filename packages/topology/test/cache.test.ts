@@ -53,7 +53,7 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: the end of what is closing decides what was undecided, up to it inside and above it outside, and nothing else", () => {
+  it("law: the end of a closing interval decides exactly the undecided messages", () => {
     const at = { queue: "q", exchange: "x", key: "k", arguments: "" };
     fc.assert(
       fc.property(fc.array(interval, { maxLength: 4 }), fc.nat(4), (some, more) => {
@@ -85,7 +85,7 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: what a queue holds, its filters catch", () => {
+  it("law: a queue's filters match every message that it holds", () => {
     fc.assert(
       fc.property(steps, (log) => {
         const mirror = new TopologyCache("amqp");
@@ -110,7 +110,7 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: a key of the bucket names what it was spelled from", () => {
+  it("law: a key of the bucket parses back to its entity", () => {
     const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,128}$/);
     fc.assert(
       fc.property(

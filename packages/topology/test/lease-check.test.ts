@@ -17,7 +17,7 @@ describe("the lease check", () => {
   });
   afterAll(() => server.stop());
 
-  it("is asked of each write when it leaves, not when it was asked for", async () => {
+  it("is made when each write is sent, not when it is requested", async () => {
     let may = true;
     const leaseCheck = (): void => {
       if (!may) throw new Error("not any more");

@@ -93,7 +93,7 @@ describe.concurrent("Lease", () => {
     await until(() => !watching.replicas().has("d"));
   });
 
-  it("lapses at once where somebody else wrote or deleted the key, and leaves it to him", async () => {
+  it("lapses at once if another writer changes or deletes the key, and leaves the key alone", async () => {
     let lapsed = 0;
     const lease = held(await Lease.take(bucket, "r.e", { id: "e" }, { ttl: 3_000, lapsed: () => lapsed++ }));
     const { revision } = await bucket.read("r.e");

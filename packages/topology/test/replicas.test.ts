@@ -35,7 +35,7 @@ describe("two replicas", () => {
   afterAll(() => server.stop());
 
   it.each([1, 2, 3])(
-    "law: after a fence both mirrors equal the model of what was confirmed (seed %i)",
+    "law: after a fence both mirrors equal the model of the confirmed writes (seed %i)",
     async (seed) => {
       const random = seeded(seed);
       const lost = (error: Error): void => {

@@ -48,7 +48,7 @@ describe("a fence of the topology", () => {
     await topology.close();
   });
 
-  it("shows what a flood of writes had reached, of which the watch is sent only what is not superseded yet", async () => {
+  it("shows the result of a flood of writes, although the watch skips superseded ones", async () => {
     const lost = (error: Error): void => {
       throw error;
     };

@@ -61,7 +61,7 @@ describe("a fence of the topology", () => {
   });
   afterAll(() => server.stop());
 
-  it("says that the bucket is lost where its revisions went back", async () => {
+  it("reports the loss of a bucket whose revisions went back", async () => {
     const lost: Error[] = [];
     const connection = await server.connect();
     const bucket = await openBucket(connection, { name: "back" });

@@ -82,7 +82,7 @@ describe("Topology", () => {
     expect(one.exchange("x")).toMatchObject({ state: "deleting", internal: false });
   });
 
-  it("makes a new life of what was removed, with an identity of its own", async () => {
+  it("gives a recreated entity a new identity", async () => {
     const [one, two] = await openBoth();
     const first = defined(await one.createQueue("q", queueRecord()));
     expect(await one.removeQueue(first)).toBe("removed");
@@ -97,7 +97,7 @@ describe("Topology", () => {
     expect(later.id).toBe(second.id);
   });
 
-  it("keeps what a newer version wrote into a record", async () => {
+  it("keeps the fields that a newer version wrote into a record", async () => {
     const [one, two] = await openBoth();
     const record = { ...queueRecord(), colour: "blue", nested: { z: 1, a: [2] } };
     defined(await one.createQueue("q", record));

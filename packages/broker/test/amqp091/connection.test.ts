@@ -143,7 +143,7 @@ describe("while its virtual host is opened", () => {
     return { peer, open, left: () => left };
   }
 
-  it("what a client sends waits", async () => {
+  it("a client's commands wait", async () => {
     const { peer, open, left } = await entering();
     open();
     await peer.settle();
@@ -304,7 +304,7 @@ describe("limits", () => {
     await peer.close();
   });
 
-  it("answers what throws in a handler with 541 and logs it", async () => {
+  it("answers a handler's exception with 541, and logs it", async () => {
     const verbs = {
       ...quietVerbs(),
       declareQueue: async () => {

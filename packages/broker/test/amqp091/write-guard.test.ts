@@ -34,7 +34,7 @@ function deliver({ connection: { outbox } }: Peer): void {
 }
 
 describe("a delivery leaves at the end of its turn", () => {
-  it("not where the process stood still after the lease was asked, and before the delivery was gathered", async () => {
+  it("not if the process stalled between the lease check and the delivery", async () => {
     const { peer, verbs } = await open();
     verbs.holdsLease = false;
     deliver(peer);
@@ -50,7 +50,7 @@ describe("a delivery leaves at the end of its turn", () => {
     expect(peer.names).toEqual([...OPENED, "basic.deliver"]);
   });
 
-  it("but not where it stood still and the lease is gone: it may be another's; the client is told to start anew", async () => {
+  it("but not if it stalled and lost its lease; the client is then told to reconnect", async () => {
     const { peer, verbs } = await open();
     peer.connection.outbox.confirm(1, 1, true);
     deliver(peer);

@@ -22,7 +22,7 @@ describe("filters", () => {
     });
   });
 
-  it("take the binding key that suits the exchange, and leave out what is not known", () => {
+  it("take the binding key that suits the exchange, and omit unknown ones", () => {
     const filter: Entries = [
       [symbol("t"), described(TOPIC, "a.#")],
       [symbol("d"), described(DIRECT, "a")],
@@ -41,13 +41,13 @@ describe("filters", () => {
     expect(readFilters(filter, "topic", true)).toMatchObject({ noLocal: false, taken: [] });
   });
 
-  it("are told as they would be asked for", () => {
+  it("are reported in the form in which clients request them", () => {
     const terms = { exchange: "x", keys: ["#"], selector: "a = 1", noLocal: true };
     expect(readFilters(toFilters(terms), "topic")).toMatchObject({ selector: "a = 1", noLocal: true });
     expect(toFilters({ ...terms, selector: undefined, noLocal: false })).toEqual([]);
   });
 
-  it("say where a selector is wrong", () => {
+  it("name the position of a selector's fault", () => {
     const filter: Entries = [[symbol("s"), described(SELECTOR, "a == 1")]];
     const refused = readFilters(filter, "topic");
     expect(refused).toMatchObject({

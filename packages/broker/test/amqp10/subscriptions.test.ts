@@ -92,7 +92,7 @@ describe("a subscription that is there", () => {
   const durable = { durable: true };
   const shared = { durable: true, shared: true };
 
-  it("is used where it is for the same messages, in whichever order its keys came", () => {
+  it("is reused for the same messages, in any order of its keys", () => {
     for (const asked of [durable, shared]) expect(plan(asked, madeBy(asked))).toMatchObject({ action: "use" });
     const present = madeBy({ ...shared, terms: { keys: ["a", "b"] } });
     expect(plan({ ...shared, terms: { keys: ["b", "a"] } }, present)).toMatchObject({ action: "use" });
@@ -107,7 +107,7 @@ describe("a subscription that is there", () => {
     },
   );
 
-  it("is locked for links that do not share where it is shared, and the other way round", () => {
+  it("is locked for unshared links if it is shared, and the other way round", () => {
     const name = { link: "sub" };
     expect(plan({ ...name, ...durable }, madeBy({ ...name, ...shared }))).toMatchObject({ why: "locked" });
     expect(plan({ ...name, ...shared }, madeBy({ ...name, ...durable }))).toMatchObject({ why: "locked" });

@@ -72,7 +72,7 @@ it.each([
   ["asked for", "stored", true],
   ["of a commit that is refused", "full", false],
 ] as const)(
-  "a rollback %s gives back what the client has settled, and leaves it the rest",
+  "a rollback %s requeues the settled messages, and leaves the others with the client",
   async (_, outcome, fail) => {
     const { transactions, txnId, settle } = open(outcome);
     const [settled, unsettled] = [settle(true), settle(false)];

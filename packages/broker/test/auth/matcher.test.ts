@@ -44,7 +44,7 @@ it("an escaped name matches only itself", () => {
 });
 
 it.each(["^(a+)+$", "^(a|a)*$", "^a*a*a*a*a*a*a*a*$"])(
-  "%j denies what takes too long, and rests afterwards",
+  "%j denies a match that takes too long, and pauses afterwards",
   (pattern) => {
     const matcher = Matcher.of(pattern);
     expect(matcher?.matches("aa")).toBe(true);

@@ -34,7 +34,7 @@ describe("a cursor's lag", () => {
     expect(rounds).toBeLessThan(20);
   });
 
-  it("does not count what is published after the first look", async () => {
+  it("does not count messages published after the first poll", async () => {
     const { js, looks } = log(7);
     const lag = new ConsumerLag(js);
     const look = async (until: number | undefined): Promise<boolean> => {
@@ -55,7 +55,7 @@ describe("a cursor's lag", () => {
     expect(looks).toEqual([5]);
   });
 
-  it("is waited for anew where nobody led the cursor in between", async () => {
+  it("is awaited again if the cursor had no leader meanwhile", async () => {
     const { js } = log(7);
     const lag = new ConsumerLag(js, undefined, 1_200);
     expect(await lag.isBehind(async () => true)).toBe(true);
@@ -68,7 +68,7 @@ describe("a cursor's lag", () => {
     expect(await lag.isBehind(async () => true)).toBe(false);
   });
 
-  it("ends where a cursor never hears of what the log has", async () => {
+  it("ends if a cursor never learns of the stream's messages", async () => {
     const { js } = log(7);
     const lag = new ConsumerLag(js, undefined, 300);
     const began = performance.now();
@@ -122,7 +122,7 @@ describe("a look into the log", () => {
     );
   });
 
-  it("asks once for each filter where nothing came, however often the bindings changed", async () => {
+  it("sends one request for each filter without new messages, however often the bindings changed", async () => {
     const segments = Array.from({ length: 500 }, (_, at) => ({
       above: at * 2,
       until: at === 499 ? undefined : at * 2 + 2,

@@ -6,7 +6,7 @@ import { decodeDelayed, encodeDelayed } from "../../src/core/routing/delayed.ts"
 const text = fc.string({ unit: "grapheme" });
 const addresses = fc.record({ dueAt: fc.nat(), exchange: text, keys: fc.array(text), origin: text });
 
-it("decodes what it encodes", () => {
+it("decodes its own encoding", () => {
   const formats = fc.constantFrom(undefined, "amqp-1.0" as const);
   const property = fc.property(
     addresses,

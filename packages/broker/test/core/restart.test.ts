@@ -73,7 +73,7 @@ test.each([
 test.each([
   ["as soon as the connection is back", false],
   ["later", true],
-])("what clients acknowledge after the restart does not come again: %s", async (_, isLater) => {
+])("messages acknowledged after the restart are not redelivered: %s", async (_, isLater) => {
   const [taker, other, session] = await deliverAndCrash(true);
   if (isLater) expect(await getAll(other, session)).toEqual([]);
   for (const delivery of taker.deliveries) delivery.settle("complete");

@@ -72,7 +72,7 @@ describe("a transaction", () => {
     await other.close();
   });
 
-  it("fails where another client's has acknowledged the same message, which does not come again", async () => {
+  it("fails if another client's transaction has acknowledged the same message, which is not redelivered", async () => {
     const taker = await Taker.on(rig.broker, rig.broker.openClient(), "from", 1);
     await expect.poll(() => taker.deliveries.length).toBe(1);
     const [delivery] = taker.deliveries as [Delivery];

@@ -195,7 +195,7 @@ describe("a message of AMQP 1.0", () => {
     expect(Buffer.from(toAmqp091(toStored(message)).body).toString()).toBe("ab");
   });
 
-  it("reaches AMQP 0-9-1 without what a table cannot hold", () => {
+  it("reaches AMQP 0-9-1 without the values that a table cannot hold", () => {
     const messageAnnotations: Entries = fields({ "x-a": 1, b: 2 });
     const applicationProperties: Entries = [
       ["c", typed("ulong", 2n ** 64n - 1n)],

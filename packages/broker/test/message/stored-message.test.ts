@@ -37,7 +37,7 @@ const delivery = (stored: Partial<Delivery>): Delivery => ({
 });
 
 describe("a stored message of AMQP 1.0", () => {
-  it("is octet for octet what was published", () => {
+  it("equals the published message byte for byte", () => {
     fc.assert(
       fc.property(input, (published) => {
         const message = new Message(encodeMessage(published));
@@ -77,7 +77,7 @@ describe("a stored message of AMQP 1.0", () => {
     expect(headerOf(toStored(message).head)).toBeDefined();
   });
 
-  it("tells apart what was sent and what is a default", () => {
+  it("distinguishes sent values from defaults", () => {
     const head = (header: MessageInput["header"]) => headerOf(encodeMessage({ header, body: Buffer.alloc(0) }));
     expect(head({ ttl: 5 })).toEqual({ durable: undefined, priority: undefined, ttl: 5 });
     expect(head({ durable: false, priority: 4 })).toEqual({ durable: false, priority: 4, ttl: undefined });

@@ -101,7 +101,7 @@ describe("settlements", () => {
     }
   });
 
-  it("has there again at once, after kill -9 of NATS, what was nak'd a second before", async () => {
+  it("redelivers a message at once after a crash of NATS, if it was nak'd a second before", async () => {
     const { js, told } = opened;
     const name = await queue(20);
     const { messages } = await take(name, 20);

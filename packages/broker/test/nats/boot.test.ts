@@ -55,7 +55,7 @@ describe("opening NATS", () => {
     await nc.close();
   });
 
-  it("names what is missing: JetStream, or a permission", async () => {
+  it("names the missing JetStream or permission", async () => {
     const off = await start("", false);
     await expect(open(off)).rejects.toThrow(/JetStream is off.*-js/);
     const closed = await start(

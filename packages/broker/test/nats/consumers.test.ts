@@ -15,7 +15,7 @@ describe("cursors", () => {
     await server.stop();
   });
 
-  it("has what it was made with, and what is pending", async () => {
+  it("reports its configuration and its pending messages", async () => {
     const { js } = opened;
     const spec = { queue: "state", filters: ["amqp._.state", "amqp.t.>"], revision: 7, queueId: 3 };
     const before = await js.lastSequence();
@@ -57,7 +57,7 @@ describe("cursors", () => {
     await js.deleteConsumer("exact");
   });
 
-  it("creates only what is not there, updates only what is", async () => {
+  it("creates only a missing consumer, and updates only an existing one", async () => {
     const { js } = opened;
     const spec = { queue: "exclusive", filters: ["amqp._.exclusive"], revision: 1, queueId: 1 };
     expect(await js.updateConsumer(spec)).toBe(false);

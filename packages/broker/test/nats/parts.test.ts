@@ -51,7 +51,7 @@ describe("ack subjects", () => {
     );
   });
 
-  it("writes what it reads", () => {
+  it("survives a round trip", () => {
     fc.assert(
       fc.property(name, name, number, number, (stream, queue, sequence, deliverySequence) => {
         expect(read(toAckSubject(stream, queue, sequence, deliverySequence))).toMatchObject({
@@ -102,7 +102,7 @@ describe("the header of a message", () => {
     expect(new Uint8Array(readProps(Buffer.from(header.block(properties))) ?? [])).toEqual(properties);
   });
 
-  it("is found among others, is none where absent, and is told where it is no base64", () => {
+  it("is found among other headers, may be absent, and is reported if it is not base64", () => {
     const read = (lines: string): Uint8Array | undefined => readProps(Buffer.from(`NATS/1.0\r\n${lines}\r\n\r\n`));
     expect([...(read("A: Amqp-Props: x\r\nAmqp-Props:EAAC\r\nB: c") ?? [])]).toEqual([0x10, 0, 2]);
     expect([...(read("Amqp-Props:   EAAC  ") ?? [])]).toEqual([0x10, 0, 2]);
@@ -118,7 +118,7 @@ describe("the header of a message", () => {
 });
 
 describe("answers to publishes", () => {
-  it("are told apart by their first octets", () => {
+  it("are distinguished by their first bytes", () => {
     const octets = (text: string): Uint8Array => new TextEncoder().encode(text);
     expect(isStored(octets('{"stream":"AMQP","seq":1}'))).toBe(true);
     expect(isStored(octets('{"stream":"S", "domain":"hub", "seq":1, "duplicate":true}'))).toBe(true);

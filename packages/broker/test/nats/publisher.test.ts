@@ -93,7 +93,7 @@ describe("publishes", () => {
     expect(outcomes.of.get(4)).toBe("stored");
   });
 
-  it("says full, refuses, and takes again when there is room", async () => {
+  it("reports a full stream, refuses publishes, and accepts them again when it has room", async () => {
     const { js, told } = (await start({ maxBytes: 4 * MIB })).opened;
     await js.createConsumer({ queue: "full", filters: ["amqp._.full"], revision: 1, queueId: 1 });
     const outcomes = new Outcomes();
@@ -193,7 +193,7 @@ describe("publishes", () => {
     await line.drain();
   });
 
-  it("holds what the log has no leader for, and stores it in order afterwards", async () => {
+  it("holds publishes while the stream has no leader, and stores them in order afterwards", async () => {
     const { opened } = await start();
     const { js, told, delivering } = opened;
     await js.createConsumer({ queue: "lead", filters: ["amqp._.lead"], revision: 1, queueId: 1 });
@@ -218,7 +218,7 @@ describe("publishes", () => {
     expect(read).toEqual(read.map((_, i) => i));
   });
 
-  it("refuses what no leader took within NATS timeout, then lets publishers try again", async () => {
+  it("refuses publishes that no leader accepted within the NATS timeout, and then lets publishers retry", async () => {
     const { opened } = await start({ natsTimeout: 1_500 });
     const { js, told, delivering } = opened;
     const config = (await delivering.request("$JS.API.STREAM.INFO.AMQP")).json<{ config: object }>().config;
@@ -245,7 +245,7 @@ describe("publishes", () => {
     expect(await js.consumerState("domain")).toMatchObject({ ackPending: 3 });
   });
 
-  it("refuses what it held when NATS timeout is over", async () => {
+  it("refuses held publishes after the NATS timeout", async () => {
     const { server, opened } = await start({ natsTimeout: 1_500 });
     const { js } = opened;
     await server.kill();
@@ -259,7 +259,7 @@ describe("publishes", () => {
     expect(outcomes.count("refused")).toBe(10);
   });
 
-  it("answers unknown what NATS never answers", async () => {
+  it("reports an unanswered publish as unknown", async () => {
     const { server, opened } = await start({ natsTimeout: 1_000 });
     const { js } = opened;
     const outcomes = new Outcomes();

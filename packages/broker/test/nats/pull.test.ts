@@ -86,7 +86,7 @@ describe("pulls", () => {
     await line.drain();
   });
 
-  it("answers a no-wait ask at once: what is there, the rest as empty", async () => {
+  it("answers a no-wait pull at once with the ready messages, and reports the rest as empty", async () => {
     const { js } = opened;
     const { name, subject } = await queue();
     const sink = new Pulled();
@@ -129,7 +129,7 @@ describe("pulls", () => {
     await line.drain();
   });
 
-  it("says so too where a subscriber to everything keeps NATS from saying that nobody answers", async () => {
+  it("reports it too if a wildcard subscriber suppresses the status for no responders", async () => {
     const { js, publishing } = opened;
     const { name } = await queue();
     const spy = publishing.subscribe(">", { callback: () => undefined });

@@ -43,7 +43,7 @@ describe("Quota", () => {
     expect(quota.forBindings(3)).toMatchObject({ code: 506 });
   });
 
-  it("counts what was unbound no more, and nothing below zero", () => {
+  it("no longer counts a removed binding, and never counts below zero", () => {
     const quota = new Quota({ ...DEFAULT_LIMITS, bindings: 1 }, () => verbs(() => true), new Traffic());
     quota.unbound("q");
     quota.bound("q");
@@ -62,7 +62,7 @@ describe("Quota", () => {
     expect(quota.forConsumer()).toBeUndefined();
   });
 
-  it("refuses what its namespace has too much of, whoever made it, but not what is there", () => {
+  it("refuses new entities above the namespace's limit, whoever created the others, but accepts existing ones", () => {
     const limits = { ...DEFAULT_LIMITS, namespaceQueues: 5, namespaceBindings: 9 };
     const quota = new Quota(limits, () => verbs((name) => name === "there", { queues: 5, bindings: 8 }), new Traffic());
     expect(quota.forQueue("new")).toMatchObject({ name: "too-many-in-namespace", code: 506, scope: "channel" });

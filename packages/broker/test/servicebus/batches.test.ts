@@ -55,7 +55,7 @@ async function stored(): Promise<string> {
   return (await store.browse(`${ROOT}.>`, 1, 1_000)).map(({ payload }) => text(payload)).join(" ");
 }
 
-it("answers each where the server is killed, and stores later what clients had sent meanwhile", async () => {
+it("answers every caller if the server is killed, and later stores the sends that waited", async () => {
   needs("POSIX signals");
   server.freeze();
   const sent = append("a", "b");
@@ -97,7 +97,7 @@ it("stores nothing that was decided under a lock until it knows whether the serv
   await delivering.close();
 });
 
-it("answers each where the server stands still for a while", async () => {
+it("answers every caller if the server pauses", async () => {
   needs("POSIX signals");
   server.freeze();
   const all = [append("a", "b"), append("c", "d")];
@@ -143,7 +143,7 @@ it("keeps the order in which single messages and several at once are stored", as
   expect(await stored()).toBe("a b c d e f g h");
 });
 
-it("keeps nothing out for what is wrong with others", async () => {
+it("stores valid writes beside invalid ones", async () => {
   await store.append([once("taken")]);
   const large = { subject: `${ROOT}.large`, payload: new Uint8Array(store.maxPayload) };
   const all = [

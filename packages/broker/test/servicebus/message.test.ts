@@ -52,7 +52,7 @@ describe("a message", () => {
     expect(() => toStored(Buffer.concat([whole.octets, whole.slice("header")]))).toThrow("header is not allowed");
   });
 
-  it("that has an id is stored octet for octet", () => {
+  it("that has an id is stored byte for byte", () => {
     const sent = encodeMessage({ header: { durable: true }, properties: { messageId: "1" }, body: BODY });
     expect(toStored(sent).octets).toBe(sent);
   });
@@ -73,7 +73,7 @@ describe("a message", () => {
     expect(messagesOf(batch, 0)).toEqual([batch]);
   });
 
-  it("is handed out with what the service tells of it, and not what its sender says there", () => {
+  it("is delivered with the service's annotations, in place of its sender's", () => {
     const sent = encodeMessage({
       messageAnnotations: fields({ "x-opt-sequence-number": 99n, "x-opt-partition-key": "p" }),
       body: BODY,
@@ -104,7 +104,7 @@ describe("a message", () => {
     ]);
   });
 
-  it("lives as long as its header says, or its properties where that does not fit", () => {
+  it("expires by its header, or by its properties if the time does not fit there", () => {
     const of = (ttl: number | undefined, properties = {}): number =>
       timeToLive(new Message(encodeMessage({ header: { ttl }, properties, body: BODY })));
     expect(of(undefined)).toBe(Number.POSITIVE_INFINITY);
@@ -125,7 +125,7 @@ describe("a message", () => {
   });
 });
 
-describe("what is told of a message", () => {
+describe("the annotations of a message", () => {
   const positive = fc.maxSafeInteger().map(Math.abs);
 
   it("law: is the same with and without annotations of its own", () => {

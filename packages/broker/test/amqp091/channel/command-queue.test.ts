@@ -50,7 +50,7 @@ describe("CommandQueue", () => {
     expect(ran).toEqual(["a"]);
   });
 
-  it("begins nothing while it is paused, and goes on afterwards", () => {
+  it("starts no command while it is paused, and continues afterwards", () => {
     let paused = true;
     const ran: string[] = [];
     const queue = new CommandQueue<string>(
@@ -82,7 +82,7 @@ describe("CommandQueue", () => {
     expect(ran).toEqual(["bind1+bind2+bind3", "get", "bind4"]);
   });
 
-  it("runs nothing after it was stopped, and counts what it drops as waiting no more", async () => {
+  it("runs nothing after it was stopped, and no longer counts dropped commands as waiting", async () => {
     let waiting = 0;
     let octets = 0;
     const ran: number[] = [];

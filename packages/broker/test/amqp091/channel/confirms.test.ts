@@ -58,7 +58,7 @@ describe("Confirms", () => {
     );
   });
 
-  it("confirms nothing outside of confirm mode, but reports what was not stored", () => {
+  it("confirms nothing outside of confirm mode, but reports a message that was not stored", () => {
     const { confirms, confirmed, notStored } = recorded();
     confirms.published(confirms.open(), "stored");
     confirms.published(confirms.open(), "full");
@@ -66,7 +66,7 @@ describe("Confirms", () => {
     expect(notStored).toEqual(["full"]);
   });
 
-  it("answers what is outstanding as not stored when it is given up, and ignores NATS afterwards", () => {
+  it("answers outstanding publishes as not stored when it is abandoned, and ignores NATS afterwards", () => {
     const { confirms, confirmed } = recorded();
     confirms.select();
     const numbers = [confirms.open(), confirms.open(), confirms.open()];
@@ -102,7 +102,7 @@ describe("Confirms", () => {
     expect(confirms.outstanding).toBe(1);
   });
 
-  it("what NATS does not permit is nacked, in its turn, and told with its subject", () => {
+  it("a publish that NATS forbids is nacked in its turn, and reported with its subject", () => {
     const { confirms, confirmed, notStored, denied } = recorded();
     confirms.select();
     const [first, second] = [confirms.open(), confirms.open()];

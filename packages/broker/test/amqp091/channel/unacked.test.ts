@@ -17,7 +17,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe("Unacked", () => {
-  it("law: it holds what was booked and not taken, and gives it back in the order of the tags", () => {
+  it("law: it holds the unsettled deliveries, and returns them in the order of their tags", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
         const ring = new Unacked<string>();
@@ -56,7 +56,7 @@ describe("Unacked", () => {
     );
   });
 
-  it("needs memory for what is held, not for how long the oldest has been", () => {
+  it("uses memory by the number of unsettled deliveries, not by the age of the oldest", () => {
     const ring = new Unacked<number>();
     ring.book(ring.allocate(), 0);
     for (let i = 1; i < 100_000; i++) {

@@ -46,37 +46,40 @@ test("a cursor whose narrowing failed is narrowed later", async () => {
 });
 
 // On a cluster a cursor's leader may have heard less of the log than was confirmed; in a tenant's namespace as anywhere.
-test.each(["amqp", "amqp.@acme"])("what NATS does not count yet is not narrowed away below %s", async (root) => {
-  let isBehind = false;
-  const lagging = (js: JetStream): JetStream =>
-    new Proxy(js, {
-      get: (target, name) => {
-        const member: unknown = Reflect.get(target, name, target);
-        if (typeof member !== "function") return member;
-        if (name !== "consumerState") return member.bind(target);
-        return async (queue: string): Promise<ConsumerState | undefined> => {
-          const state = await target.consumerState(queue);
-          return state !== undefined && isBehind ? { ...state, pending: 0 } : state;
-        };
-      },
-    });
-  const { broker, close } = await openRig(server.url, { root, js: lagging });
-  const session = broker.openClient();
-  const binding = { queue: "late", exchange: "late", key: "k", arguments: "" };
-  await broker.declareExchange(exchangeSpec("late", "topic"));
-  await broker.declareQueue(session, queueSpec("late"));
-  await broker.bind(session, [binding]);
-  await publish(broker, "late", "k", "confirmed");
-  isBehind = true;
-  expect(await broker.unbind(session, binding)).toBeUndefined();
-  // Chores look at once, and again after a quarter of a second.
-  await sleep(600);
-  isBehind = false;
-  expect(await drain(broker, session, "late")).toEqual(["confirmed"]);
-  await broker.deleteQueue(session, "late", { ifUnused: false, ifEmpty: false });
-  await broker.deleteExchange("late", { ifUnused: false });
-  await close();
-});
+test.each(["amqp", "amqp.@acme"])(
+  "a filter is not narrowed past messages that NATS has not counted yet, below %s",
+  async (root) => {
+    let isBehind = false;
+    const lagging = (js: JetStream): JetStream =>
+      new Proxy(js, {
+        get: (target, name) => {
+          const member: unknown = Reflect.get(target, name, target);
+          if (typeof member !== "function") return member;
+          if (name !== "consumerState") return member.bind(target);
+          return async (queue: string): Promise<ConsumerState | undefined> => {
+            const state = await target.consumerState(queue);
+            return state !== undefined && isBehind ? { ...state, pending: 0 } : state;
+          };
+        },
+      });
+    const { broker, close } = await openRig(server.url, { root, js: lagging });
+    const session = broker.openClient();
+    const binding = { queue: "late", exchange: "late", key: "k", arguments: "" };
+    await broker.declareExchange(exchangeSpec("late", "topic"));
+    await broker.declareQueue(session, queueSpec("late"));
+    await broker.bind(session, [binding]);
+    await publish(broker, "late", "k", "confirmed");
+    isBehind = true;
+    expect(await broker.unbind(session, binding)).toBeUndefined();
+    // Chores look at once, and again after a quarter of a second.
+    await sleep(600);
+    isBehind = false;
+    expect(await drain(broker, session, "late")).toEqual(["confirmed"]);
+    await broker.deleteQueue(session, "late", { ifUnused: false, ifEmpty: false });
+    await broker.deleteExchange("late", { ifUnused: false });
+    await close();
+  },
+);
 
 // On a cluster a deletion that NATS did not answer may be done after the queue was declared again.
 test("a queue whose consumer was deleted behind its back can be bound, and gets what is published then", async () => {

@@ -78,7 +78,7 @@ describe("with a leader, and a replica that hears of everything late", () => {
   const beginToUnbind = () => begin(() => broker.unbind(session, ON_K));
 
   test.each(["a consumer", "basic.get"])(
-    "what the late one delivers comes again when it is handed back, to %s",
+    "a message from the late filter is redelivered after a requeue, to %s",
     async (how) => {
       const taker = await Taker.on(other, theirs, "q");
       const again = how === "a consumer" ? await Taker.on(broker, session, "q", 2) : undefined;

@@ -93,7 +93,7 @@ describe("ready", () => {
     await other.close();
   });
 
-  it("leaves out what lies outside every interval: before a binding, after its end, and between two", async () => {
+  it("omits messages outside every interval: before a binding, after its end, and between two", async () => {
     const key = `${stage.name}-key`;
     await stage.publish(2);
     await stage.site.widen(stage.name, "d", key);

@@ -108,7 +108,7 @@ describe("a process that died", () => {
     await next.close();
   });
 
-  it("flags what its client was given before the server lost its count of it", async () => {
+  it("flags the messages that its client received before the server lost their counts", async () => {
     const [before, after] = [new Client(3), new Client(10)];
     stage.subscribe(before);
     await oneByOne(before, 3);
@@ -124,27 +124,30 @@ describe("a process that died", () => {
     await next.close();
   });
 
-  it.for([true, false])("spares what other replicas hold, or acknowledge meanwhile: %s", async (acknowledges) => {
-    await stage.publish(8);
-    const [lost, other] = [new Client(3), new Client(3)];
-    const gone = stage.site.cursor(stage.name);
-    gone.subscribe(lost, acknowledged(lost));
-    await until(() => lost.got.length === 3);
-    const subscription = stage.subscribe(other);
-    await until(() => other.got.length === 3);
-    subscription.cancel();
-    stage.site.abandon(gone);
-    if (acknowledges) other.ackAll();
-    const next = stage.site.cursor(stage.name);
-    expect(await next.ready()).toBe(5);
-    expect(await next.purge()).toBe(5);
-    other.ackAll();
-    await stage.expectEmpty();
-    await next.close();
-  });
+  it.for([true, false])(
+    "spares messages that other replicas hold or acknowledge meanwhile: %s",
+    async (acknowledges) => {
+      await stage.publish(8);
+      const [lost, other] = [new Client(3), new Client(3)];
+      const gone = stage.site.cursor(stage.name);
+      gone.subscribe(lost, acknowledged(lost));
+      await until(() => lost.got.length === 3);
+      const subscription = stage.subscribe(other);
+      await until(() => other.got.length === 3);
+      subscription.cancel();
+      stage.site.abandon(gone);
+      if (acknowledges) other.ackAll();
+      const next = stage.site.cursor(stage.name);
+      expect(await next.ready()).toBe(5);
+      expect(await next.purge()).toBe(5);
+      other.ackAll();
+      await stage.expectEmpty();
+      await next.close();
+    },
+  );
 });
 
-describe("a NATS server that loses what it was asked", () => {
+describe("a NATS server that loses pull requests", () => {
   /** The real NATS server, whose next pull is cut off with whatever is under way, as at a change of leader. */
   function cutting(js: JetStream): JetStream {
     let cut = false;
@@ -169,7 +172,7 @@ describe("a NATS server that loses what it was asked", () => {
     });
   }
 
-  it("delivers what was under way again, in order", async () => {
+  it("redelivers the messages in transit, in order", async () => {
     await stage.publish(100);
     const own = stage.site.cursorOn(stage.name, cutting(stage.site.js));
     const client = new Client(60);
@@ -179,7 +182,7 @@ describe("a NATS server that loses what it was asked", () => {
     await own.close();
   });
 
-  it("reads and purges what was under way", async () => {
+  it("gets and purges the messages in transit", async () => {
     await stage.publish(10);
     const reader = stage.site.cursorOn(stage.name, cutting(stage.site.js));
     const got = await reader.get();
@@ -194,7 +197,7 @@ describe("a NATS server that loses what it was asked", () => {
 });
 
 describe("a NATS server that died", () => {
-  it("is asked for nothing before it is known what it forgot: an ask that survived brings nobody anything", async () => {
+  it("gets no pull before its losses are known, and a surviving pull delivers to no client", async () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.cursor.pulling();
@@ -234,7 +237,7 @@ describe("a NATS server that died", () => {
     await stage.expectEmpty();
   });
 
-  it("brings back what was put back just before it died, flagged, without the ack wait", async () => {
+  it("redelivers messages that were requeued just before its crash, flagged and without the ack wait", async () => {
     await stage.publish(50);
     const client = new Client(50);
     const subscription = stage.subscribe(client);
@@ -253,7 +256,7 @@ describe("a NATS server that died", () => {
     await stage.expectEmpty();
   });
 
-  it("settles when it is back what was settled while it was away", async () => {
+  it("receives the settlements from its absence when it returns", async () => {
     await stage.publish(10);
     const client = new Client(10);
     stage.subscribe(client);
@@ -273,7 +276,7 @@ describe("a NATS server that died", () => {
     await stage.expectEmpty();
   });
 
-  it("flags what was acknowledged in its last moments and comes again, and delivers no copy of what is held", async () => {
+  it("flags messages whose last acknowledgements it lost, and delivers no copy of an unacknowledged one", async () => {
     await stage.publish(1_000);
     const client = new Client(1_000);
     client.onDeliver = (delivery) => {

@@ -78,7 +78,7 @@ describe("credit", () => {
     await stage.site.expectEmpty(other);
   });
 
-  it("delivers nothing more while a credit is below zero, and goes on when it is granted", async () => {
+  it("delivers nothing while a credit is below zero, and continues when more is granted", async () => {
     const client = new Client(5);
     const [credit] = client.credits;
     stage.subscribe(client);
@@ -96,7 +96,7 @@ describe("credit", () => {
 });
 
 describe("without acknowledgement", () => {
-  it("is done once it is delivered, and settling it says nothing", async () => {
+  it("is settled by its delivery, and a later settlement has no effect", async () => {
     const client = new Client(1_000_000);
     client.onDeliver = (delivery) => delivery.settle("requeue");
     stage.cursor.subscribe(client, { acknowledge: false, exclusive: false, credits: client.credits });
@@ -141,7 +141,7 @@ describe("without acknowledgement", () => {
 });
 
 describe("intervals", () => {
-  it("acknowledges silently what is older than the binding, and what came after it was undone", async () => {
+  it("silently acknowledges messages from before the binding and after its end", async () => {
     const key = `${stage.name}-key`;
     await stage.site.widen(stage.name, "d", key);
     await stage.site.publish(`amqp.d.${key}`, 10);
@@ -162,7 +162,7 @@ describe("intervals", () => {
 });
 
 describe("a mirror that is behind", () => {
-  it("loses nothing that another replica bound, and keeps the order behind what had to wait", async () => {
+  it("loses no message of another replica's binding, and keeps the order behind a waiting message", async () => {
     const other = await stage.site.otherTopology();
     const client = new Client(10_000);
     stage.subscribe(client);
@@ -182,7 +182,7 @@ describe("a mirror that is behind", () => {
 });
 
 describe("expiry", () => {
-  it("never delivers what has expired, and delivers what has not", async () => {
+  it("delivers no expired message, and all others", async () => {
     await stage.publish(3, { lifetime: 30 });
     await stage.publish(3, { first: 3, lifetime: 60000 });
     await sleep(60);
@@ -193,7 +193,7 @@ describe("expiry", () => {
     expect(client.numbers).toEqual(numbers(3, 3));
   });
 
-  it("delivers a lifetime of 0 to whoever waits, and to nobody else", async () => {
+  it("delivers a message with a lifetime of 0 only to a waiting consumer", async () => {
     await stage.publish(2, { lifetime: 0 });
     await sleep(5);
     const client = new Client(1);
@@ -209,7 +209,7 @@ describe("expiry", () => {
 });
 
 describe("a NATS server that cannot be asked of the topology", () => {
-  it("gets back what no interval is known to hold, and nobody is given it", async () => {
+  it("takes back a message that no known interval holds, and delivers it to no client", async () => {
     const client = new Client(10);
     await stage.site.widen(stage.name, "x", "k");
     stage.subscribe(client);

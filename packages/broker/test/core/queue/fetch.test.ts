@@ -7,7 +7,7 @@ import { setStage } from "./stage.ts";
 const stage = setStage("fetch");
 
 describe("fetching", () => {
-  it("delivers what is ready, in order, and says that there is no more", async () => {
+  it("delivers the ready messages in order, and reports the end", async () => {
     await stage.publish(7);
     const client = new Client(0);
     const subscription = stage.cursor.subscribe(client, acknowledged(client));
@@ -17,7 +17,7 @@ describe("fetching", () => {
     expect(client.numbers).toEqual(numbers(7));
   });
 
-  it("finds what comes for a credit that was withdrawn", async () => {
+  it("finds a message that arrives for a withdrawn credit", async () => {
     const client = new Client(5);
     const [credit] = client.credits;
     const subscription = stage.cursor.subscribe(client, acknowledged(client));
@@ -31,7 +31,7 @@ describe("fetching", () => {
     expect(client.got.map(({ deliveryCount }) => deliveryCount)).toEqual([0, 0, 0]);
   });
 
-  it("takes from the queue what a client does not acknowledge, and leaves there what it gives back", async () => {
+  it("removes messages without acknowledgements, and keeps requeued ones", async () => {
     await stage.publish(4);
     const client = new Client(0);
     // As a link that has ended, or has no credit any more.
@@ -54,7 +54,7 @@ describe("fetching", () => {
 });
 
 describe("the count of deliveries", () => {
-  it("rises with what is requeued, and not with what is released", async () => {
+  it("rises with a requeue, but not with a release", async () => {
     await stage.publish(1);
     const seen: [count: number, redelivered: boolean][] = [];
     for (const how of ["requeue", "release", "release", "requeue", "complete"] as const) {

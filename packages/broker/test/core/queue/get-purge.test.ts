@@ -11,7 +11,7 @@ import { setStage } from "./stage.ts";
 const stage = setStage("verbs");
 
 describe("get", () => {
-  it("takes what is there in order, and then nothing", async () => {
+  it("takes the ready messages in order, and then nothing", async () => {
     await stage.publish(3);
     const got = [await stage.take(), await stage.take(), await stage.take()];
     expect(got.map(numberOf)).toEqual(numbers(3));
@@ -21,7 +21,7 @@ describe("get", () => {
     await stage.expectEmpty();
   });
 
-  it("sees what was put back just before: 300 of 300", async () => {
+  it("finds a message that was just requeued, 300 times of 300", async () => {
     await stage.publish(1);
     let delivery = await stage.take();
     expect(delivery.redelivered).toBe(false);
@@ -32,7 +32,7 @@ describe("get", () => {
     }
   });
 
-  it("sees what was put back before the stream was trimmed, and before what came later", async () => {
+  it("finds a message that was requeued before a trim, ahead of later ones", async () => {
     for (let round = 0; round < 20; round++) {
       await stage.site.publish(`amqp.d.${stage.name}-unwanted`, 1);
       const first = await stage.site.js.lastSequence();
@@ -61,7 +61,7 @@ describe("get", () => {
     await stage.expectEmpty();
   });
 
-  it("skips what has expired and what no binding holds", async () => {
+  it("skips expired messages, and those that no binding holds", async () => {
     await stage.site.widen(stage.name, "d", `${stage.name}-key`);
     await stage.site.publish(`amqp.d.${stage.name}-key`, 5);
     await stage.publish(5, { first: 5, lifetime: 0 });
@@ -81,7 +81,7 @@ describe("get", () => {
     await until(() => client.got.length === 1);
   });
 
-  it("finds what was stored just before: 500 of 500", async () => {
+  it("finds a message that was just stored, 500 times of 500", async () => {
     for (let round = 0; round < 500; round++) {
       await stage.publish(1, { first: round });
       expect(await stage.cursor.ready()).toBe(1);
@@ -131,7 +131,7 @@ describe("beside a consumer that has credit for a whole backlog", () => {
 });
 
 describe("purge", () => {
-  it("removes what is ready, put back or never out, and spares what is held", async () => {
+  it("removes ready and requeued messages, and spares unacknowledged ones", async () => {
     await stage.publish(3_000);
     const held = [await stage.take(), await stage.take(), await stage.take(), await stage.take()];
     held[0]?.settle("requeue");
@@ -144,7 +144,7 @@ describe("purge", () => {
     expect(await stage.cursor.purge()).toBe(0);
   });
 
-  it("counts neither what has expired nor what no binding holds, and removes both", async () => {
+  it("removes expired and unbound messages without counting them", async () => {
     await stage.site.widen(stage.name, "d", `${stage.name}-key`);
     await stage.site.publish(`amqp.d.${stage.name}-key`, 5);
     await stage.publish(4, { lifetime: 1 });
@@ -154,7 +154,7 @@ describe("purge", () => {
     await stage.expectEmpty();
   });
 
-  it("goes on with the consumers after it, which keep what they hold", async () => {
+  it("continues to serve consumers, which keep their unacknowledged messages", async () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.publish(500);
@@ -170,7 +170,7 @@ describe("purge", () => {
     await stage.expectEmpty();
   });
 
-  it("leaves what comes after its start, in order and not flagged", async () => {
+  it("keeps later messages, in order and unflagged", async () => {
     await stage.publish(2_000);
     const purged = stage.cursor.purge();
     await stage.publish(1_000, { first: 2_000 });
@@ -219,8 +219,8 @@ describe("a queue that ends", () => {
   );
 });
 
-describe("what a get and a purge wait for", () => {
-  it("is what the queue's consumer has to deliver, and nothing older than the binding that it matches", async () => {
+describe("the messages that a get and a purge wait for", () => {
+  it("are those pending for the queue's consumer, and none older than their binding", async () => {
     const { site, name } = stage;
     const subject = `amqp.${name}-exchange.k`;
     await site.publish(subject, 1);

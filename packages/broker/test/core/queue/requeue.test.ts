@@ -10,7 +10,7 @@ import { setStage } from "./stage.ts";
 const stage = setStage("return");
 
 describe("handing back", () => {
-  it("puts back in order what two subscribers held, and flags it", async () => {
+  it("requeues the messages of two subscribers in order, and flags them", async () => {
     const clients = [new Client(50), new Client(50)];
     const subscriptions = clients.map((client) => stage.subscribe(client));
     await stage.publish(100);
@@ -42,7 +42,7 @@ describe("handing back", () => {
     expect(client.got.map(({ redelivered }) => redelivered)).toEqual([false, false]);
   });
 
-  it("keeps what is published later behind it, also while the queue is being recovered", async () => {
+  it("keeps later messages behind it, also during the queue's recovery", async () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.publish(1);
@@ -54,7 +54,7 @@ describe("handing back", () => {
     expect(client.numbers).toEqual([0, 0, 1]);
   });
 
-  it("flags what the owner's own client was given before the owner died", async () => {
+  it("flags the messages that the owner's own client received before the owner died", async () => {
     const own = stage.site.cursor(stage.name);
     const client = new Client(1);
     const lost = new Client(3);
@@ -73,7 +73,7 @@ describe("handing back", () => {
     await own.close();
   });
 
-  it("does not flag what came when nobody had credit any more", async () => {
+  it("does not flag a message that arrived after all credit had ended", async () => {
     const first = new Client(500);
     const subscription = stage.subscribe(first);
     // Cancelled in the middle of what is under way.
@@ -112,7 +112,7 @@ describe("handing back", () => {
     }
   });
 
-  it("gives what comes late to another subscriber first", async () => {
+  it("offers a late message to another subscriber first", async () => {
     const first = new Client(500);
     const second = new Client(1_000);
     const subscription = stage.subscribe(first);

@@ -58,7 +58,7 @@ test.each([
   ["a single active one", { policy: { isSingleActive: true } }, {}],
   ["an exclusive one", {}, { exclusive: true }],
   ["one whose name is taken", {}, { exclusive: true, name: "n" }],
-] as const)("a subscription after %s gets first what that gave back", async (_, queue, options) => {
+] as const)("a subscription after %s gets the requeued messages first", async (_, queue, options) => {
   const [first, second] = rigs.map(({ broker }) => broker) as [LocalVirtualHost, LocalVirtualHost];
   await first.declareQueue(first.openClient(), queueSpec("q", queue));
   const holder = await subscribe(second, options, 2);

@@ -24,10 +24,10 @@ function counted(messages: readonly string[]): Map<string, number> {
   return counts;
 }
 
-describe("what may be removed from the middle of the stream", () => {
+describe("the compaction of the middle of the stream", () => {
   const anything = fc.tuple(stream, wants, fc.integer({ min: 0, max: 31 }));
 
-  it("is nothing that anybody wants, though it is published while this is planned", () => {
+  it("removes no needed message, even one that is published during its planning", () => {
     const branches = fc.array(
       subject.map((each): [string, number] => [`${each}.>`, 1]),
       { maxLength: 2 },
@@ -85,7 +85,7 @@ describe("what may be removed from the middle of the stream", () => {
     );
   });
 
-  it("is all that lies on a subject below what is wanted of it, but for what is not old", () => {
+  it("removes a subject's messages below the oldest one that a consumer needs, except for recent ones", () => {
     fc.assert(
       fc.property(anything, ([messages, wanted, old]) => {
         const plan = removable(counted(messages), wanted, messages.length, old);

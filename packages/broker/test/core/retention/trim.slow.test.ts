@@ -104,7 +104,7 @@ async function comeBefore(step: Step): Promise<void> {
 }
 
 test.each(["allConsumers", "subjects", "trim"] as const)(
-  "law: what is published once a queue or a binding stands is kept, also where that came to be before the trim's %s",
+  "law: a message published after its queue or binding was created is kept, even if that was before the trim's %s",
   async (step) => {
     const session = rig.broker.openClient();
     await rig.broker.declareExchange(exchangeSpec("x", "topic"));

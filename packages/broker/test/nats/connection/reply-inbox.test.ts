@@ -29,7 +29,7 @@ const kinds: readonly (readonly [string, (connection: NatsConnection) => Wire])[
 ];
 
 describe.each(kinds)("requests on one inbox: %s", (_, make) => {
-  it("have their answers, in whatever order these come", async () => {
+  it("get their answers, in any order of arrival", async () => {
     const connection = await start();
     const held: (() => void)[] = [];
     connection.subscribe("echo", {

@@ -66,7 +66,7 @@ function digest(octets: Uint8Array): string {
 }
 
 describe("the splitter", () => {
-  it("law: in any partition the same messages, and the rest octet for octet, in their order", () => {
+  it("law: any partition yields the same messages and remaining bytes, in order", () => {
     fc.assert(
       fc.property(
         stream,
@@ -213,7 +213,7 @@ describe("both wires", () => {
     expect(Math.max(...turns)).toBeLessThan(400);
   });
 
-  it.each(kinds)("hand on what is under way before a drain is over, and nothing after it: %s", async (_, make) => {
+  it.each(kinds)("deliver the messages in transit before a drain ends, and none after it: %s", async (_, make) => {
     const { wire } = await start(make);
     let came = 0;
     const subscription = wire.subscribe(
@@ -229,7 +229,7 @@ describe("both wires", () => {
     expect(came).toBe(1_000);
   });
 
-  it.each(kinds)("refuse what NATS does not take, before it costs the connection: %s", async (_, make) => {
+  it.each(kinds)("refuse a message that NATS would refuse, before it costs the connection: %s", async (_, make) => {
     const { wire, connection } = await start(make);
     const most = connection.info?.max_payload ?? 0;
     const head = Buffer.from("NATS/1.0\r\n\r\n");
@@ -241,7 +241,7 @@ describe("both wires", () => {
     expect(() => wire.publish("a", "", Buffer.from("x"))).toThrow();
   });
 
-  it("settles nothing of a turn in which the process stood still, unless what it decided stands, and goes on anew", async () => {
+  it("sends no settlement from a turn in which the process stalled, unless it is still valid, and then continues", async () => {
     const { connection, wire } = await start(wireOf);
     const seen: string[] = [];
     wire.subscribe(
@@ -277,7 +277,7 @@ describe("both wires", () => {
     await until(() => seen.includes("no settlement"));
   });
 
-  it("keeps the order with what the client itself sends, and lives on through a restart of the server", async () => {
+  it("keeps its order with the client's own writes, and survives a restart of the server", async () => {
     const { server, connection, wire } = await start(wireOf);
     expect(wire).toBeInstanceOf(RawWire);
     expect(wireOf(connection)).toBe(wire);

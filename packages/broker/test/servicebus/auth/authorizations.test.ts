@@ -2,7 +2,7 @@ import type { Link } from "@amqp/engine10";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Authorizations } from "../../../src/servicebus/auth/authorizations.ts";
 
-describe("what tokens allow", () => {
+describe("the rights of tokens", () => {
   let authorizations: Authorizations;
 
   beforeEach(() => {
@@ -23,7 +23,7 @@ describe("what tokens allow", () => {
   const grant = (scope: string, rights: readonly ("Listen" | "Send" | "Manage")[], seconds: number): void =>
     authorizations.grant({ scope, rights, namespace: "", expiresAt: Date.now() + seconds * 1_000 });
 
-  it("is what the key has rights for, and all with Manage", () => {
+  it("are those of their key, and Manage includes all", () => {
     expect(authorizations.check("q", "Send")).toContain("no token was put for 'q'");
     grant("q", ["Listen"], 60);
     expect(authorizations.check("q", "Listen")).toBeUndefined();

@@ -13,7 +13,7 @@ function sign(resource: string, { key = KEY.key, name = KEY.name, expiry = NOW /
 }
 
 describe("a shared access signature", () => {
-  it("allows what its key may do, where it is for, and until it expires", () => {
+  it("has its key's rights, within its scope, until it expires", () => {
     expect(authorize(sign("sb://host:5672/Orders"), [KEY], NOW)).toEqual({
       holder: KEY.name,
       scope: "orders",
@@ -55,7 +55,7 @@ describe("a shared access signature", () => {
     expect(authorize(sign(resource), [KEY], NOW, context)).toMatchObject({ scope });
   });
 
-  it("covers an entity and what is below it", () => {
+  it("covers an entity and the entities below it", () => {
     expect(covers("", "orders")).toBe(true);
     expect(covers("orders", "orders")).toBe(true);
     expect(covers("orders", "orders/$deadletterqueue")).toBe(true);

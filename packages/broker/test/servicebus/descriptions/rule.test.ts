@@ -74,7 +74,7 @@ describe("a filter", () => {
     expect(compile(filter).matches(message())).toBe(expected);
   });
 
-  it("knows what the service tells of a message, as far as it does before the message is stored", () => {
+  it("knows the system properties that a message has before it is stored", () => {
     const later = typed("timestamp", BigInt(Date.now() + 3_600_000));
     const scheduled = message({
       header: { ttl: 60_000 },
@@ -272,7 +272,7 @@ describe("an action", () => {
     );
   });
 
-  it("copies what it cannot compute with", () => {
+  it("copies values that it cannot compute with", () => {
     const changed = act("SET copy = blob", { applicationProperties: [["blob", Buffer.from("b")]] });
     expect(new Map(changed.applicationProperties).get("copy")).toEqual(Buffer.from("b"));
   });

@@ -16,7 +16,7 @@ function changes([before]: readonly EntityDescription[], [after]: readonly Entit
 }
 
 describe("the changes of an entity in the file", () => {
-  it("name what was changed, with the defaults of what was left out", () => {
+  it("name the changed properties, with the defaults of omitted ones", () => {
     const after = read({ Name: "a", Properties: { LockDuration: "PT5S", UserMetadata: "x" } });
     expect(changes(read({ Name: "a" }), after)).toEqual([
       "LockDuration from PT1M to PT5S",
@@ -31,7 +31,7 @@ describe("the changes of an entity in the file", () => {
     expect(changes(read({ Name: "a" }), read({ Name: "a" }, "Topics"))).toContain("from a queue to a topic");
   });
 
-  it("are none where nothing has changed, however often it is read", () => {
+  it("are empty if nothing has changed, however often the file is read", () => {
     const entity = { Name: "a", Properties: { DefaultMessageTimeToLive: "PT1H", MaxDeliveryCount: 10 } };
     expect(changes(read(entity), read(entity))).toEqual([]);
   });

@@ -83,7 +83,7 @@ function use(replica: Replica, path: string): () => void {
   };
 }
 
-it("an entity goes when no replica has a client for it as long as it says, and not before", async () => {
+it("an entity is deleted once no replica has had a client for its idle time, and not before", async () => {
   await make("queue", "idle");
   await make("queue", "used");
   await make("queue", "kept", { AutoDeleteOnIdle: "P1D" });
@@ -97,7 +97,7 @@ it("an entity goes when no replica has a client for it as long as it says, and n
   expect(replicas[0].entities.find("used")).toBeUndefined();
 });
 
-it("a topic is used by its subscriptions' clients, and what forwards is never idle", async () => {
+it("a topic is used by its subscriptions' clients, and a forwarding entity is never idle", async () => {
   await make("queue", "target", { AutoDeleteOnIdle: "P1D" });
   await make("topic", "topic");
   await make("subscription", "topic/Subscriptions/read", { AutoDeleteOnIdle: "P1D" });

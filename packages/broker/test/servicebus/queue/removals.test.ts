@@ -125,7 +125,7 @@ it("deletes many in one request where they are the first of the queue", async ()
   await receiver.close();
 });
 
-it("leaves what another replica was given in between", async () => {
+it("keeps the messages in between that another replica received", async () => {
   const { subject, consumer, store } = await open();
   await publish(store, subject, 30);
   const [one, other] = stores.map((each) => new Receiver(each, subject, consumer)) as [Receiver, Receiver];
@@ -225,7 +225,7 @@ const step = fc.record({
   from: fc.constantFrom(0, 0, 0, 1, 7),
 });
 
-it("law: deletes what it is told to and nothing else, and what is handed back comes again", async () => {
+it("law: deletes exactly the requested messages, and redelivers abandoned ones", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), fc.boolean(), async (steps, isAlone) => {
       const { subject, consumer, store } = await open();

@@ -20,7 +20,7 @@ async function play(seed: number, script: (cluster: Cluster, owner: Gateway, oth
   }
 }
 
-it.for(["crash", "stop", "freeze"] as const)("counts what a purge removed across a %s of the owner", async (fault) => {
+it.for(["crash", "stop", "freeze"] as const)("counts the purged messages across a %s of the owner", async (fault) => {
   for (const [seed, moment] of MOMENTS.entries())
     await play(seed, async ({ time }, owner, other) => {
       time.after(moment, () => void owner[fault](5_000));
