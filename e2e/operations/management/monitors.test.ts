@@ -1,10 +1,12 @@
 // Answers that RabbitMQ's monitors and tools read.
+import { once } from "node:events";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { connectTo } from "../../harness/rhea/links.ts";
 import { start } from "../cli/run.ts";
 
 let gateway: BootedGateway;
@@ -92,6 +94,17 @@ it("topology shows the limits of a policy", async () => {
   await http.ask("PUT", "policies/%2F/limits", { pattern: "^limited$", definition });
   const { out } = await start(["topology"], { NATS_URL: nats.url }).end;
   expect(out).toMatch(/limited .*x-max-length=5 x-max-length-bytes=100 x-overflow=reject-publish/);
+});
+
+it("an AMQP 1.0 connection that an operator closes gets RabbitMQ's words", async () => {
+  const connection = await connectTo(gateway.port, { container_id: "closed" });
+  const ended = once(connection, "connection_close");
+  const { name } = (await http.get("connections")).find(
+    (each: { container_id?: string }) => each.container_id === "closed",
+  );
+  await http.ask("DELETE", `connections/${encodeURIComponent(name)}`);
+  await ended;
+  expect(connection.error).toMatchObject({ description: expect.stringMatching(/^Connection forced: /) });
 });
 
 it("a 405 lists the allowed methods", async () => {

@@ -12,7 +12,7 @@ import type { Credit } from "../core/ports/credit.ts";
 import { MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
-import { type Refusal, refuse, textIn } from "../refusals.ts";
+import { type Refusal, refuse, refuseByOperator, textIn } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
@@ -483,7 +483,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const { virtualHost } = this.#login;
     const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
     const opened = { vhost, user: this.user, peer, local, isEncrypted, mechanism: this.#mechanism };
-    const close = (reason: string): void => this.fail(refuse("forced", { text: reason }));
+    const isAsRabbitMq = serves(virtualHost.profile, "rabbitmq-errors");
+    const close = (reason: string): void =>
+      this.fail(isAsRabbitMq ? refuseByOperator(`Connection forced: ${reason}`) : refuse("forced", { text: reason }));
     const described = describing(this.#engine, this.traffic, opened, close);
     this.#opened = { virtualHost, client: virtualHost.openClient(described) };
     const { clusterName, product, version } = this.#services;
