@@ -10,6 +10,9 @@ import { connect10, openReceiver, openSender, send } from "../../harness/rhea/se
 
 let request: Awaited<ReturnType<typeof openManagement>>;
 
+/** rhea reads the two-byte booleans of the RabbitMQ profile as numbers, and RabbitMQ's JavaScript client expects those. */
+const [YES, NO] = hasProfile() ? [1, 0] : [true, false];
+
 describe("management", () => {
   it("declares a queue, binds it, and takes it all back", async () => {
     const connection = await connect10();
@@ -18,7 +21,7 @@ describe("management", () => {
     const declared = { durable: true, arguments: { "x-queue-type": "quorum" } };
     expect(await request("PUT", `/queues/${queue}`, declared)).toMatchObject({
       status: 201,
-      body: { name: queue, type: "quorum", durable: true, exclusive: false, auto_delete: false, message_count: 0 },
+      body: { name: queue, type: "quorum", durable: YES, exclusive: NO, auto_delete: NO, message_count: 0 },
     });
     expect((await request("PUT", `/queues/${queue}`, declared)).status).toBe(200);
     expect((await request("PUT", `/queues/${queue}`, { durable: true })).status).toBe(409);

@@ -93,22 +93,20 @@ function statusOf({ name, code }: Refusal, { virtualHost }: LinkConnection): num
 
 // --- queues ---
 
-async function getQueue(
-  { virtualHost, client, vhost }: LinkConnection,
-  { names: [name = ""] }: Request,
-): Promise<Answer | Refusal> {
+async function getQueue(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
+  const { virtualHost, client } = connection;
   if (isReplyAddress(name)) {
     // A responder asks whether the requester is still there.
     if (!(await virtualHost.hearsReplies(name))) return refuse("no-queue", { queue: name });
     const spec = { name, durable: false, exclusive: true, autoDelete: true, type: "classic", arguments: "" } as const;
-    return { status: 200, body: toMap(vhost, { name, messages: 0, consumers: 1 }, { spec, bindings: [] }) };
+    return { status: 200, body: toMap(connection, { name, messages: 0, consumers: 1 }, { spec, bindings: [] }) };
   }
   const counts = await virtualHost.checkQueue(client, name);
   const description = virtualHost.describeQueue(name);
   if (isRefusal(counts)) return counts;
   return description === undefined
     ? refuse("no-queue", { queue: name })
-    : { status: 200, body: toMap(vhost, counts, description) };
+    : { status: 200, body: toMap(connection, counts, description) };
 }
 
 async function putQueue(connection: LinkConnection, { names: [name = ""], body }: Request): Promise<Answer | Refusal> {
@@ -137,7 +135,7 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
   if (description === undefined) return refuse("no-queue", { queue: name }); // deleted again meanwhile
   return {
     status: isNew ? 201 : 200,
-    body: toMap(connection.vhost, declared, description, entriesOf(fields.get("arguments"))),
+    body: toMap(connection, declared, description, entriesOf(fields.get("arguments"))),
   };
 }
 
@@ -162,19 +160,21 @@ function messageCount(messages: number): Value {
 }
 
 function toMap(
-  vhost: string,
+  { vhost, virtualHost }: LinkConnection,
   { name, messages, consumers }: QueueCounts,
   { spec }: QueueDescription,
   sent: Entries = [],
 ): Value {
+  const flag = (value: boolean): Value =>
+    serves(virtualHost.profile, "two-byte-flags") ? { type: "boolean", value, code: 0x56 } : value;
   return typed("map", [
     ["message_count", typed("ulong", BigInt(messages))],
     ["consumer_count", typed("uint", consumers)],
     ["name", name],
     ["vhost", vhost],
-    ["durable", spec.durable],
-    ["auto_delete", spec.autoDelete],
-    ["exclusive", spec.exclusive],
+    ["durable", flag(spec.durable)],
+    ["auto_delete", flag(spec.autoDelete)],
+    ["exclusive", flag(spec.exclusive)],
     ["type", spec.type],
     ["arguments", argumentsOf(spec.arguments, [["x-queue-type", spec.type]], sent)],
     // Every gateway serves every queue. Clients with queue affinity reconnect until their own node is the leader.

@@ -35,6 +35,7 @@ const BEHAVIOURS = [
 
   // AMQP 1.0
   "version-1-addresses",
+  "two-byte-flags", // in a queue's description, because RabbitMQ's JavaScript client knows no other encoding
   "rabbitmq-annotations", // the route and the deaths of a delivery, `x-cc`, and the notice to the active consumer
 
   // Both protocols
