@@ -61,11 +61,13 @@ class Generator {
     const [queue, exchange] = [pick(QUEUES), pick(EXCHANGES)];
     const outcomes = ["ack", "ack", "requeue", "discard", "discard", "close"] as const;
     const outcome = pick(this.#hasQuorum ? outcomes : ([...outcomes, "nack", "recover"] as const));
+    // A quorum queue of RabbitMQ delivers several returned messages in the order of their latest return.
+    const prefetch = this.#hasQuorum && outcome !== "ack" && outcome !== "discard" ? 1 : integer(1, 3);
     const options: Options.Consume = { noAck: chance(0.1), exclusive: chance(0.1) };
     const weighted: readonly (readonly [number, () => Step[]])[] = [
       [40, () => [["publish", this.#message()]]],
       [12, () => [["get", queue, outcome]]],
-      [5, () => [["consume", queue, integer(1, 3), outcome, options]]],
+      [5, () => [["consume", queue, prefetch, outcome, options]]],
       [1, () => [["compete", queue, [pick([0, -1]), pick([1, 5])]]]],
       [3, () => [["reply", pick(["key", "CC", "BCC"] as const), this.#message("")]]],
       [3, () => [["transact", [this.#message(), this.#message()], queue, !this.#hasRejections, chance(0.7)]]],

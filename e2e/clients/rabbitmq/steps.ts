@@ -25,8 +25,8 @@ const TX = { select: (90 << 16) | 10, commit: (90 << 16) | 20, rollback: (90 << 
 function describe({ content, fields: { exchange, routingKey, redelivered }, properties }: Delivery): object {
   // RabbitMQ 4.3 added this header.
   const { "x-acquired-count": _, ...headers } = properties.headers ?? {};
-  // RabbitMQ keeps this header even on a dead letter that got another routing key.
-  if (headers["x-death"] !== undefined) delete headers.CC;
+  // On a dead letter, RabbitMQ keeps CC even under another routing key, and before 4.3 it counts no earlier failure.
+  if (headers["x-death"] !== undefined) for (const name of ["CC", "x-delivery-count"]) delete headers[name];
   const text = JSON.stringify(
     { body: `${content}`, exchange, routingKey, redelivered, ...properties, headers },
     (name, value) =>
@@ -179,8 +179,12 @@ export class Client {
     const { received } = await this.#subscribe(channel, "stream", 1_000, { arguments: { "x-stream-offset": offset } });
     await this.#publish(channel, { exchange: "", key: "stream", body: marker, options: {} });
     await until(() => `${received.at(-1)?.content}` === marker);
-    // RabbitMQ adds the default delivery mode, which the manual lists.
-    return received.map((each) => ({ deliveryMode: 1, ...describe(each) }));
+    // RabbitMQ adds the default delivery mode, and keeps a dead letter's expiration. The manual lists both.
+    return received.map((each) => ({
+      deliveryMode: 1,
+      ...describe(each),
+      ...(each.properties.headers?.["x-death"] && { expiration: undefined }),
+    }));
   }
 
   async #channel(): Promise<ConfirmChannel> {

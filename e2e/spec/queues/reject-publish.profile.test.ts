@@ -97,6 +97,19 @@ it("follows a policy, over AMQP 1.0, its transactions and HTTP", async () => {
   expect((await admin.checkQueue("ruled")).messageCount).toBe(2);
 });
 
+it("counts all messages of a transaction towards a limit of bytes", async () => {
+  const admin = await open();
+  await admin.assertQueue("sized", { arguments: { "x-max-length-bytes": 250, "x-overflow": overflow } });
+  const client = await Transactor.connect(gateway(1).port);
+  onTestFinished(() => client.destroy());
+  const [link, transaction] = [await client.sender("/queues/sized"), await client.declare()];
+  for (const letter of "abc") await client.send(link, letter.repeat(100), transaction);
+  expect(await client.discharge(transaction)).toMatchObject({
+    error: { description: expect.stringContaining("length limit") },
+  });
+  expect((await admin.checkQueue("sized")).messageCount).toBe(0);
+});
+
 it("dead-letters a rejected message once with reject-publish-dlx, also if the queue is its own target", async () => {
   const channel = await open(1);
   await channel.assertQueue("spilling", {

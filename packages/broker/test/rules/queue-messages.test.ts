@@ -1,5 +1,6 @@
 // The rules by which messages leave a queue: length limits, expiry, outcomes, the delivery limit and purges.
 import { describe, expect, it } from "vitest";
+import { delayOf } from "../../src/core/queue/client/delayed-retries.ts";
 import { DEAD_LETTER, settlement, TestQueue } from "./queue.ts";
 
 const sized = (...sizes: number[]) => sizes.map((bytes) => ({ bytes }));
@@ -277,4 +278,16 @@ describe("purges", () => {
     queue.state.excluded(queue.level(), [1, 2, 4]);
     expect([queue.settled, queue.state.size]).toEqual([["ack 2"], { messages: 2, bytes: 8 }]);
   });
+});
+
+it.for([
+  [{ retryType: "all", retryMinMs: 10 }, [10, 10, 10], [10, 10, 10]],
+  [{ retryType: "all", retryMinMs: 10, retryMaxMs: 25 }, [10, 20, 25], [10, 10, 20]],
+  [{ retryType: "failed", retryMinMs: 10 }, [10, 10, 10], []],
+  [{ retryType: "returned", retryMinMs: 10 }, [], [10, 10, 10]],
+  [{ retryType: "disabled", retryMinMs: 10 }, [], []],
+] as const)("%j delays failures by %j and other returns by %j", ([policy, ...expected]) => {
+  const delays = (outcome: "requeue" | "release") =>
+    [0, 1, 2].flatMap((count) => delayOf(policy, outcome, count) ?? []);
+  expect([delays("requeue"), delays("release")]).toEqual(expected);
 });

@@ -163,9 +163,9 @@ describe("topic permissions", () => {
       expect(guardOf(withTopic("^no", "^no")).guard.checkRoute(route("x", other))).toBeUndefined();
   });
 
-  it("expand {username} and {vhost} as plain text", () => {
-    const rights = withTopic("^{vhost}-{username}$", "");
-    expect(["v-u.1", "v-ux1"].map((key) => rights.checkTopic("write", "x", key)?.code)).toEqual([undefined, 403]);
+  it.for(["write", "read"] as const)("expand {username} and {vhost} as plain text in the %s pattern", (right) => {
+    const rights = withTopic("^{vhost}-{username}$", "^{vhost}-{username}$");
+    expect(["v-u.1", "v-ux1"].map((key) => rights.checkTopic(right, "x", key)?.code)).toEqual([undefined, 403]);
   });
 });
 

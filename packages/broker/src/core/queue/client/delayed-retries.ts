@@ -60,7 +60,7 @@ export class DelayedRetries {
 }
 
 /** The delay grows with each failure. `failures` are those before this outcome. */
-function delayOf(
+export function delayOf(
   policy: QueuePolicy | undefined,
   outcome: "requeue" | "release",
   failures: number,
