@@ -135,7 +135,7 @@ export {
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
 export { type ReadableBody, toReadable } from "./message/readable-body.ts";
-export { isFromConsumerLeader } from "./nats/api/api.ts";
+export { Code, isFromConsumerLeader } from "./nats/api/api.ts";
 export { readAllPages } from "./nats/api/paging.ts";
 export { versionRisks } from "./nats/api/servers.ts";
 export { findMessage, LIST_TIMEOUT_MS, type StreamList, streamNames } from "./nats/api/streams.ts";

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
+import { Code } from "@amqp/broker/internal";
 import { JetStreamApiError, jetstreamManager } from "@nats-io/jetstream";
 import {
   type Authenticator,
@@ -163,7 +164,7 @@ export async function connectNats(address: NatsAddress, log: Logger, electionTim
 
 /** Whether JetStream or the stream currently has no leader. */
 function isLeaderless({ code }: JetStreamApiError): boolean {
-  return code === 10008 || code === 10009;
+  return code === Code.clusterNotAvailable || code === Code.clusterNoLeader;
 }
 
 async function untilJetStreamAnswers(
@@ -220,7 +221,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
   const tls = explainTls(causes);
   if (tls !== undefined) return new BootError(`the NATS server at ${where} ${tls.what}`, tls.remedy, because);
   const api = is(JetStreamApiError);
-  if (is(NoRespondersError) || api?.code === 10039 || api?.code === 10076) {
+  if (is(NoRespondersError) || api?.code === Code.notEnabledForAccount || api?.code === Code.notEnabled) {
     const remedy = "start nats-server with -js, enable it for this account, or correct NATS_JS_DOMAIN";
     return new BootError(`JetStream is off on the NATS server at ${where}${during}`, remedy, because);
   }
@@ -232,7 +233,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
       because,
     );
   }
-  if (api?.code === 10005) {
+  if (api?.code === Code.clusterNoPeers) {
     const remedy = "start the others, or lower AMQP_STREAM_REPLICAS; see nats server report jetstream";
     return new BootError(
       `the NATS server at ${where} has too few servers for its copies${during} (${api.message})`,
@@ -240,7 +241,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
       because,
     );
   }
-  if (api?.code === 10058 && step !== undefined) {
+  if (api?.code === Code.streamNameInUse && step !== undefined) {
     const remedy = "run amqp-gateway check with the same AMQP_STREAM and AMQP_BUCKET";
     return new BootError(`the NATS server at ${where} keeps something else under the name of ${step}`, remedy, because);
   }

@@ -2,6 +2,7 @@
 import {
   type AccountLimits,
   apiPrefix,
+  Code,
   deploymentStreams,
   findMessage,
   forEachConcurrently,
@@ -23,9 +24,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const TRANSFER_TIMEOUT_MS = 300_000;
 const RETRY_DELAY_MS = 100;
 const CHUNK_TIMEOUT_MS = 60_000;
-const STREAM_NOT_FOUND = 10059;
-const CONSUMER_NOT_FOUND = 10014;
-const NO_MESSAGE = 10037;
 const CONSUMER_CONCURRENCY = 64;
 /** A stream stores nothing while it serves a batch. */
 const BATCH = { batch: 2_000, max_bytes: 2 * 1024 * 1024 } as const;
@@ -112,7 +110,7 @@ export class SnapshotApi {
   }
 
   info(stream: string): Promise<StreamInfo | undefined> {
-    return ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.INFO.${stream}`, {}));
+    return ignoring(Code.streamNotFound, this.#request(`STREAM.INFO.${stream}`, {}));
   }
 
   /** As {@link info}, but rejects an answer that may be outdated. */
@@ -146,7 +144,7 @@ export class SnapshotApi {
   }
 
   async delete(stream: string): Promise<void> {
-    await ignoring(STREAM_NOT_FOUND, this.#request(`STREAM.DELETE.${stream}`));
+    await ignoring(Code.streamNotFound, this.#request(`STREAM.DELETE.${stream}`));
   }
 
   async consumers(stream: string): Promise<readonly Consumer[]> {
@@ -163,7 +161,7 @@ export class SnapshotApi {
   async consumerNames(stream: string): Promise<readonly string[]> {
     const names = await readAllPages(async (offset) => {
       type Page = { total: number; consumers: string[] | null };
-      const page = await ignoring(STREAM_NOT_FOUND, this.#request<Page>(`CONSUMER.NAMES.${stream}`, { offset }));
+      const page = await ignoring(Code.streamNotFound, this.#request<Page>(`CONSUMER.NAMES.${stream}`, { offset }));
       return { entries: (page?.consumers ?? []).map((name) => [name, true] as const), total: page?.total ?? 0 };
     });
     return [...names.keys()];
@@ -174,7 +172,10 @@ export class SnapshotApi {
     const all: Consumer[] = [];
     const isReplicated = ((await this.info(stream))?.config.num_replicas ?? 1) > 1;
     const read = async (name: string): Promise<Consumer | undefined> => {
-      const consumer = await ignoring(CONSUMER_NOT_FOUND, this.#request<Consumer>(`CONSUMER.INFO.${stream}.${name}`));
+      const consumer = await ignoring(
+        Code.consumerNotFound,
+        this.#request<Consumer>(`CONSUMER.INFO.${stream}.${name}`),
+      );
       if (consumer === undefined || isFromConsumerLeader(consumer, isReplicated)) return consumer;
       throw new Error(`the consumer ${name} of ${stream} has no leader`);
     };
@@ -216,7 +217,7 @@ export class SnapshotApi {
   async readNext(stream: string, after: number, end: number): Promise<StoredMessage | undefined> {
     type Found = { message: { subject: string; seq: number; time: string; hdrs?: string; data?: string } };
     const get = async (query: object): Promise<Found["message"] | undefined> =>
-      (await ignoring(NO_MESSAGE, this.#request<Found>(`STREAM.MSG.GET.${stream}`, query)))?.message;
+      (await ignoring(Code.noMessage, this.#request<Found>(`STREAM.MSG.GET.${stream}`, query)))?.message;
     const found = await get({ seq: after + 1, next_by_subj: ">" });
     if (found === undefined) {
       // The server also answers "no message found" when it cannot read a block.

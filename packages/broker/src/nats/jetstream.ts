@@ -8,6 +8,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
+import type { Subscription } from "@nats-io/nats-core";
 import type {
   ConsumerSpec,
   ConsumerState,
@@ -34,7 +35,7 @@ import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
 import type { Log } from "../logger.ts";
 import { fittedName } from "../util/fitted-name.ts";
 import { BootRequests, Requests } from "./api/api.ts";
-import { Elections } from "./api/cluster.ts";
+import { onElection } from "./api/cluster.ts";
 import { requestWithinPayload } from "./api/leaf.ts";
 import { askServers, checkServer } from "./api/servers.ts";
 import { withOwnFolder } from "./api/store-names.ts";
@@ -53,7 +54,7 @@ import { type DeploymentOptions, messageSpec, topologySpec } from "./provision/s
 import { BATCH_HEADER_BYTES } from "./publish/batch.ts";
 import { Batches } from "./publish/batches.ts";
 import { type SyncStream, syncOf } from "./publish/persistence.ts";
-import { Publisher } from "./publish/publisher.ts";
+import type { Publisher } from "./publish/publisher.ts";
 import { RECORD_BYTES, type SpaceWriter, type StreamSpace } from "./publish/space.ts";
 import { NatsSideStreams } from "./side/side-streams.ts";
 import { GuardedStream } from "./stream/guarded-stream.ts";
@@ -72,6 +73,7 @@ import {
   streamExists,
 } from "./stream/stream.ts";
 import { watchPublishes } from "./stream/watch.ts";
+import { StreamWriter } from "./stream/writer.ts";
 
 export interface JetStreamOptions extends NatsConnections {
   readonly stream: string;
@@ -151,6 +153,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #requests: Requests;
   readonly #bootRequests: BootRequests;
   readonly #deliveryRequests: Requests;
+  readonly #writer: StreamWriter;
   readonly #publisher: Publisher;
   readonly #batches: Batches;
   readonly #pulls: Pulls;
@@ -164,7 +167,7 @@ export class NatsJetStream implements JetStream, TrimmedStream {
   readonly #spaceWriter: SpaceWriter;
   #pendingBatchBytes = 0;
   #pendingLevelBytes = 0;
-  readonly #elections: Elections;
+  readonly #elections: Subscription;
   readonly #infoCache: StreamInfoCache;
   #trimCalls: TrimCalls | undefined;
   #bucketGuard: StreamGuard | undefined;
@@ -183,13 +186,10 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       disconnected: () => listener.disconnected(),
       reconnected: (restarted: boolean) => {
         if (options.guardedBy === undefined) this.#stream.reconnected();
-        // The announcement of an election may have been missed.
-        this.#repeatUnanswered();
         listener.reconnected(restarted);
       },
       down: (use: ConnectionUse) => this.#down(use),
       up: (use: ConnectionUse) => this.#up(use),
-      denied: (use: ConnectionUse, subject: string) => this.#denied(use, subject),
     };
     this.#connections = new Connections(options, connectionsListener, log, options.rollback);
     const { publishing, delivering, api } = this.#connections;
@@ -218,8 +218,11 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#space.writers.add(this.#spaceWriter);
     if (this.#space.isFull) listener.full(true);
     const sending = { link: publishing, guard: publishing.guard, settings: () => this.#space.settings, timeout, log };
-    this.#publisher = new Publisher({
+    this.#writer = new StreamWriter({
       ...sending,
+      stream,
+      guarded: this.#stream,
+      advisories: api,
       windowOctets: options.unconfirmed,
       space: this.#space,
       groupCommit: options.groupCommit,
@@ -238,6 +241,8 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       latency: latencies?.publish,
     });
     this.#batches = new Batches({ ...sending, sync: syncOf(options), full: (bytes) => this.#space.refused(bytes) });
+    this.#publisher = this.#writer.publisher;
+    this.#writer.followers.add(this.#batches);
     const isDeleted = async (queue: string): Promise<boolean> => (await this.#consumers.state(queue)) === undefined;
     this.#acks = new Acks({ link: delivering, requests: this.#deliveryRequests, stream, timeout, isDeleted });
     const pulling = {
@@ -262,16 +267,16 @@ export class NatsJetStream implements JetStream, TrimmedStream {
       const state = await this.#stream.state();
       return { ...state, maxBytes: this.#space.effectiveLimit(state) };
     });
-    this.#elections = new Elections({
-      connection: api.client,
-      stream,
-      elected: (consumer) =>
+    this.#elections = onElection(
+      api.client,
+      "CONSUMER",
+      `${stream}.*`,
+      (consumer) =>
         void this.#consumers.wholeName(consumer).then(
           (queue) => listener.consumerLeaderChanged?.(queue),
           () => undefined,
         ),
-      logElected: () => this.#repeatUnanswered(),
-    });
+    );
   }
 
   /** The checks at boot; part of {@link openJetStream}. */
@@ -308,13 +313,13 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     this.#space.writers.delete(this.#spaceWriter);
     if (this.#options.guardedBy === undefined) this.#stream.close();
     this.#bucketGuard?.close();
-    this.#elections.close();
+    this.#elections.unsubscribe();
     this.#trimCalls?.close();
     this.#updates?.unsubscribe();
     if (this.#options.guardedBy === undefined) await this.sideStreams.close();
     await this.#pulls.close();
     if (this.#cursorPulls !== this.#pulls) await this.#cursorPulls.close();
-    this.#publisher.close();
+    this.#writer.close();
     this.#connections.close();
   }
 
@@ -585,37 +590,23 @@ export class NatsJetStream implements JetStream, TrimmedStream {
     else lost?.(new Error(`the stream ${stream} was deleted, and with it the messages of all queues`));
   }
 
-  #repeatUnanswered(): void {
-    if (this.isClustered) this.#publisher.elected();
-    for (const batch of this.#batches.running) batch.send();
-  }
-
   #down(use: ConnectionUse): void {
-    if (use === "publishing") this.#publisher.down();
     if (use === "delivering") this.#pulls.down();
     if (use === "api") this.#cursorPulls.down();
     this.#changed(use);
   }
 
   #up(use: ConnectionUse): void {
-    if (use === "publishing") this.#publisher.up();
-    else if (use === "delivering") this.#acks.up();
+    if (use === "delivering") this.#acks.up();
     this.#changed(use);
     if (use === "delivering") this.#pulls.up();
     if (use === "api") this.#cursorPulls.up();
   }
 
   #changed(use: ConnectionUse): void {
-    if (this.#options.guardedBy === undefined) this.sideStreams.changed(use, this.#connections[use].isUp);
+    if (this.#options.guardedBy === undefined && use !== "publishing")
+      this.sideStreams.changed(this.#connections[use].isUp);
     if (use === "delivering") this.#deliveryRequests.changed();
     if (use === "api" || this.#connections.api === this.#connections.delivering) this.#requests.changed();
-  }
-
-  #denied(use: ConnectionUse, subject: string): void {
-    if (use === "publishing") {
-      for (const batch of this.#batches.running) batch.denied(subject);
-      this.#publisher.denied(subject);
-      if (this.#options.guardedBy === undefined) this.sideStreams.denied(subject);
-    }
   }
 }

@@ -9,7 +9,5 @@ const filesWith = (text: string): string[] => sources.flatMap((file) => (file.te
 
 it("is the only way to publish to a stream, so that a new kind of stream misses no check", () => {
   expect(filesWith("new StreamSpace(")).toEqual(["nats/stream/guarded-stream.ts"]);
-  const publishing = filesWith("new Publisher({");
-  expect(publishing.length).toBeGreaterThanOrEqual(3);
-  expect(filesWith("guarded-stream.ts")).toEqual(expect.arrayContaining(publishing));
+  expect(filesWith("new Publisher({")).toEqual(["nats/stream/writer.ts"]);
 });

@@ -313,6 +313,14 @@ export function isTransient(code: number): boolean {
   return code === Code.noResponders || isLeaderless(code);
 }
 
+/**
+ * Whether a refused batch may succeed in a moment. It is incomplete if its leader changed in the middle of it, or if the server had
+ * too many open batches at its first message. That limit has no code in some versions, only a text.
+ */
+export function isBatchTransient(code: number, description: string): boolean {
+  return isTransient(code) || code === Code.batchIncomplete || description.includes("too many inflight");
+}
+
 /** Converts the error of an unanswered request to a {@link JetStreamError}. */
 export function toJetStreamError(subject: string, error: unknown): JetStreamError {
   if (error instanceof JetStreamError) return error;

@@ -11,38 +11,19 @@ import type { NatsConnection, Subscription } from "@nats-io/nats-core";
 import { ELECTION_TIMEOUT_MS } from "../../core/ports/jetstream.ts";
 import { Code, hasCode, isTransient, JetStreamError, type Requests } from "./api.ts";
 
-export interface ElectionsOptions {
-  readonly connection: NatsConnection;
-  readonly stream: string;
-  /** That queue's consumer has a new leader, or its first one. */
-  elected?(queue: string): void;
-  /** The stream has a new leader. */
-  logElected(): void;
-}
-
-export class Elections {
-  readonly #subscriptions: readonly Subscription[];
-
-  constructor({ connection, stream, elected, logElected }: ElectionsOptions) {
-    const consumers = `$JS.EVENT.ADVISORY.CONSUMER.LEADER_ELECTED.${stream}.`;
+/** Calls `elected` with the name of each stream or consumer that matches and has a new leader, or its first one. */
+export function onElection(
+  connection: NatsConnection,
+  kind: "STREAM" | "CONSUMER",
+  filter: string,
+  elected: (name: string) => void,
+): Subscription {
+  return connection.subscribe(`$JS.EVENT.ADVISORY.${kind}.LEADER_ELECTED.${filter}`, {
     // A missing permission is no failure: the client logs it once.
-    this.#subscriptions = [
-      connection.subscribe(`${consumers}*`, {
-        callback: (error, message) => {
-          if (error === null) elected?.(message.subject.slice(consumers.length));
-        },
-      }),
-      connection.subscribe(`$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.${stream}`, {
-        callback: (error) => {
-          if (error === null) logElected();
-        },
-      }),
-    ];
-  }
-
-  close(): void {
-    for (const subscription of this.#subscriptions) subscription.unsubscribe();
-  }
+    callback: (error, message) => {
+      if (error === null) elected(message.subject.slice(message.subject.lastIndexOf(".") + 1));
+    },
+  });
 }
 
 const MAX_POLL_INTERVAL_MS = 100;

@@ -19,8 +19,6 @@ export type ConnectionUse = keyof NatsConnections;
 export interface ConnectionsListener extends Pick<JetStreamListener, "disconnected" | "reconnected"> {
   down(use: ConnectionUse): void;
   up(use: ConnectionUse): void;
-  /** The server does not permit that connection's login to publish to the subject. */
-  denied(use: ConnectionUse, subject: string): void;
 }
 
 /** The NATS connections that a broker uses. */
@@ -110,7 +108,6 @@ export class Connections {
           listener.up(use);
           this.#restored();
         },
-        denied: (subject) => listener.denied(use, subject),
       },
       log,
       this.#guard && { guard: this.#guard, api: this.#apiClient ?? connection },
@@ -134,7 +131,7 @@ export interface ConnectionListener {
   down(): void;
   up(): void;
   /** The server does not permit publishing to that subject; reported in the order of the publishes. */
-  denied(subject: string): void;
+  denied?(subject: string): void;
 }
 
 /**
@@ -160,6 +157,7 @@ export class Connection {
   readonly #replies: ReplyInbox;
   readonly #name: string;
   readonly #listener: ConnectionListener;
+  readonly #followers: Set<Partial<ConnectionListener>> = new Set();
   readonly #log: Log;
   #isConnected: boolean = true;
   #closing: boolean = false;
@@ -207,6 +205,12 @@ export class Connection {
   /** The largest message that the server takes: octets of headers and payload. */
   get maxPayload(): number {
     return this.#maxPayload;
+  }
+
+  /** A follower hears of a loss after the listener, and of a return before it. Returns the function that ends this. */
+  follow(follower: Partial<ConnectionListener>): () => void {
+    this.#followers.add(follower);
+    return () => void this.#followers.delete(follower);
   }
 
   /** {@link ReplyInbox.request}, ordered after earlier publishes. While the connection is down nothing is sent. */
@@ -261,7 +265,7 @@ export class Connection {
     const violation = permissionViolationIn(error);
     if (violation?.operation !== "publish") return;
     this.#replies.denied(violation);
-    this.#listener.denied(violation.subject);
+    for (const each of [this.#listener, ...this.#followers]) each.denied?.(violation.subject);
   }
 
   #down(reason: string): void {
@@ -270,7 +274,7 @@ export class Connection {
     this.#isConnected = false;
     this.#disconnectedAt = performance.now();
     this.#log.warn({}, `NATS connection (${this.#name}): connection lost (${reason})`);
-    this.#listener.down();
+    for (const each of [this.#listener, ...this.#followers]) each.down?.();
   }
 
   /** After a server restart the connection stays down until the guard has checked the storage. */
@@ -298,7 +302,7 @@ export class Connection {
       this.#maxPayload = info.max_payload;
     }
     this.#log.info({}, `NATS connection (${this.#name}): connected again`);
-    this.#listener.up();
+    for (const each of [...this.#followers, this.#listener]) each.up?.();
   }
 }
 

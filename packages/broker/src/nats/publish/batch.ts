@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import type { StreamSettings } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
 import type { PublishOutcome } from "../../core/ports/jetstream.ts";
-import { Code, isTransient, wasInterrupted } from "../api/api.ts";
+import { Code, isBatchTransient, isTransient, wasInterrupted } from "../api/api.ts";
 import { isNoResponders } from "../client-errors.ts";
 import type { Connection, ConnectionGuard } from "../connection/connection.ts";
 import type { Outgoing } from "../connection/wire.ts";
@@ -24,8 +24,6 @@ const SILENCE_PER_MESSAGE_MS = 0.5;
 const SILENCE_PER_BYTE_MS = 0.000_2;
 const FIRST_RETRY_DELAY_MS = 20;
 const MAX_RETRY_DELAY_MS = 500;
-/** The limit on concurrent batches has no code in some versions, only a text. */
-const TOO_MANY_BATCHES_TEXT = "too many inflight";
 /** A repeat has to arrive within the duplicate window, too. */
 const USABLE_WINDOW_RATIO = 0.75;
 
@@ -156,12 +154,7 @@ export class Batch {
     // A later attempt may still succeed.
     if (attempt < this.#attempts) return;
     if (isTransient(code)) this.#listener.leaderless?.(description, performance.now() - this.#began);
-    if (
-      isUndecided ||
-      isTransient(code) ||
-      code === Code.batchIncomplete ||
-      description.includes(TOO_MANY_BATCHES_TEXT)
-    ) {
+    if (isUndecided || isBatchTransient(code, description)) {
       this.#sendAfter(this.#retryDelayMs);
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, MAX_RETRY_DELAY_MS);
     } else if (this.#doubtful.size > 0 && code !== Code.wrongSequence) {

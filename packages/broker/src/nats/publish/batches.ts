@@ -16,7 +16,7 @@ export interface BatchesOptions extends BatchOptions {
 
 export class Batches {
   /** The transactions that JetStream has not answered yet. */
-  readonly running: Set<Batch> = new Set();
+  readonly #running: Set<Batch> = new Set();
   readonly #options: BatchesOptions;
   readonly #header: PropsHeader = new PropsHeader();
 
@@ -38,10 +38,10 @@ export class Batches {
     }
     const { promise, resolve: ended } = Promise.withResolvers<BatchResult>();
     const batch = new Batch(this.#options, messages, true, { ended });
-    this.running.add(batch);
+    this.#running.add(batch);
     batch.send();
     const { outcome, error } = await promise;
-    this.running.delete(batch);
+    this.#running.delete(batch);
     if (outcome === "stored") return (await sync?.().catch(() => "unknown" as const)) ?? outcome;
     if (error === undefined) return outcome;
     const { code, description } = error;
@@ -50,6 +50,18 @@ export class Batches {
     if (outcome === "full") this.#options.full(messages.reduce((sum, { size }) => sum + size, 0));
     else log.warn({}, `a batch of ${messages.length} publishes was refused: ${code} ${description}`);
     return outcome;
+  }
+
+  up(): void {
+    for (const batch of this.#running) batch.send();
+  }
+
+  elected(): void {
+    this.up();
+  }
+
+  denied(subject: string): void {
+    for (const batch of this.#running) batch.denied(subject);
   }
 
   #encode({ subject, properties, format, routed, body: content, first }: Publication): Outgoing {

@@ -15,7 +15,6 @@ import { untilDone } from "../../util/background.ts";
 import { Code, hasCode, Requests, type RequestsOptions } from "../api/api.ts";
 import { withOwnFolder } from "../api/store-names.ts";
 import { streamNames } from "../api/streams.ts";
-import type { ConnectionUse } from "../connection/connection.ts";
 import { Consumers } from "../consume/consumers.ts";
 import { PropsHeader, toPayload } from "../consume/message.ts";
 import { Pulls, type PullsOptions } from "../consume/pull.ts";
@@ -189,23 +188,11 @@ export class NatsSideStreams implements SideStreams {
   }
 
   /** A connection of the gateway's login went down or came up. */
-  changed(use: ConnectionUse, isUp: boolean): void {
-    if (use !== "publishing") {
-      this.#requests.changed();
-      if (isUp) for (const { guarded } of this.#used.values()) guarded.reconnected();
-      if (isUp) this.#pulls?.up();
-      else this.#pulls?.down();
-      return;
-    }
-    for (const { publisher } of this.#writers.values()) {
-      if (isUp) publisher.up();
-      else publisher.down();
-    }
-  }
-
-  /** The gateway's login may not publish to that subject. */
-  denied(subject: string): void {
-    for (const { publisher } of this.#writers.values()) publisher.denied(subject);
+  changed(isUp: boolean): void {
+    this.#requests.changed();
+    if (isUp) for (const { guarded } of this.#used.values()) guarded.reconnected();
+    if (isUp) this.#pulls?.up();
+    else this.#pulls?.down();
   }
 
   async close(): Promise<void> {

@@ -2,15 +2,13 @@
 import type { PublishSink } from "../../core/ports/jetstream.ts";
 import { SinkWrapper } from "../../core/ports/sink-wrapper.ts";
 import type { Log } from "../../logger.ts";
-import { Elections } from "../api/cluster.ts";
 import type { Connection } from "../connection/connection.ts";
 import { type SyncStream, syncOf } from "../publish/persistence.ts";
-import { Publisher } from "../publish/publisher.ts";
+import type { Publisher } from "../publish/publisher.ts";
 import type { SpaceWriter, StreamSpace } from "../publish/space.ts";
 import type { GuardedStream } from "../stream/guarded-stream.ts";
+import { StreamWriter } from "../stream/writer.ts";
 import { LargeSchedules } from "./large-schedules.ts";
-
-const ASSUMED_SETTINGS = { num_replicas: 3 } as const;
 
 export interface WriterOptions {
   readonly publishing: Connection;
@@ -34,7 +32,7 @@ export class SideWriter {
   readonly publisher: Publisher;
   readonly schedules: LargeSchedules;
   readonly #space: StreamSpace;
-  readonly #elections: Elections;
+  readonly #writer: StreamWriter;
   readonly #spaceWriter: SpaceWriter;
   readonly #release: () => void;
   #unanswered = 0;
@@ -46,11 +44,11 @@ export class SideWriter {
     const { space } = guarded;
     this.#space = space;
     this.schedules = new LargeSchedules(guarded);
-    this.publisher = new Publisher({
+    this.#writer = new StreamWriter({
+      stream,
+      guarded,
       link: publishing,
-      guard: guarded.rollback,
-      // During an election the first reading can fail. A repeatable write is right for any stream.
-      settings: () => (space.settings.num_replicas === undefined ? ASSUMED_SETTINGS : space.settings),
+      advisories: api,
       space: {
         admit: (bytes, usesReserve) => (space.readAt === 0 ? "wait" : space.admit(bytes, usesReserve)),
         admitOverflow: (bytes) => space.admitOverflow(bytes),
@@ -63,7 +61,7 @@ export class SideWriter {
       timeout: timeoutMs,
       log,
     });
-    if (!publishing.isUp) this.publisher.down();
+    this.publisher = this.#writer.publisher;
     this.#spaceWriter = {
       pendingBytes: () => this.publisher.pendingBytes,
       retry: () => this.publisher.retry(),
@@ -71,7 +69,6 @@ export class SideWriter {
     };
     space.writers.add(this.#spaceWriter);
     void space.read();
-    this.#elections = new Elections({ connection: api.client, stream, logElected: () => this.publisher.elected() });
   }
 
   get isFull(): boolean {
@@ -96,9 +93,8 @@ export class SideWriter {
   }
 
   close(): void {
-    this.#elections.close();
     this.#space.writers.delete(this.#spaceWriter);
-    this.publisher.close();
+    this.#writer.close();
     this.#release();
   }
 }

@@ -10,7 +10,7 @@ import { DEPOSED_LEADER_MS } from "@amqp/topology";
 import {
   batchLimitOf,
   Code,
-  isTransient,
+  isBatchTransient,
   JetStreamError,
   toJetStreamError,
   wasInterrupted,
@@ -146,6 +146,7 @@ export class Batches {
   #waiting: Unit[] = [];
   #isStoring: boolean = false;
   #oneLeaderFrom = 0;
+  #deniedSubject: string | undefined;
   /** How many units may share the next batch. Halved after a refusal, so that one bad unit does not block the others. */
   #maxUnits = MAX_BATCH_MESSAGES;
   /** Each function aborts the wait for one PubAck. */
@@ -207,6 +208,11 @@ export class Batches {
     this.#waiting = this.#rejectOverdue(this.#waiting, disconnected());
   }
 
+  /** The server has dropped a message to this subject, so that no batch with such a message is complete. */
+  denied(subject: string): void {
+    this.#deniedSubject = subject;
+  }
+
   /** The stream has a new leader. Batches that the former one does not answer soon have an unknown outcome. */
   elected(): void {
     this.#oneLeaderFrom = performance.now() + DEPOSED_LEADER_MS;
@@ -266,8 +272,8 @@ export class Batches {
       }
       this.#maxUnits = units.length >> 1;
     } catch (error) {
-      const { code, timeout } = error as JetStreamError;
-      if (!timeout && this.#isTransient(code)) {
+      const { code, timeout, message } = error as JetStreamError;
+      if (!timeout && isBatchTransient(code, message)) {
         again = this.#rejectOverdue(units, error);
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       } else if (timeout || units.length === 1) {
@@ -277,11 +283,6 @@ export class Batches {
     }
     this.#waiting.unshift(...again);
     this.#start();
-  }
-
-  /** A batch is incomplete if its leader has changed in the middle of it. */
-  #isTransient(code: number): boolean {
-    return isTransient(code) || (code === Code.batchIncomplete && this.#repeatMs() > 0);
   }
 
   /** Rejects the units that may not wait for NATS any longer, and returns the others. */
@@ -346,9 +347,9 @@ export class Batches {
         answer = await this.#attempt(messages, { choose, timeout, messageId });
       } catch (error) {
         if (error instanceof LostDataError) throw error;
-        const { code, timeout: isUnanswered } = error as JetStreamError;
+        const { code, timeout: isUnanswered, message } = error as JetStreamError;
         if (isUnanswered) [doubt, timeout] = [error, Math.min(2 * timeout, this.#timeout)];
-        else if (doubt === undefined || !(this.#isTransient(code) || code === Code.duplicateInProcess))
+        else if (doubt === undefined || !(isBatchTransient(code, message) || code === Code.duplicateInProcess))
           throw doubt ?? error;
         await sleep(RETRY_DELAY_MS);
       }
@@ -383,6 +384,8 @@ export class Batches {
       const { code, description, conflict } = ack.refusal;
       this.#maxSharedMessages = Math.min(this.#maxSharedMessages, batchLimitOf(description));
       if (conflict !== undefined) return conflict;
+      if (code === Code.batchIncomplete && messages.some(({ subject }) => subject === this.#deniedSubject))
+        throw new JetStreamError(`${this.#deniedSubject}: no permission`, { code: Code.forbidden, timeout: false });
       throw new JetStreamError(`${last.subject}: ${description}`, { code, timeout: wasInterrupted(code, description) });
     }
     if (ack.isDuplicate) return ack.seq + messages.length - 1;

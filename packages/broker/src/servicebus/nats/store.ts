@@ -7,7 +7,6 @@ import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import type { Log } from "../../logger.ts";
 import { BootError, BootRequests, Code, hasCode, JetStreamError, Requests, toBootError } from "../../nats/api/api.ts";
-import { Elections } from "../../nats/api/cluster.ts";
 import { Connections, type ConnectionUse, unguarded } from "../../nats/connection/connection.ts";
 import { Consumers } from "../../nats/consume/consumers.ts";
 import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
@@ -15,11 +14,11 @@ import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts"
 import { isReplicated } from "../../nats/publish/batch.ts";
 import { type SyncStream, syncOf } from "../../nats/publish/persistence.ts";
 import { isFull } from "../../nats/publish/pub-ack.ts";
-import { Publisher } from "../../nats/publish/publisher.ts";
 import { GuardedStream } from "../../nats/stream/guarded-stream.ts";
 import { OverdueSchedules, type Schedule } from "../../nats/stream/overdue.ts";
 import { RollbackGuard } from "../../nats/stream/rollback.ts";
 import { readSubjects } from "../../nats/stream/stream.ts";
+import { StreamWriter } from "../../nats/stream/writer.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
@@ -110,11 +109,10 @@ export class Store {
   readonly #sync: (() => Promise<void>) | undefined;
   readonly #connections: Connections;
   readonly #requests: Requests;
-  readonly #publisher: Publisher;
+  readonly #writer: StreamWriter;
   readonly #batches: Batches;
   readonly #deletions: Deletions;
   readonly #pings: Pings;
-  readonly #elections: Elections;
   readonly #spec: StreamSpec;
   #schedules: OverdueSchedules | undefined;
   /** Calls of {@link publish} that wait in the batches; later ones must not overtake them. */
@@ -148,9 +146,6 @@ export class Store {
         },
         down: (use) => this.#connectionChanged(use, false),
         up: (use) => this.#connectionChanged(use, true),
-        denied: (use, subject) => {
-          if (use === "publishing") this.#publisher.denied(subject);
-        },
       },
       log,
       guard,
@@ -159,26 +154,26 @@ export class Store {
     this.#serverId = connection.serverId;
     connection.wire.yieldAfterBytes = DELIVERY_TURN_BYTES;
     this.#requests = new Requests(connection, { domain, writeTimeout: REQUEST_TIMEOUT_MS, readTimeout: natsTimeout });
-    const listener = { writable: nothing, leaderless: nothing, full: nothing };
-    this.#publisher = new Publisher({
-      link,
-      guard: link.guard,
-      settings: () => this.#guarded.space.settings,
-      listener,
-      sync: this.#sync,
-      inboxPrefix: "_INBOX",
-      timeout: natsTimeout,
-      log,
-    });
     this.#guarded = new GuardedStream({
       ...options,
       requests: this.#requests,
       connection: delivering,
       rollback: guard,
     });
+    this.#writer = new StreamWriter({
+      stream,
+      guarded: this.#guarded,
+      link,
+      advisories: link,
+      listener: { writable: nothing, leaderless: nothing, full: nothing },
+      sync: this.#sync,
+      inboxPrefix: "_INBOX",
+      timeout: natsTimeout,
+      log,
+    });
     this.admission = new SendAdmission(
       this.#guarded.space,
-      () => this.#pendingBytes + this.#publisher.pendingBytes,
+      () => this.#pendingBytes + this.#writer.publisher.pendingBytes,
       this.root,
     );
     this.#spec = serviceBusSpec(stream, options.owner, options.replicas, options.tenant);
@@ -195,12 +190,7 @@ export class Store {
       },
     });
     this.#deletions = new Deletions(connection, stream, (verb) => this.#requests.subject(verb), log);
-    const logElected = (): void => {
-      this.#publisher.elected();
-      this.#batches.elected();
-      this.#deletions.up();
-    };
-    this.#elections = new Elections({ connection: publishing, stream, logElected });
+    this.#writer.followers.add(this.#batches).add({ elected: () => this.#deletions.up() });
     this.#pings = new Pings(connection.client);
     this.consumers = new EntityConsumers(this, { stream, connection, requests: this.#requests, rollback: guard, log });
   }
@@ -243,10 +233,9 @@ export class Store {
     this.#guarded.close();
     this.#schedules?.close();
     this.#pings.close();
-    this.#elections.close();
     await this.consumers.close();
     this.#deletions.close();
-    this.#publisher.close();
+    this.#writer.close();
     this.#batches.down();
     this.#connections.close();
   }
@@ -330,7 +319,7 @@ export class Store {
     // A batch would overtake a message that the publisher has to repeat.
     const isBatched = this.#options.groupCommit === true || this.#guarded.mayDrop || this.#repeatMs > 0;
     if (!isBatched && this.#batchedPublishes === 0) {
-      this.#publisher.publishBlock(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
+      this.#writer.publisher.publishBlock(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
       return;
     }
     const answer = (outcome: PublishOutcome): void => {
@@ -567,14 +556,7 @@ export class Store {
   }
 
   #connectionChanged(use: ConnectionUse, isUp: boolean): void {
-    if (use === "publishing") {
-      if (isUp) this.#publisher.up();
-      else {
-        this.#publisher.down();
-        this.#batches.down();
-      }
-      return;
-    }
+    if (use === "publishing") return;
     if (!isUp) this.consumers.down();
     this.#requests.changed();
     if (!isUp) return;
