@@ -1,3 +1,5 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
@@ -62,6 +64,19 @@ describe("the bucket on JetStream", () => {
         () => false,
       ),
     );
+
+  it("does not retain a stopped watch while the connection lives", async () => {
+    await fresh();
+    await follow();
+    const stopped = new WeakRef(watches.pop() as Watch);
+    await stopped.deref()?.stop();
+    setFlagsFromString("--expose-gc");
+    const collect = runInNewContext("gc") as () => void;
+    await until(() => {
+      collect();
+      return stopped.deref() === undefined;
+    });
+  });
 
   it("writes a key that it deleted with one request, and detects another writer", async () => {
     await fresh();

@@ -15,7 +15,16 @@
  * States: unsettled ⇄ settled, unsettled → unsettled (a new consumer), either → ended (stopped, or lost).
  */
 import { AckPolicy, DeliverPolicy, type JetStreamManager, ReplayPolicy } from "@nats-io/jetstream";
-import { createInbox, type Msg, type NatsConnection, nanos, nuid, type Subscription } from "@nats-io/nats-core";
+import {
+  createInbox,
+  type Msg,
+  type NatsConnection,
+  nanos,
+  nuid,
+  type QueuedIterator,
+  type Status,
+  type Subscription,
+} from "@nats-io/nats-core";
 import { type BucketListener, BucketRolledBack, BucketSilent, type Watch } from "../bucket.ts";
 import { latestRevision } from "../sync.ts";
 import { ERROR, isDeleted, isGone, positionOf } from "./api.ts";
@@ -68,6 +77,7 @@ export class BucketWatch implements Watch {
   #gaps = 0;
   #generation = 0;
   #inbox: Subscription | undefined;
+  #statuses: QueuedIterator<Status> | undefined;
   #consumer = "";
   /** How many deliveries of this consumer arrived. */
   #delivered = 0;
@@ -308,14 +318,15 @@ export class BucketWatch implements Watch {
 
   async #followConnection(): Promise<void> {
     const { connection } = this.#bucket;
-    void connection.closed().then((error) => {
-      this.#lose(error instanceof Error ? error : new Error("the connection to NATS was closed"));
-    });
-    for await (const { type } of connection.status()) {
-      if (this.#state === "ended") return;
+    if (!connection.isClosed()) {
+      this.#statuses = connection.status() as QueuedIterator<Status>;
       // On whichever server the client is now, the consumer may be gone, and the entries that it sent meanwhile are lost.
-      if (type === "reconnect") this.#reopen();
+      for await (const { type } of this.#statuses) if (type === "reconnect") this.#reopen();
     }
+    // The promise of an open connection would retain a watch that has ended.
+    if (this.#state === "ended") return;
+    const error = await connection.closed();
+    this.#lose(error instanceof Error ? error : new Error("the connection to NATS was closed"));
   }
 
   #lose(error: Error): void {
@@ -328,6 +339,7 @@ export class BucketWatch implements Watch {
     this.#state = "ended";
     this.#generation++;
     clearInterval(this.#clock);
+    this.#statuses?.stop();
     this.#inbox?.unsubscribe();
     this.#waiters.fail(error);
   }
