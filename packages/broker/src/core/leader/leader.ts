@@ -90,7 +90,7 @@ export class Leader {
       this.#expiry,
       this.#repair,
       this.#policies,
-      new BacklogSkip(context, this.#filters, (queue) => this.#ownerOf(queue)),
+      new BacklogSkip(context, this.#filters, this.#repair, (queue) => this.#ownerOf(queue)),
     );
   }
 

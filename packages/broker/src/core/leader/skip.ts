@@ -16,6 +16,7 @@ import { countByConsumers } from "../storage/stream-count.ts";
 import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import type { Repair } from "./repair.ts";
 
 type Request = Parameters<LeaderOperations["skip"]>[0];
 
@@ -27,17 +28,25 @@ const PULL_QUIET_MS = 50;
 export class BacklogSkip {
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
+  readonly #repair: Repair;
   readonly #ownerOf: (queue: Queue) => string | undefined;
 
-  constructor(context: LeaderContext, filters: ConsumerFilters, ownerOf: (queue: Queue) => string | undefined) {
+  constructor(
+    context: LeaderContext,
+    filters: ConsumerFilters,
+    repair: Repair,
+    ownerOf: (queue: Queue) => string | undefined,
+  ) {
     this.#context = context;
     this.#filters = filters;
+    this.#repair = repair;
     this.#ownerOf = ownerOf;
   }
 
   async skip(request: Request): Promise<number> {
     const { topology, jetstream, mutex, replicas } = this.#context;
-    const deadline = performance.now() + MAX_PAUSE_MS;
+    // The call may be late or repeated. If the clocks differ instead, the owner purges without the skip.
+    const deadline = performance.now() + MAX_PAUSE_MS - Math.max(0, Date.now() - request.at);
     await topology.sync();
     return await mutex.run(queueLock(request.queue), async () => {
       const queue = topology.queue(request.queue);
@@ -50,8 +59,12 @@ export class BacklogSkip {
         if (isRejection(error)) return 0;
         throw error;
       });
-      const isPaused = performance.now() < deadline && this.#ownerOf(queue) === request.replica;
-      return messages > 0 && isPaused ? await this.#moveToEnd(queue, state, request, messages) : 0;
+      const isPaused = (): boolean => performance.now() < deadline && this.#ownerOf(queue) === request.replica;
+      if (messages === 0 || !isPaused() || !(await this.#filters.write(queue, [parkedFilter(topology.root)]))) return 0;
+      if (isPaused()) return await this.#moveToEnd(queue, state, request, messages);
+      // The client may have given up, and an owner's pull may have moved the parked consumer past newer messages.
+      await this.#repair.restoreFilters(queue, await this.#filters.read(queue));
+      return 0;
     });
   }
 
@@ -65,6 +78,7 @@ export class BacklogSkip {
     return (await above(start)) - later;
   }
 
+  /** The consumer is parked. */
   async #moveToEnd(queue: Queue, state: ConsumerState, { upTo, at }: Request, counted: number): Promise<number> {
     const { topology, jetstream, replicas } = this.#context;
     let [end, messages] = [upTo, counted];
@@ -77,7 +91,6 @@ export class BacklogSkip {
         return present && topology.updateQueue(present, purgedUpTo(present, state, end, { at, messages }));
       });
     };
-    if (!(await this.#filters.write(queue, [parkedFilter(topology.root)]))) return 0;
     await this.#pullToEnd(state);
     await recordUpToEnd();
     await this.#filters.write(queue, topology.filters(queue.name));
