@@ -27,7 +27,15 @@ import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
-import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
+import {
+  exchangeLock,
+  isForeign,
+  type LeaderContext,
+  queueLock,
+  readyQueue,
+  retryConflicts,
+  usableQueue,
+} from "./context.ts";
 import type { Repair } from "./repair.ts";
 import { addRouted, removeRouted } from "./routed-bindings.ts";
 
@@ -37,6 +45,11 @@ interface Bind {
   readonly exchange: Exchange;
   /** Empty for a routed binding. */
   readonly filters: readonly string[];
+}
+
+interface BindResult {
+  readonly done: number;
+  readonly refusal: Refusal | undefined;
 }
 
 /** The filters of a binding with that key, or why there can be none. */
@@ -93,6 +106,8 @@ export class Bindings {
   readonly #closer: IntervalCloser;
   readonly #cleanup: QueueCleanup;
   readonly #repair: Repair;
+  /** The binds in progress: their exchanges, and a promise of their end. */
+  readonly #running: Map<ReadonlySet<string>, Promise<void>> = new Map();
 
   constructor(
     context: LeaderContext,
@@ -109,10 +124,37 @@ export class Bindings {
   }
 
   /** See `VirtualHost.bind`: in order, up to the first refusal; those of one queue need one update of its consumer. */
-  async bind(
-    connection: string,
-    specs: readonly BindingSpec[],
-  ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }> {
+  bind(connection: string, specs: readonly BindingSpec[]): Promise<BindResult> {
+    const exchanges = specs.map(({ exchange }) => exchange);
+    return this.#announced(exchanges, () => this.#bind(connection, specs));
+  }
+
+  bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+    return this.#announced([spec.source], () => this.#bindExchange(spec));
+  }
+
+  /** Resolves when the binds to an exchange have ended. The caller holds the exchange's mutex, so no other begins. */
+  async bindsEnded(exchange: string): Promise<void> {
+    await Promise.all([...this.#running].flatMap(([exchanges, ended]) => (exchanges.has(exchange) ? [ended] : [])));
+  }
+
+  /** Runs a bind so that {@link bindsEnded} waits for it. Binds to one exchange still run concurrently. */
+  async #announced<T>(names: readonly string[], bind: () => Promise<T>): Promise<T> {
+    const exchanges = new Set<string>();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#running.set(exchanges, promise);
+    try {
+      // Sorted, so that two binds and two deletions cannot wait for each other.
+      for (const name of [...new Set(names)].sort())
+        await this.#context.mutex.run(exchangeLock(name), async () => exchanges.add(name));
+      return await bind();
+    } finally {
+      this.#running.delete(exchanges);
+      resolve();
+    }
+  }
+
+  async #bind(connection: string, specs: readonly BindingSpec[]): Promise<BindResult> {
     const checked: Bind[] = [];
     let refusal: Refusal | undefined;
     for (const spec of specs) {
@@ -129,7 +171,7 @@ export class Bindings {
     return failed < 0 ? { done: answers.length, refusal } : { done: failed, refusal: answers[failed] };
   }
 
-  async bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+  async #bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
     const source = await this.#exchange(spec.source);
     if (source === undefined) return refuse("no-exchange", { exchange: spec.source });
     const destination = await this.#exchange(spec.destination);

@@ -99,6 +99,8 @@ export class Exchanges {
 
   async #delete(name: string, ifUnused: boolean, unbound: string[]): Promise<Refusal | undefined> {
     const { topology } = this.#context;
+    // A bind that has found the exchange is about to use it.
+    if (ifUnused && !this.#isUsed(name)) await this.#bindings.bindsEnded(name);
     const going = await retryConflicts(this.#context, async () => {
       const present = topology.exchange(name);
       if (present === undefined) return undefined;
