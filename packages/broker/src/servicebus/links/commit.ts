@@ -9,6 +9,7 @@ import type { Log } from "../../logger.ts";
 import { limitIn } from "../../nats-limits.ts";
 import { TEMPORARY_PREFIX, tokenIn } from "../descriptions/addresses.ts";
 import { type Entities, missing } from "../entities/entities.ts";
+import type { NewMessage, Terms } from "../nats/batches.ts";
 import { BatchOverflowError } from "../nats/journal.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
@@ -64,6 +65,21 @@ async function prepareAll(
   return (await Promise.all(preparing)).flat();
 }
 
+/** As `Store.append`, on condition that each session whose state is written is still held. */
+function appendFenced(store: Store, messages: readonly StateWrite[], terms: Terms): Promise<number | undefined> {
+  const all: NewMessage[] = [...messages];
+  // Sorted, so that two commits cannot wait for each other's sessions.
+  const states = messages.filter(({ session }) => session).sort((a, b) => (a.subject < b.subject ? -1 : 1));
+  const append = async ([state, ...others]: readonly StateWrite[]): Promise<number | undefined> => {
+    if (state?.session === undefined) return await store.append(all, terms);
+    return await state.session.fence((condition) => {
+      all[all.indexOf(state)] = { ...state, headers: { ...state.headers, ...condition } };
+      return append(others);
+    });
+  };
+  return append(states);
+}
+
 export function committer(store: Store, entities: Entities, log: Log): Commit<Write, HeldMessage> {
   return async (writes, settlements) => {
     const messages = route(writes, store.root, entities);
@@ -98,11 +114,10 @@ async function commit(
       ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
       ...sessions.map(({ until }) => until),
     );
-    if (
-      !isWhole ||
-      (all.length > 0 && (await store.append(all, { before, isSend: messages.length > sessions.length })) === undefined)
-    ) {
+    const terms = { before, isSend: messages.length > sessions.length };
+    if (!isWhole || (all.length > 0 && (await appendFenced(store, all, terms)) === undefined)) {
       resumeLocks();
+      if (settlements.length === 0 && sessions.some(({ isLocked }) => !isLocked)) return SESSION_ENDED;
       return settlements.length === 0 ? NOT_SCHEDULED : "lost";
     }
   } catch (error) {

@@ -22,8 +22,8 @@ export const setSessionState: Operation = {
     const session = heldSession(body, entity);
     if (session === undefined) return LOST;
     const state = body.has("session-state") ? body.binary("session-state") : new Uint8Array(0);
-    if (entity.enlist === undefined) await entity.sessions.setState(session.stateId, state, session.until);
-    else entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
+    if (entity.enlist === undefined) return (await entity.sessions.setState(session, state)) ? OK : LOST;
+    entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
     return OK;
   },
 };

@@ -2,13 +2,16 @@
 // lease is a stream message that is written only if absent, so by one replica, and that expires with the lock.
 
 import { KeyedMutex } from "../../util/keyed-mutex.ts";
-import { replacing, ttlHeader } from "../nats/batches.ts";
+import { type NewMessage, replacing, ttlHeader } from "../nats/batches.ts";
 import type { Store, StoredMessage } from "../nats/store.ts";
 
 /** A lease outlasts its lock by this margin, because the holder relies on the lock until its end. */
 export const LEASE_MARGIN_MS = 1_000;
 
 type Lease = Pick<StoredMessage, "sequence" | "payload">;
+
+/** A write that adds these headers to a message. */
+export type FencedWrite<T> = (condition: NewMessage["headers"]) => Promise<T>;
 
 export class Leases {
   readonly #store: Store;
@@ -47,6 +50,21 @@ export class Leases {
     const isRenewed = lease !== undefined && (await this.#write(key, lease));
     return keys.map(() => isRenewed);
   };
+
+  /**
+   * Runs a write with the headers that make NATS refuse it once the lease has ended, however late it arrives. Renewals wait for
+   * it, because they change the lease's sequence. Undefined if the lease has already ended.
+   */
+  fence<T>(key: string, write: FencedWrite<T>): Promise<T | undefined> {
+    return this.#writes.run(key, async () => {
+      const lease = this.#held.get(key);
+      if (lease === undefined) return undefined;
+      return await write({
+        "Nats-Expected-Last-Subject-Sequence": String(lease.sequence),
+        "Nats-Expected-Last-Subject-Sequence-Subject": `${this.#subject}.${key}`,
+      });
+    });
+  }
 
   /** The keys of the current leases of all replicas. */
   async list(): Promise<ReadonlySet<string>> {

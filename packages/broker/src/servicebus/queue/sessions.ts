@@ -15,7 +15,7 @@ import { marked } from "../nats/marks.ts";
 import { sessionFailure } from "./dead-letter-reason.ts";
 import type { Duplicates } from "./duplicates.ts";
 import { FREE_SESSION_POLL_MS, FreeSessions } from "./free-sessions.ts";
-import { LEASE_MARGIN_MS, Leases } from "./leases.ts";
+import { type FencedWrite, LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
 import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
@@ -140,6 +140,7 @@ export class Sessions implements Target {
     const queue = new Queue(name, this.#token, settings, deadLetters, this.#context, part);
     const session = new Session(id, hasOlderState ? id : lower, queue, holder, until, {
       renew: async () => (await Promise.all(tokens.map((each) => this.#leases.renew(each)))).every(Boolean),
+      fence: (write) => this.#leases.fence(token, write),
       end: async (isCounted) => {
         try {
           await queue.end(isCounted);
@@ -195,11 +196,17 @@ export class Sessions implements Target {
     return (await this.#readState(id))?.payload;
   }
 
-  /** @param before the end of the session lock */
-  async setState(id: string, state: Uint8Array, before: number = Number.POSITIVE_INFINITY): Promise<void> {
+  /** False if the session lock was lost. */
+  async setState(session: Session, state: Uint8Array): Promise<boolean> {
     const { store } = this.#context;
-    if (state.length === 0) await store.purge(this.#stateOf(id));
-    else await store.append([this.toState(id, state)], { before });
+    const message = this.toState(session.stateId, state);
+    const sequence = await session.fence((condition) =>
+      store.append([{ ...message, headers: { ...message.headers, ...condition } }], { before: session.until }),
+    );
+    if (sequence === undefined) return false;
+    // Until the empty state expires, the session would still be listed.
+    if (state.length === 0) await store.purge(message.subject, sequence + 1);
+    return true;
   }
 
   /** The message that replaces a session's state. As in Azure, an empty state is the same as none. */
@@ -270,6 +277,7 @@ export class Sessions implements Target {
 
 interface SessionOwner extends Pick<QueueContext, "log"> {
   renew(): Promise<boolean>;
+  fence<T>(write: FencedWrite<T>): Promise<T | undefined>;
   end(isCounted: boolean): Promise<void>;
 }
 
@@ -319,6 +327,11 @@ export class Session {
     clearTimeout(this.#timer);
     this.#timer = this.#schedule();
     return until;
+  }
+
+  /** See {@link Leases.fence}. */
+  async fence<T>(write: FencedWrite<T>): Promise<T | undefined> {
+    return this.#ending === undefined ? await this.#owner.fence(write) : undefined;
   }
 
   /** Releases the session and its unsettled messages once `after` resolves. `isCounted` raises their delivery counts. */

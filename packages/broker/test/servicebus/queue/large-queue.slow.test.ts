@@ -85,6 +85,6 @@ it("counts and finds records without listing their subjects again", async () => 
 });
 
 it("lists a session that has state and no message", async () => {
-  await sessions.setState("stateful", Buffer.from("x"));
+  await store.append([sessions.toState("stateful", Buffer.from("x"))]);
   expect(await sessions.list(undefined)).toEqual(expect.arrayContaining(["stateful", "waiting-0"]));
 });
