@@ -114,7 +114,8 @@ export async function openStorage(
     monitored,
     root,
     jetstream,
-    trim: visits === true ? undefined : { stream: jetstream, keep },
+    // A commit may wait for its turn, and is then repeated, each for up to the timeout.
+    trim: visits === true ? undefined : { stream: jetstream, keep, lateCommitMs: 2 * natsTimeout },
     bucket:
       namespace === undefined
         ? withSharedWatch(replicatedQueues?.following(bucket) ?? bucket)

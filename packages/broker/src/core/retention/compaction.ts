@@ -48,6 +48,8 @@ export interface Floor {
   readonly holder: ConsumerState | undefined;
   /** The intervals that a compaction has to spare. */
   readonly wanted: readonly WantedBy[];
+  /** The records of transactions stay from this sequence on, to refuse late commits. */
+  readonly marker?: number;
 }
 
 export class Compaction {
@@ -93,7 +95,7 @@ export class Compaction {
   }
 
   /** `began`: when reading the view began. */
-  async run(view: RetentionView, { sequence: floor, wanted }: Floor, began: number): Promise<void> {
+  async run(view: RetentionView, { sequence: floor, wanted, marker }: Floor, began: number): Promise<void> {
     const read = { ...view.stream, firstSequence: floor + 1 };
     const states = view.consumers;
     if (this.#afterLastRun?.created !== read.created) {
@@ -104,7 +106,7 @@ export class Compaction {
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
     const plan = removable(
       await this.#subjects(read),
-      [...wants, ...headsWanted(states, wants, floor), ...recordsWanted(this.#context.topology.root, states)],
+      [...wants, ...headsWanted(states, wants, floor), ...recordsWanted(this.#context.topology.root, states, marker)],
       read.lastSequence,
       old,
     );
@@ -265,10 +267,14 @@ function headsWanted(states: readonly ConsumerState[], wants: readonly FirstWant
 }
 
 /** A queue needs the records above its ack floor: they say which of its messages are acknowledged. */
-function recordsWanted(root: string, states: readonly ConsumerState[]): FirstWanted[] {
+function recordsWanted(
+  root: string,
+  states: readonly ConsumerState[],
+  marker: number = Number.POSITIVE_INFINITY,
+): FirstWanted[] {
   return states.map((state) => ({
     filter: recordFilter(root, state.queue),
-    first: settledTo(state) + 1,
-    by: state.queue,
+    first: Math.min(settledTo(state) + 1, marker),
+    by: marker <= settledTo(state) ? undefined : state.queue,
   }));
 }

@@ -9,6 +9,7 @@ import { TaskStatus } from "../../util/background.ts";
 import { forEachConcurrently } from "../../util/concurrently.ts";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
+import { markerFilters } from "../storage/transaction.ts";
 import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
@@ -33,11 +34,14 @@ const SEARCH_CONCURRENCY = 16;
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
 const REPAIR_PAUSE_MS = 10_000;
+const DEFAULT_LATE_COMMIT_MS = 60_000;
 
 export interface TrimOptions {
   readonly stream: TrimmedStream;
   /** How much is kept though no consumer needs it; undefined: nothing. */
   readonly keep: Keep | undefined;
+  /** For how long after its start a commit may still reach the stream. */
+  readonly lateCommitMs?: number;
 }
 
 export class Trim {
@@ -50,6 +54,8 @@ export class Trim {
   readonly #settled: SettledMessages;
   readonly #scattered: ScatteredMessages;
   readonly #kept: KeptHistory | undefined;
+  /** The part of the stream in which markers of transactions count. */
+  readonly #recent: KeptHistory;
   /** The consumer that needed the stream's first message at the last check. */
   #holder: ConsumerState | undefined;
   #heldBy: string | undefined;
@@ -63,11 +69,13 @@ export class Trim {
   #pausedUntil: number = Number.NEGATIVE_INFINITY;
   #isClosed: boolean = false;
 
-  constructor(context: RetentionContext, { stream, keep }: TrimOptions, filters: ConsumerFilters) {
+  constructor(context: RetentionContext, options: TrimOptions, filters: ConsumerFilters) {
+    const { stream, keep, lateCommitMs = DEFAULT_LATE_COMMIT_MS } = options;
     this.#context = context;
     const failure = "the stream is not trimmed and keeps consumed messages";
     this.#status = new TaskStatus({ name: "trim", failure, log: context.log });
     this.#kept = keep && new KeptHistory(keep);
+    this.#recent = new KeptHistory({ milliseconds: lateCommitMs });
     this.#stream = stream;
     this.#filters = filters;
     this.#consumers = new ConsumerStates(context, stream, filters);
@@ -141,6 +149,7 @@ export class Trim {
       this.#heldBy = undefined;
       return this.#pace.isQuiet;
     }
+    const recentAbove = this.#recent.limit(stream, began);
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
     // A deposed leader would report that no consumer needs the latest messages.
@@ -152,6 +161,8 @@ export class Trim {
     try {
       view = await this.#readView(stream);
       floor = await this.#findFloor(view);
+      // Without any queue, a late commit reaches nobody.
+      if (view.consumers.length > 0) floor = await this.#belowMarkers(floor, recentAbove);
     } finally {
       this.#pace.wasRead(performance.now(), performance.now() - began);
     }
@@ -163,7 +174,8 @@ export class Trim {
     if (!isPostponed) {
       this.#holder = floor.holder;
       this.#heldBy = floor.holder?.queue;
-      if (floor.holder !== undefined) await this.#compact(view.upTo(limit), floor, mayRemove, began);
+      if (floor.holder !== undefined || floor.marker !== undefined)
+        await this.#compact(view.upTo(limit), floor, mayRemove, began);
     }
     // The scan is needless if a postponed trim will remove most of the stream.
     const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
@@ -259,6 +271,17 @@ export class Trim {
         floor = { ...floor, sequence: first - 1, holder: by };
     });
     return floor;
+  }
+
+  /** Lowers the floor below the first marker of a transaction above that sequence. See `storage/transaction.ts`. */
+  async #belowMarkers(floor: Floor, above: number): Promise<Floor> {
+    const filters = markerFilters(this.#context.topology.root);
+    const found = await Promise.all(filters.map((filter) => this.#stream.nextAbove(filter, above)));
+    const marker = Math.min(...found.filter((sequence) => sequence !== undefined));
+    if (!Number.isFinite(marker)) return floor;
+    return marker > floor.sequence
+      ? { ...floor, marker }
+      : { ...floor, marker, sequence: marker - 1, holder: undefined };
   }
 
   async #trim(sequence: number, view: RetentionView): Promise<void> {

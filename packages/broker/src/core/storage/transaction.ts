@@ -6,13 +6,18 @@
  * the replica or a server, the queue's takeover finds the records and repeats them. If the message still went to another
  * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
  * queue may need it.
+ *
+ * The commit of an earlier holder may still be on its way to NATS. So a transaction that acknowledges a redelivered message first
+ * stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent marker.
  */
+import { randomUUID } from "node:crypto";
 import type { Topology } from "@amqp/topology";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import { type JetStream, MAX_TRANSACTION_MESSAGES, type Publication, splitConsumerName } from "../ports/jetstream.ts";
 
 /** No exchange has this name, since none contains a `$`. */
 const RECORD_TOKEN = "$txn";
+const MARKER_TOKEN = "keep";
 const NO_PROPERTIES = new Uint8Array(0);
 
 /** `holdsLease`: whether this replica may acknowledge, in this tick. */
@@ -26,18 +31,28 @@ export async function commit(
   settlements: readonly Settlement[],
 ): Promise<CommitOutcome> {
   const { root } = topology;
-  if (!holdsLease() || !settlements.every(({ delivery }) => delivery.isPending)) return "lost";
+  const isHeld = (): boolean => holdsLease() && settlements.every(({ delivery }) => delivery.isPending);
+  if (!isHeld()) return "lost";
   // A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted.
   const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
   // A client may state a delivery's outcome more than once.
   const queues = new Map(
     removed.map(({ delivery: { queue, sequence } }) => [`${root}.${RECORD_TOKEN}.${queue}.${sequence}`, queue]),
   );
-  const records = [...queues].map(([subject, queue]) => {
+  const toRecord = (subject: string, queue: string): Publication => {
     const isForLevel = topology.queue(queue)?.level !== undefined;
     return { subject, properties: NO_PROPERTIES, body: [], first: true, isForLevel };
-  });
+  };
+  const records = [...queues].map(([subject, queue]) => toRecord(subject, queue));
   if (publications.length + records.length > MAX_TRANSACTION_MESSAGES) return "too-many";
+  const contested = removed.find(({ delivery }) => delivery.redelivered)?.delivery.queue;
+  if (contested !== undefined) {
+    // Not in the batch, which may already have as many messages as the server allows.
+    const subject = `${root}.${RECORD_TOKEN}.${contested}.${MARKER_TOKEN}.${randomUUID()}`;
+    const outcome = await jetstream.publishAll([toRecord(subject, contested)]);
+    if (outcome !== "stored") return outcome === "unknown" || outcome === "late" ? "refused" : outcome;
+    if (!isHeld()) return "lost";
+  }
   if (publications.length + records.length > 0) {
     const outcome = await jetstream.publishAll([...publications, ...records]);
     if (outcome === "late") {
@@ -73,7 +88,14 @@ export function recordFilter(root: string, consumer: string): string {
   return `${root}${tenant === undefined ? "" : `.@${tenant}`}.${RECORD_TOKEN}.${queue}.>`;
 }
 
+/** The markers of all queues, without and with a tenant. */
+export function markerFilters(root: string): readonly string[] {
+  return [root, `${root}.*`].map((prefix) => `${prefix}.${RECORD_TOKEN}.*.${MARKER_TOKEN}.*`);
+}
+
 /** All records of a queue, for the subject of one of them; undefined for other subjects. */
 export function recordsLike(subject: string): string | undefined {
-  return subject.includes(`.${RECORD_TOKEN}.`) ? `${subject.slice(0, subject.lastIndexOf("."))}.>` : undefined;
+  if (!subject.includes(`.${RECORD_TOKEN}.`)) return undefined;
+  const words = subject.split(".");
+  return [...words.slice(0, Math.min(words.indexOf(RECORD_TOKEN) + 2, words.length - 1)), ">"].join(".");
 }
