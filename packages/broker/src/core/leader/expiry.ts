@@ -17,7 +17,7 @@ const MAX_CHECKED_QUEUES = 1_000;
 
 interface Watched {
   readonly queue: Queue;
-  /** When it was last known to be in use. */
+  /** When it was last known to be in use, by the monotonic clock. */
   usedAt: number;
   isBusy: boolean;
   status?: TaskStatus;
@@ -57,7 +57,7 @@ export class Expiry {
     const isReady = queue?.state === "ready" && queue.level === undefined;
     if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue))) this.#watched.delete(name);
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
-      this.#watched.set(name, { queue, usedAt: Date.now(), isBusy: false });
+      this.#watched.set(name, { queue, usedAt: performance.now(), isBusy: false });
       this.#timer ??= setInterval(() => this.#checkAll(), CHECK_INTERVAL_MS).unref();
     }
   }
@@ -65,7 +65,7 @@ export class Expiry {
   /** A client has declared the queue again, or got a message from it. */
   used(name: string): void {
     const watched = this.#watched.get(name);
-    if (watched !== undefined) watched.usedAt = Date.now();
+    if (watched !== undefined) watched.usedAt = performance.now();
   }
 
   close(): void {
@@ -82,7 +82,7 @@ export class Expiry {
     if (++this.#skipped < this.#watched.size / MAX_CHECKED_QUEUES || !election.isLeader || !jetstream.isConnected)
       return;
     this.#skipped = 0;
-    const now = Date.now();
+    const now = performance.now();
     for (const watched of this.#watched.values()) {
       const { queue } = watched;
       if (this.#subscriptions.has(queue.name)) watched.usedAt = now;

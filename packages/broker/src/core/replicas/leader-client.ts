@@ -79,11 +79,11 @@ export class LeaderClient {
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
     // The time for a leader to be elected, and for JetStream to answer it.
-    let end = Date.now() + ELECTION_TIMEOUT_MS;
+    let end = performance.now() + ELECTION_TIMEOUT_MS;
     const last = end + ELECTION_TIMEOUT_MS;
     for (;;) {
       if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
-      const answered = await this.#try(operation, question, Date.now() < end);
+      const answered = await this.#try(operation, question, performance.now() < end);
       if (typeof answered === "object") {
         await this.#topology.applied(answered.revision);
         // JSON has no undefined.
@@ -91,8 +91,8 @@ export class LeaderClient {
       }
       // If the leader lost its lease during the call, the wait for a leader restarts: a second server of the cluster may have
       // failed.
-      if (answered === "deposed") end = Math.min(Date.now() + ELECTION_TIMEOUT_MS, last);
-      if (Date.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
+      if (answered === "deposed") end = Math.min(performance.now() + ELECTION_TIMEOUT_MS, last);
+      if (performance.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
       this.#search ??= this.#findLeader().finally(() => {
         this.#search = undefined;
       });

@@ -101,7 +101,7 @@ export class Replicas {
   /** A replica's lease expired. */
   replicaExpired(id: string): void {
     this.#lastExpiry = this.#topology.revision;
-    this.#lostAt = Date.now();
+    this.#lostAt = performance.now();
     this.#ended.set(id, this.#lostAt);
     for (const [other, at] of this.#ended) {
       if (this.#lostAt - at <= EXPIRED_LEASE_RETENTION_MS) continue;
@@ -117,20 +117,20 @@ export class Replicas {
 
   /** JetStream was restarted and lost its latest delivery counts. */
   jetstreamRestarted(): void {
-    this.#restartedAt = Date.now();
+    this.#restartedAt = performance.now();
   }
 
   /**
    * Whether a replica ended for good about when JetStream was restarted: the last deliveries to its clients are unknown.
    */
   get hasLostCounts(): boolean {
-    if (!this.#lostOneLately || Date.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
+    if (!this.#lostOneLately || performance.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
     return [...this.#ended.keys()].some((id) => !this.owns(id));
   }
 
   /** Whether a replica ended recently: the last deliveries to its clients are unknown. */
   get #lostOneLately(): boolean {
-    return Date.now() - this.#lostAt < UNCERTAIN_DELIVERIES_MS;
+    return performance.now() - this.#lostAt < UNCERTAIN_DELIVERIES_MS;
   }
 
   /** An owner is alive if its lease is, or if it has a new lease that names the old id. */
@@ -140,7 +140,7 @@ export class Replicas {
 
   /** This replica's own lease expired, or it has a new one: others may have lost theirs for the same reason. */
   leaseChanged(): void {
-    this.#returnedAt = Date.now();
+    this.#returnedAt = performance.now();
   }
 
   /**
@@ -149,7 +149,7 @@ export class Replicas {
    */
   async untilReturned(): Promise<void> {
     const isMissing = (): boolean => [...this.#ended.keys()].some((id) => !this.owns(id));
-    while (Date.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing())
+    while (performance.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing())
       await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
   }
 
@@ -179,13 +179,13 @@ export class Replicas {
   ): Promise<{ readonly answers: ReadonlyMap<string, T>; readonly unresponsive: readonly string[] }> {
     const answers = new Map<string, T>();
     const unresponsive: string[] = [];
-    const end = Date.now() + timeoutMs;
+    const end = performance.now() + timeoutMs;
     await Promise.all(
       others.map(async (replica) => {
         const isGone = (): boolean => !this.#topology.replicas().has(replica);
         // A repeated call starts the work again, so a slow replica gets more time with each attempt.
         for (let timeout = FIRST_ATTEMPT_MS; !isGone(); timeout = Math.min(timeout * 2, MAX_ATTEMPT_MS)) {
-          const left = end - Date.now();
+          const left = end - performance.now();
           if (left <= 0) {
             unresponsive.push(replica);
             return;

@@ -37,7 +37,8 @@ const PROGRESS_PARTS = 12;
 const STOP_TIMEOUT_MS = 2_000;
 /** How long an operation waits for the leader to rebuild a missing consumer. */
 const REPAIR_WAIT_MS = 2_000;
-const MAX_TIMER_MS: number = 2 ** 30;
+/** The wall clock may be corrected while the timer for the next expiry runs. */
+const MAX_TIMER_MS = 5_000;
 
 const PROCESS_CACHE: SharedCache = { bytes: 0 };
 
