@@ -72,8 +72,12 @@ describe.concurrent.each([
     const live = await fleet.confirms(awake);
     const dozing = await fleet.channel(sleeper);
     await live.assertQueue("q");
-    await dozing.assertQueue("own", { exclusive: true });
-    const own = await Taker.on(dozing, "own");
+    const owner = await fleet.connect(sleeper);
+    await (await owner.createChannel()).assertQueue("own", { exclusive: true });
+    let closeCode: number | undefined;
+    owner.on("close", (error?: { readonly code?: number }) => {
+      closeCode = error?.code;
+    });
     const before = await Taker.on(dozing, "q");
     for (const text of numbers(10)) await publish(live, "", "q", text);
     await expect.poll(() => before.messages.length).toBe(10);
@@ -105,7 +109,8 @@ describe.concurrent.each([
     await other.assertQueue("later");
     expect(await publish(live, "", "later", "one")).toBe(true);
     expect(await drain(other, "later")).toEqual(["one"]);
-    expect(own.cancelled).toBe(1);
+    // A client that declares its exclusive queue only when it connects has to connect again.
+    await expect.poll(() => closeCode).toBe(320);
     await live.assertQueue("own", { exclusive: true });
     await expect.poll(async () => (await live.checkQueue("q")).messageCount).toBe(0);
     await sleep(500);

@@ -322,6 +322,7 @@ export class Replica {
     topology.listen({
       queueChanged: (name, queue, before) => {
         options.witness?.sawSequence(queue?.from ?? 0);
+        if (before?.state === "ready" && (queue?.state !== "ready" || queue.id !== before.id)) this.#queueEnded(before);
         localQueues.queueChanged(name, queue);
         if (before?.server !== undefined && before.server.id !== queue?.server?.id) localQueues.consumerChanged(name);
         this.context.streamQueues.queueChanged(name, queue);
@@ -388,6 +389,18 @@ export class Replica {
     const routing = new Routing({ ...this.#routingOptions, ...login }, this.routing);
     this.#routings.add(routing);
     return { routing, close: () => void this.#routings.delete(routing) };
+  }
+
+  /**
+   * The leader deletes the exclusive queues of a lapsed lease. Their connections are closed, because clients declare such a queue
+   * only when they connect.
+   */
+  #queueEnded({ exclusive }: Queue): void {
+    if (exclusive === null || (this.holdsLease && exclusive.replica === this.id)) return;
+    const reason =
+      "an exclusive queue of this connection was deleted while the gateway was unresponsive; connect again";
+    // Not from within the topology's listener.
+    queueMicrotask(() => this.inspector.closeOwn(exclusive.connection, reason));
   }
 
   /** Gateways of a release without queue owners read every queue themselves, so this one serves no client beside them. */
