@@ -58,6 +58,8 @@ it.for([{ isHeadHeld: false }, { isHeadHeld: true }])(
       (await client.request("$JS.API.STREAM.INFO.AMQP")).json<{ state: { messages: number } }>().state.messages;
     await expect.poll(stored).toBeLessThan(10_000);
     await client.close();
+    // A compaction purges the subjects with few messages last.
+    await sleep(1_000);
     tap.release();
     await sleep(500);
     expect(await drain(channel, "target")).toEqual([]);
