@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";
 
 const queues = [
@@ -12,7 +12,7 @@ const queues = [
     Name: "orders",
     Properties: { LockDuration: "PT30S", MaxDeliveryCount: 3, ForwardDeadLetteredMessagesTo: "failed" },
   },
-  { Name: "failed", Properties: { RequiresSession: false, DefaultMessageTimeToLive: "P7D" } },
+  { Name: "failed", Properties: { RequiresSession: false, DefaultMessageTimeToLive: "P7D", MaxSizeInMegabytes: 2048 } },
 ];
 const correlation = {
   FilterType: "Correlation",
@@ -52,4 +52,15 @@ it("names the fault of the connection string or the key", async () => {
     err: expect.stringContaining("is not a connection string"),
   });
   expect(await run(connectionString(port, "b3RoZXI="))).toMatchObject({ code: 1, err: expect.stringContaining("401") });
+});
+
+it("keeps a subscription without rules from receiving", async () => {
+  const { port } = await startNamespace([], {}, topics);
+  await connect(connectionString(port)).createRuleManager("events", "all").deleteRule("$Default");
+  const file = join(temporaryFolder("amqp-export"), "Config.json");
+  await start(["servicebus", "export", file], { SERVICEBUS_CONNECTION: connectionString(port) }).end;
+  const client = connect(connectionString((await bootGateway({ env: { AMQP_SERVICEBUS_CONFIG: file } })).port));
+  await client.createSender("events").sendMessages({ body: "big", applicationProperties: { size: 9 } });
+  const peek = (name: string) => client.createReceiver("events", name).peekMessages(1);
+  expect([(await peek("some")).length, (await peek("all")).length]).toEqual([1, 0]);
 });

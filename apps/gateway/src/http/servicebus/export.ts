@@ -23,8 +23,12 @@ const REQUEST_TIMEOUT_MS = 60_000;
 /** How .NET writes "never". */
 const NEVER = "P10675199DT2H48M5.4775807S";
 
+/** In the file, a subscription without rules gets every message. */
+const NO_MATCH = { name: "$Default", filter: "1=0", createdAt: 0 } as const;
+const DEFAULT_SIZE_MB = "1024";
+
 const COMMON = ["DefaultMessageTimeToLive", "AutoDeleteOnIdle", "Status", "UserMetadata"];
-const DUPLICATES = ["RequiresDuplicateDetection", "DuplicateDetectionHistoryTimeWindow"];
+const SENT_TO = ["RequiresDuplicateDetection", "DuplicateDetectionHistoryTimeWindow", "MaxSizeInMegabytes"];
 const RECEIVED = [
   ...["LockDuration", "MaxDeliveryCount", "DeadLetteringOnMessageExpiration", "RequiresSession"],
   ...["ForwardTo", "ForwardDeadLetteredMessagesTo"],
@@ -37,7 +41,7 @@ export async function exportNamespace(connection: string): Promise<Exported> {
   const notes: string[] = [];
   const queues = ((await read("$Resources/Queues")) ?? []).map(({ name, description }) => ({
     Name: name,
-    Properties: propertiesOf(description, [...COMMON, ...DUPLICATES, ...RECEIVED]),
+    Properties: propertiesOf(description, [...COMMON, ...SENT_TO, ...RECEIVED]),
   }));
   const topics: unknown[] = [];
   for (const { name: topic, description } of (await read("$Resources/Topics")) ?? []) {
@@ -66,12 +70,12 @@ export async function exportNamespace(connection: string): Promise<Exported> {
       subscriptions.push({
         Name: name,
         Properties: propertiesOf(own, [...COMMON, ...RECEIVED]),
-        Rules: isDefault ? [] : rules.map(toEntry),
+        Rules: isDefault ? [] : (rules.length === 0 ? [NO_MATCH] : rules).map(toEntry),
       });
     }
     topics.push({
       Name: topic,
-      Properties: propertiesOf(description, [...COMMON, ...DUPLICATES]),
+      Properties: propertiesOf(description, [...COMMON, ...SENT_TO]),
       Subscriptions: subscriptions,
     });
   }
@@ -136,7 +140,10 @@ function propertiesOf(description: Element, names: readonly string[]): Readonly<
   for (const name of names) {
     const text = textOf(childOf(description, name)) ?? "";
     if (["", NEVER].includes(text) || (name === "Status" && text === "Active")) continue;
-    if (name === "MaxDeliveryCount") properties[name] = Number(text);
+    // The file has no partitions, and without them Azure allows no such size.
+    const isPartitioned = textOf(childOf(description, "EnablePartitioning")) === "true";
+    if (name === "MaxSizeInMegabytes" && (text === DEFAULT_SIZE_MB || isPartitioned)) continue;
+    if (name === "MaxDeliveryCount" || name === "MaxSizeInMegabytes") properties[name] = Number(text);
     else if (FLAGS.includes(name)) properties[name] = text === "true";
     else properties[name] = name.startsWith("Forward") ? text.replace(/^[^:]+:\/\/[^/]+\//, "") : text;
   }
@@ -161,5 +168,7 @@ function plain(value: PropertyValue): string | number | boolean | { readonly Typ
   const { type, value: text } = value;
   if (type === "boolean") return /^(true|1)$/i.test(text.trim());
   if (type === "double" || (/^(int|long)$/.test(type) && Number.isSafeInteger(Number(text)))) return Number(text);
+  // Python's SDK labels every whole number as an int.
+  if (type === "int") return { Type: "long", Value: text };
   return /^(long|decimal|dateTime|duration|null)$/.test(type) ? { Type: type, Value: text } : text;
 }
