@@ -135,12 +135,15 @@ class Run {
 
   /** RabbitMQ's own list lags by seconds, so its counts are taken over AMQP. It also counts a stream queue late. */
   async #readyCounts(broker: number): Promise<string[]> {
-    if (broker > 0)
-      return (await this.#list(broker, "queues", "name messages_ready")).filter((row) => !row.includes(STREAM));
+    const listed: { name: string; messages_ready: number }[] = await this.#apis[broker]?.get(`queues/${this.#vhost}`);
+    // The manual says that a list can count too many after a binding was removed.
+    const hasUnbound = this.#done.some(([, method]) => method === "unbindQueue" || method === "deleteExchange");
     const rows: string[] = [];
-    for (const queue of [...QUEUES, ...GRAVES]) {
-      const { messageCount } = (await (this.#clients[0] as Client).run(["count", queue])) as { messageCount?: number };
-      if (messageCount !== undefined) rows.push(sorted([queue, messageCount]));
+    for (const { name, messages_ready: ready } of listed.filter(({ name }) => name !== STREAM)) {
+      const { messageCount } = (await (this.#clients[broker] as Client).run(["count", name])) as {
+        messageCount: number;
+      };
+      rows.push(sorted([name, broker === 0 || (hasUnbound && ready > messageCount) ? messageCount : ready]));
     }
     return rows.sort();
   }

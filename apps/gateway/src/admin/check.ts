@@ -1,5 +1,7 @@
 /** The parts of `check` that the command and the management API share, and the check of a running gateway. */
+
 import type { RunningBroker } from "@amqp/broker";
+import { serves } from "@amqp/broker/internal";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { connectNats } from "../nats/nats.ts";
@@ -67,7 +69,7 @@ async function checkRunning(config: ConfigOnNats, broker: RunningBroker): Promis
     maxBytes: config.streamMaxBytes,
     isSynced: config.sync === "always",
     hasServiceBus: config.serviceBus !== undefined,
-    hasSideStreams: config.profile === "rabbitmq",
+    hasSideStreams: serves(config.profile, "stream-queues"),
     hasTenantStreams: config.tenantStreams !== undefined,
   };
   const findings: Finding[] = [];

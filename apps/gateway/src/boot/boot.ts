@@ -2,8 +2,10 @@
  * Starts and stops a gateway in the order of HIP §5: NATS, the stream and the topology's bucket, then the listener, so an open
  * port means that messages can be stored. A failed step undoes the earlier ones and throws one line with a remedy.
  */
+
 import cluster from "node:cluster";
 import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
+import { serves } from "@amqp/broker/internal";
 import { loadDefinitions } from "../admin/definitions/load.ts";
 import { HealthWatch } from "../admin/health/watch.ts";
 import { BootError } from "../boot-error.ts";
@@ -152,7 +154,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   if (definitions !== undefined && !told.afterRollback)
     await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
   const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers: broker.users !== undefined };
-  if (config.profile === "rabbitmq" && hasShovels) await startShovels(config, broker, log, steps);
+  if (serves(config.profile, "shovels") && hasShovels) await startShovels(config, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");
     const listener = await steps.take(

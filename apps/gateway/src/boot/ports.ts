@@ -3,7 +3,7 @@
  * remedy.
  */
 import type { Listening, ListenOptions, RunningBroker, TlsOptions } from "@amqp/broker";
-import { findFreePort } from "@amqp/broker/internal";
+import { findFreePort, serves } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
 import type { ManagementConfig } from "../config/management.ts";
@@ -112,7 +112,8 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
           await openIdentity(config),
         );
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
-  const anonymousAsGuest = config.profile === "rabbitmq" && broker.users !== undefined && !config.refusesAnonymousGuest;
+  const anonymousAsGuest =
+    serves(config.profile, "anonymous-guest") && broker.users !== undefined && !config.refusesAnonymousGuest;
   const shown: Listening[] = [];
   const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {
     const tlsOptional = setting !== TLS_PORT_SETTING;

@@ -9,7 +9,7 @@ import type { Gathered } from "../config/gather.ts";
 import { withImageDefaults } from "../config/image/image.ts";
 import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
-import { read } from "../config/values.ts";
+import { profileHas, read } from "../config/values.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
 import { printJson, render } from "./output.ts";
@@ -25,7 +25,7 @@ export async function check(place: Place, own: Gathered, machine: Machine, isJso
     storeDir: place.dataDir,
     isSynced: given.sync?.text === "always",
     hasServiceBus: hasServiceBus(given),
-    hasSideStreams: given.profile?.text === "rabbitmq",
+    hasSideStreams: profileHas(given, "stream-queues"),
     hasTenantStreams: readTenantStreamsConfig(given) !== undefined,
   };
   const findings: Finding[] = [];

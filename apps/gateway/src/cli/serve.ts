@@ -2,7 +2,9 @@
  * `amqp-gateway serve`, the default command: boots, logs its addresses, and stops on a signal. Exit codes: 0 after a stop, 1
  * where it could not start or something broke.
  */
+
 import process from "node:process";
+import { serves } from "@amqp/broker/internal";
 import { boot, type Gateway } from "../boot/boot.ts";
 import { tuneHeap } from "../boot/heap.ts";
 import { BootError } from "../boot-error.ts";
@@ -52,7 +54,8 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
   }
   // Testcontainers waits for these words, so the image logs them at every level.
   const readiness = config.isImage ? log.child({}, { level: "info" }) : log;
-  if (config.profile === "rabbitmq") readiness.info("Server startup complete; the RabbitMQ profile is on");
+  if (serves(config.profile, "rabbitmq-configuration"))
+    readiness.info("Server startup complete; the RabbitMQ profile is on");
   if (config.serviceBus !== undefined) readiness.info("Emulator Service is Successfully Up!");
   announce(gateway, log);
   onReady?.(gateway);

@@ -7,7 +7,7 @@ import type { ManagementConfig } from "./management.ts";
 import { DEV } from "./presets.ts";
 import { hasServiceBus } from "./servicebus/service-bus-config.ts";
 import type { TlsConfig } from "./tls-config.ts";
-import { bad, isLoopback, list, quoted, read, required } from "./values.ts";
+import { bad, isLoopback, list, profileHas, quoted, read, required } from "./values.ts";
 
 /** The listener of health checks and metrics. */
 export interface OpsConfig {
@@ -62,7 +62,7 @@ export function readHost(
 /** Somebody who has set RabbitMQ's login must not be advised to allow anonymous clients. @throws BadSetting */
 export function requireProfileForLogin(given: Gathered, auth: AuthConfig, env: Machine["env"]): void {
   const from = ["RABBITMQ_DEFAULT_USER", "RABBITMQ_DEFAULT_USER_FILE"].find((name) => env[name]);
-  if (from === undefined || read(given, "profile") === "rabbitmq" || auth.kind !== "none" || auth.isLocalOnly) return;
+  if (from === undefined || profileHas(given, "loopback-guest") || auth.kind !== "none" || auth.isLocalOnly) return;
   if (!isLoopback(read(given, "host")) && !read(given, "allowAnonymous"))
     throw bad({ text: "", from }, "is ignored without the RabbitMQ profile, so clients would need no login", {
       instead: "set AMQP_PROFILE=rabbitmq",
@@ -127,7 +127,7 @@ export function readOps(given: Gathered): OpsConfig | undefined {
     port: port ?? OPS_PORT,
     isNamed: port !== undefined,
     ...(read(given, "perObjectMetrics") && { isPerObject: true }),
-    ...(read(given, "profile") === "rabbitmq" && { hasRabbitMqNames: true }),
+    ...(profileHas(given, "rabbitmq-metrics") && { hasRabbitMqNames: true }),
   };
 }
 

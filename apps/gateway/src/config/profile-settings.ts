@@ -1,7 +1,8 @@
 /** Reads the settings that only the RabbitMQ profile uses. */
+
 import { hasTenants } from "./auth/tenants.ts";
 import type { Gathered } from "./gather.ts";
-import { bad, read, required } from "./values.ts";
+import { bad, profileHas, read, required } from "./values.ts";
 
 /** @throws BadSetting */
 export function readProfileSettings(given: Gathered): {
@@ -20,6 +21,6 @@ export function readProfileSettings(given: Gathered): {
 }
 
 /** The virtual hosts of tenants are not known at the start. */
-export function storesQueueType({ profile, auth }: Gathered): boolean {
-  return profile?.text === "rabbitmq" && !hasTenants(auth?.text);
+export function storesQueueType(given: Gathered): boolean {
+  return profileHas(given, "default-queue-type") && !hasTenants(given.auth?.text);
 }

@@ -1,5 +1,6 @@
 /** Reads the values of settings, and words their errors. */
 
+import { type Behaviour, serves } from "@amqp/broker/internal";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
 import { type SettingType, SWITCH } from "./setting-types.ts";
 import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
@@ -15,6 +16,11 @@ type ValueOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends Setting
 export function read<Name extends SettingName>(gathered: Gathered, name: Name): ValueOf<Name> {
   const [given, { type }] = [gathered[name], SETTINGS[name]];
   return (given && type ? parseAs<unknown>(type, given) : given?.text) as ValueOf<Name>;
+}
+
+/** Whether the chosen profile has that behaviour. @throws BadSetting */
+export function profileHas(gathered: Gathered, behaviour: Behaviour): boolean {
+  return serves(read(gathered, "profile"), behaviour);
 }
 
 /** @throws BadSetting */

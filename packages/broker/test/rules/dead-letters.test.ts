@@ -72,6 +72,22 @@ describe("x-death", () => {
     });
   });
 
+  it("drops only CC from a letter that gets another routing key", () => {
+    const death = { queue: "a", reason: "expired", time: 0, exchange: "", routingKey: "" } as const;
+    const headers = headersOf(toDeadLetter(messageOf({ CC: ["c"], mine: 1 }), death, true, () => true));
+    expect([headers.CC, headers.mine]).toEqual([undefined, 1]);
+  });
+
+  it("keeps the headers of a moved letter, and counts only the deaths since its latest move", () => {
+    const letter = after(messageOf({ mine: 1 }), "a expired", "moved", "b expired", "moved", "c expired");
+    const death = { queue: "c", reason: "maxlen", time: 0, exchange: "", routingKey: "" } as const;
+    expect(headersOf(letter)).toMatchObject({ mine: 1 });
+    expect(toDeadLetter(letter, death, false, () => true).deaths).toMatchObject([
+      { queue: "c", reason: "maxlen" },
+      { queue: "c", reason: "expired" },
+    ]);
+  });
+
   it("starts again for a message that a client has published with these headers", () => {
     const republished = { ...after(messageOf(), "a expired"), isDeadLetter: false };
     expect(headersOf(after(republished, "b expired"))).toMatchObject({

@@ -4,7 +4,7 @@ import { type NamedFile, toFile } from "../named-file.ts";
 import { servesOnlyServiceBusRemotely } from "../servicebus/emulator.ts";
 import { hasServiceBus } from "../servicebus/service-bus-config.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, list, needed, quoted, read } from "../values.ts";
+import { bad, list, needed, profileHas, quoted, read } from "../values.ts";
 import { readTokens } from "./tokens.ts";
 import { readAuthMode, readUsers } from "./users.ts";
 
@@ -33,7 +33,7 @@ export function readAuth(given: Gathered): AuthConfig {
     if (alone === undefined || family === kind || isForServiceBus) continue;
     throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
-  const hosts = given.vhosts && readVirtualHosts(given.vhosts, given.profile?.text === "rabbitmq");
+  const hosts = given.vhosts && readVirtualHosts(given.vhosts, profileHas(given, "escaped-names"));
   if (servesOnlyServiceBusRemotely(given)) return { ...hosts, kind: "none", isLocalOnly: true };
   if (mode === "none" || mode === "keys") return { ...hosts, kind: mode };
   if (mode === "users") return { ...hosts, kind: "users", users: readUsers(given) };

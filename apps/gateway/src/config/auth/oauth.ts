@@ -1,9 +1,10 @@
 /** Reads AMQP_OAUTH, which holds the `auth_oauth2` keys of rabbitmq.conf. A key that is not honoured stops the start. */
+
 import type { OAuthOptions } from "@amqp/broker";
 import type { Gathered, Given } from "../gather.ts";
 import { isObject } from "../named-file.ts";
 import { type Conf, take, takeAll } from "../rabbitmq/conf.ts";
-import { bad, read, toggle } from "../values.ts";
+import { bad, profileHas, toggle } from "../values.ts";
 import type { AuthConfig } from "./auth-config.ts";
 import { algorithms, keySet } from "./tokens.ts";
 
@@ -15,7 +16,7 @@ const WITHOUT_EFFECT =
 export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?: OAuthOptions } {
   const { oauth: source } = given;
   if (source === undefined) return {};
-  if (auth.kind !== "users" || read(given, "profile") !== "rabbitmq")
+  if (auth.kind !== "users" || !profileHas(given, "oauth-logins"))
     throw bad(source, "needs AMQP_PROFILE=rabbitmq and AMQP_AUTH=users", { instead: "set them, or unset this" });
   const conf = toConf(source);
   const [id, issuer] = [take(conf, "resource_server_id"), take(conf, "issuer")];

@@ -1,9 +1,10 @@
 /** Reads the users of the settings, and the auth mode that users or Service Bus keys imply. */
+
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
 import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { isObject } from "../named-file.ts";
-import { bad, isLoopback, read, required } from "../values.ts";
+import { bad, isLoopback, profileHas, read, required } from "../values.ts";
 
 const NO_RIGHTS = { configure: "", write: "", read: "" };
 const TEXT = { type: "string" };
@@ -55,8 +56,9 @@ export function readAuthMode(given: Gathered): Given {
 }
 
 /** @throws BadSetting */
-export function readUsers({ user, users, profile, natsUrl }: Gathered): readonly User[] {
-  const enforcer = profile?.text === "rabbitmq" ? "gateway" : natsUrl === undefined ? "callout" : "none";
+export function readUsers(given: Gathered): readonly User[] {
+  const { user, users, natsUrl } = given;
+  const enforcer = profileHas(given, "gateway-permissions") ? "gateway" : natsUrl === undefined ? "callout" : "none";
   const all = [
     ...(user === undefined || isClientVariable(user) ? [] : [readAdministrator(user)]),
     ...(users === undefined ? [] : readList(users, enforcer)),

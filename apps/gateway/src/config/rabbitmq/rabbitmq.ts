@@ -2,13 +2,14 @@
  * Under the RabbitMQ profile, maps RabbitMQ's variables and rabbitmq.conf onto settings. The gateway's own settings take precedence.
  * A key that restricts access is applied, or stops the start.
  */
+
 import { delimiter } from "node:path";
 import type { Machine } from "../folders.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { storesQueueType } from "../profile-settings.ts";
 import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, parseAs } from "../values.ts";
+import { bad, parseAs, profileHas } from "../values.ts";
 import { applyBackends } from "./backends.ts";
 import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
@@ -53,7 +54,7 @@ export function withRabbitMqSettings(
   env: Machine["env"],
   hasImageDefaults: boolean = false,
 ): { given: Gathered; warnings: string[] } {
-  if (own.profile?.text !== "rabbitmq") {
+  if (!profileHas(own, "rabbitmq-configuration")) {
     const ignored = SUPPORTED.filter((name) => env[name]);
     return { given: own, warnings: ignored.map((name) => `${name} is ignored without AMQP_PROFILE=rabbitmq`) };
   }

@@ -12,7 +12,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
-import { diskSpace } from "@amqp/broker/internal";
+import { diskSpace, serves } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import type { SyncMode } from "../../config/sync.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -245,7 +245,7 @@ async function configure(options: EmbeddedOptions, port: number): Promise<string
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
     `server_name: "${serverNameOf(dataDir)}"`,
-    `max_payload: ${options.profile === "rabbitmq" ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
+    `max_payload: ${serves(options.profile, "large-messages") ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
     ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed)),

@@ -12,6 +12,7 @@ const BEHAVIOURS = [
   "routing-barrier", // a change of routing waits for all gateways, so each routes from its cache
   "gateway-routes-all", // every publish is planned, and the gateway checks a NATS login's right to its copies
   "delayed-messages",
+  "shovels",
 
   // Queues
   "live-policies", // and virtual hosts that are created at run time
@@ -23,11 +24,15 @@ const BEHAVIOURS = [
   "free-returns", // a nack, a recover and a look over HTTP do not count as failed deliveries
   "former-failures", // a dead letter keeps its count of failed deliveries
   "large-properties", // up to a frame, instead of a NATS header
+  "large-messages", // the embedded server takes as much as RabbitMQ
+  "default-queue-type", // stored for each virtual host
 
   // Logins
   "gateway-permissions", // the gateway checks a user's rights, instead of NATS
   "loopback-guest",
   "anonymous-mechanism", // AMQP 0-9-1 offers ANONYMOUS
+  "anonymous-guest", // ANONYMOUS logs in as the stored user guest
+  "oauth-logins",
 
   // AMQP 0-9-1
   "transactions",
@@ -40,6 +45,10 @@ const BEHAVIOURS = [
 
   // Both protocols
   "rabbitmq-errors", // RabbitMQ's codes and conditions for a large message, a deleted target, an argument and a virtual host
+
+  // Operators
+  "rabbitmq-configuration", // its files and variables are read, and its line of readiness is logged
+  "rabbitmq-metrics",
 ] as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[number];
