@@ -189,16 +189,8 @@ describe("management", () => {
   it("a user reaches no virtual host without a permission there, not even /", async () => {
     const user = await addUser("shop", ALL, "management");
     for (const vhost of ["/", ""]) await expect(login(port, { ...user, vhost })).rejects.toThrow("ConnectionClose");
-    await expect(
-      connectTo(port, { username: user.user, password: user.password }).then(
-        (connection) =>
-          new Promise((_, reject) =>
-            connection.error
-              ? reject(connection.error)
-              : connection.once("connection_error", () => reject(connection.error)),
-          ),
-      ),
-    ).rejects.toMatchObject({ description: expect.stringContaining("vhost") });
+    // RabbitMQ's AMQP 1.0 clients would take an open frame for a success.
+    await expect(connectTo(port, { username: user.user, password: user.password })).rejects.toThrow("disconnected");
     expect((await user.http.ask("PUT", "queues/%2F/q", {})).status).toBe(404);
     expect(await user.http.get("vhosts")).toMatchObject([{ name: "shop" }]);
     expect((await user.http.ask("PUT", "queues/shop/q", {})).status).toBe(201);

@@ -69,7 +69,7 @@ describe("published keys", () => {
     async (key) => {
       const channel = await openConfirmChannel();
       const exchange = await newExchange(channel, "topic");
-      if (!differs(/\p{Cc}/u.test(key) ? "control-characters" : "publish-keys")) {
+      if (!(/\p{Cc}/u.test(key) ? differs("control-characters") : differs("publish-keys"))) {
         await publish(channel, exchange, key, "x");
         return;
       }

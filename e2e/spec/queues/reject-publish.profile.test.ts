@@ -53,6 +53,17 @@ it.each([
   expect(await drain(admin, name)).toEqual(["aa", "dd"]);
 });
 
+it.each([
+  [2, 99],
+  [99, 5],
+])("applies the lower of %i messages and %i bytes, also to a later publisher", async (maxLength, bytes) => {
+  const [one, other] = [await open(), await open(1)];
+  const limits = { maxLength, overflow, arguments: { "x-max-length-bytes": bytes } };
+  const { queue } = await one.assertQueue(`lower-${bytes}`, limits);
+  expect(await burst(one, queue, ["aa", "bb", "cc"])).toEqual(["aa", "bb"]);
+  expect(await burst(other, queue, ["dd"])).toEqual([]);
+});
+
 it("takes exactly its limit from two gateways that publish at once, also to two queues together", async () => {
   const channels = [await open(), await open(1)] as const;
   for (let round = 0; round < 10; round++) {

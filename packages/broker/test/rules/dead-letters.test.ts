@@ -199,6 +199,7 @@ describe.concurrent("publishing a dead letter", () => {
     [["a expired", "b maxlen"], "expired", ["q", "b", "a"]],
     [["a expired", "b rejected", "c expired"], "delivery_limit", ["q", "c"]],
     [["a expired"], "rejected", []],
+    [["a rejected", "b expired", "c rejected"], "expired", ["q"]],
     [["a expired", "moved"], "expired", ["q"]],
     [["a expired", "moved", "b expired"], "expired", ["q", "b"]],
     [["a expired", "moved", "q expired"], "expired", ["q"]],

@@ -231,6 +231,11 @@ describe("outcomes", () => {
     expect(queue.dead).toEqual(count < 9 ? ["delivery_limit 1"] : []);
   });
 
+  it("names the rejection as the reason, also on the last permitted delivery", () => {
+    const queue = new TestQueue({ deliveryLimit: 0, ...DEAD_LETTER }).publish(1).get();
+    expect(queue.settle(1, "discard").dead).toEqual(["rejected 1"]);
+  });
+
   it("delivers and drops nothing while 1,000 dead letters wait to be stored", () => {
     const queue = new TestQueue({ maxLength: 0, ...DEAD_LETTER }).publish(1_002).consume(1, 1);
     expect(queue).toMatchObject({ delivered: [], ready: [1_001, 1_002], dead: { length: 1_000 } });
