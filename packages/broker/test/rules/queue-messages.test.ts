@@ -135,6 +135,7 @@ describe("expiry", () => {
     const queue = new TestQueue().publish([{ ttl: 5 }, { priority: 1, ttl: 9 }, { priority: 2 }]);
     expect(queue.state.nextExpiry).toBe(queue.now + 6);
     expect(queue.pass(6).ready).toEqual([3, 2]);
+    expect(queue.publish(1).state.nextExpiry).toBe(queue.now + 4);
   });
 
   it("does not expire a delivered message, and does not restart its time at a requeue", () => {
@@ -181,6 +182,8 @@ describe("outcomes", () => {
     const queue = new TestQueue().publish(3).get(2).settle(1, outcome);
     expect(queue).toMatchObject({ ready: [1, 3], settled });
     expect(queue.entry(1)).toMatchObject({ ...entry, isReturned: true });
+    const again = queue.get().settle(1, outcome).entry(1);
+    expect(again).toMatchObject({ failures: 2 * entry.failures, releases: 2 * entry.releases });
   });
 
   it("keeps the properties that a consumer changed, up to 8 MiB for a queue", () => {

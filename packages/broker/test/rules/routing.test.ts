@@ -1,5 +1,6 @@
 // The rules of routing that need no server: headers, hashes, delays, priorities, room under a limit, and the outcome of copies.
 import { encodeProperties, fromPlain, type PlainTable, type Properties } from "@amqp/codec";
+import { encodeMessage } from "@amqp/codec10";
 import type { Queue, RoutedPlace, Topology } from "@amqp/topology";
 import type { ExchangeKind } from "@amqp/translator";
 import { describe, expect, it } from "vitest";
@@ -10,6 +11,7 @@ import { Levels } from "../../src/core/routing/levels.ts";
 import { bindingError, toMatcher } from "../../src/core/routing/matchers.ts";
 import { RoutedCopies } from "../../src/core/routing/routed-copies.ts";
 import { type ExchangeNode, walk } from "../../src/core/routing/walk.ts";
+import { priorityOf } from "../../src/message/priority.ts";
 import { routingFields } from "../../src/message/routing-fields.ts";
 import { Lines } from "../nats/harness.ts";
 
@@ -41,6 +43,7 @@ describe("a headers exchange", () => {
     [{ "x-match": "any", a: 1, b: 2, "x-c": 3 }, "a ab abx"],
     [{ "x-match": "all-with-x", a: 1, b: 2, "x-c": 3 }, "abx"],
     [{ "x-match": "any-with-x", b: 2, "x-c": 3 }, "ab abx x"],
+    [{ a: 1, xref: 1 }, ""],
     [{ b: null }, "ab abx other"],
     [{}, "none a ab abx x other"],
     [{ "x-match": "any" }, ""],
@@ -240,4 +243,13 @@ it.for<[PublishOutcome[], PublishOutcome]>([
   }
   expect(answers).toEqual([[9, expected, expected === "denied" ? "subject 0" : undefined]]);
   expect([await flushed, stored]).toEqual([1, [0, 1].filter((copy) => outcomes[copy] === "stored")]);
+});
+
+it.for([
+  [{ durable: true }, undefined],
+  [{ priority: 7 }, 7],
+  [{ durable: true, priority: 0, ttl: 1 }, 0],
+] as const)("an AMQP 1.0 message with the header %j has the priority %s", ([header, priority]) => {
+  const properties = encodeMessage({ header, body: Buffer.alloc(0) });
+  expect(priorityOf({ properties, format: "amqp-1.0", body: [] })).toBe(priority);
 });
