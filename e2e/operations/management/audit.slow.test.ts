@@ -1,5 +1,3 @@
-// What the management API checks before it reads a body, the limits of a namespace, and the audit log.
-import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { hostname, userInfo } from "node:os";
@@ -7,13 +5,14 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { refusalToBoot } from "../../harness/booted.ts";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
+import { start } from "../cli/run.ts";
 
 const POWERLESS = { name: "powerless", password: "secret", tags: ["management"], permissions: { "/": {} } };
 const [KEY, KEY_NAME] = ["b3duIGtleQ==", "operator"];
@@ -27,8 +26,10 @@ function file(content: object): string {
   return path;
 }
 
-function command(...args: string[]): { readonly status: number | null; readonly stderr: string } {
-  return spawnSync(process.execPath, [BIN, ...args, "--data-dir", gateway.dataDir], { encoding: "utf8" });
+const command = (...args: string[]) => start([...args, "--data-dir", gateway.dataDir]).end;
+
+async function commandsInTurn(commands: readonly string[][]): Promise<void> {
+  for (const args of commands) await command(...args);
 }
 
 beforeAll(async () => {
@@ -116,7 +117,9 @@ describe("the limits of a namespace", () => {
     const queues = [..."abcd"].map((name) => ({ name, vhost: "imported", durable: true }));
     const reason = "4 more would exceed its limit of 3";
     expect((await admin.ask("POST", "definitions", { queues })).body.reason).toContain(reason);
-    expect(command("definitions", "import", file({ queues }), "--max-namespace-queues", "3").stderr).toContain(reason);
+    expect((await command("definitions", "import", file({ queues }), "--max-namespace-queues", "3")).err).toContain(
+      reason,
+    );
     expect(await admin.get("queues/imported")).toEqual([]);
     const env = { AMQP_DEFINITIONS: file({ queues }), AMQP_MAX_NAMESPACE_QUEUES: "3", AMQP_VHOSTS: "imported" };
     expect(await refusalToBoot({ env })).toContain(reason);
@@ -180,7 +183,7 @@ describe("the audit log", () => {
     ];
     const user = `${userInfo().username}@${hostname()}`;
     await audited(
-      async () => commands.map((args) => command(...args)),
+      () => commandsInTurn(commands),
       [
         { user, audit: "command", object: "user set bob", request: { tags: "monitoring" }, status: "done" },
         { user, audit: "command", object: "queue purge missing", request: { vhost: "/" }, status: "failed" },
@@ -227,7 +230,7 @@ describe("the audit log", () => {
       ["backup", backup],
     ];
     await audited(
-      async () => commands.map((args) => command(...args)),
+      () => commandsInTurn(commands),
       ["definitions export", "consume missing", "backup"].map((text) => ({ object: expect.stringContaining(text) })),
     );
     expect(readFileSync(exported, "utf8")).toContain(value["src-uri"]);
@@ -277,10 +280,10 @@ describe("the audit log", () => {
   });
 });
 
-it("only the owner can read exported password hashes, the stored ones, and the gateway's key", () => {
+it("only the owner can read exported password hashes, the stored ones, and the gateway's key", async () => {
   const existing = file({});
   for (const path of [existing, `${existing}.new`]) {
-    expect(command("definitions", "export", path).status).toBe(0);
+    expect((await command("definitions", "export", path)).code).toBe(0);
     expect(readFileSync(path, "utf8")).toContain("password_hash");
     expect(statSync(path).mode & 0o777).toBe(0o600);
   }
