@@ -73,6 +73,10 @@ describe("loopback users", () => {
       // First, so that a session of the HTTP API exists.
       expect(await doors(gateway, "127.0.0.1", "guest")).toEqual(ALL);
       expect(await doors(gateway, OTHER, "guest")).toEqual([]);
+      const guest = new Http(managementUrl(gateway), "guest:guest");
+      const statusFor = async (address: string) =>
+        (await guest.ask("GET", "whoami", undefined, { forwarded: `for="${address}:80"` })).status;
+      expect([await statusFor("127.0.0.1"), await statusFor("[::1]"), await statusFor(OTHER)]).toEqual([200, 200, 401]);
       expect(await doors(gateway, OTHER, "ada")).toEqual(WITH_PASSWORD);
       expect(JSON.stringify(gateway.lines)).toContain("the user guest may log in only from loopback");
       expect(await new Http(managementUrl(gateway)).get("status")).not.toMatchObject({

@@ -188,3 +188,7 @@ it("reads values from files, included files and patterns of files", () => {
   expect(loginOf(environment("", { RABBITMQ_CONFIG_FILES: `${site.folder}/conf.d/*.conf` }))).toBe("second:$(FILE) #1");
   expect(loginOf(environment("", { RABBITMQ_DEFAULT_PASS_FILE: secret }))).toBe("guest:$(FILE) #1");
 });
+
+it("does not call the backends of an OAuth login unsupported", () => {
+  expect(config([], environment(ISSUER)).warnings.join()).not.toContain("not supported");
+});

@@ -55,7 +55,7 @@ export async function planUsers(definitions: Definitions, store: Users | undefin
       store.check?.(user, existing);
       const audit = { tags: user.tags, permissions: user.permissions, topicPermissions: user.topicPermissions };
       steps.push({ ...step, audit, state: isDeepStrictEqual(user, existing) ? "present" : "new" });
-      if (user.passwordHash === "") notes.push(`user ${name} has no usable password and cannot log in`);
+      if (user.passwordHash === "") notes.push(`user ${name} has no usable password and cannot log in with one`);
       if (name === "guest" && matchesPassword(user.passwordHash, "guest"))
         notes.push(
           "user guest has the default password: change it before AMQP_LOOPBACK_USERS admits it from other machines",

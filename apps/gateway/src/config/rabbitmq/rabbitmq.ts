@@ -11,7 +11,7 @@ import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { bad, parseAs, profileHas } from "../values.ts";
 import { applyBackends } from "./backends.ts";
-import { type Conf, readRabbitMqConf, readValue, take } from "./conf.ts";
+import { type Conf, readRabbitMqConf, readValue, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
 import { checkRestrictions, restrictAnonymous, unenforced } from "./restrictions.ts";
@@ -89,6 +89,9 @@ export function withRabbitMqSettings(
   if (queueType !== undefined) given.defaultQueueType ??= queueType;
   checkRestrictions(given, conf);
   restrictAnonymous(given, conf);
+  // These keys had to stay for the two steps above.
+  if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
+  if (given.certificateLogin !== undefined) takeAll(conf, "auth_mechanisms.");
   for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };
 }

@@ -307,7 +307,12 @@ function isFromThisMachine({ socket, headers }: IncomingMessage): boolean {
   const forwarded = [...(headers.forwarded ?? "").matchAll(/\bfor="?\[?([^;,"\]]*)/gi)].map(([, address]) => address);
   const named = [headers["x-forwarded-for"], headers["x-real-ip"]].flatMap((each) => each?.toString().split(",") ?? []);
   return [socket.remoteAddress, ...forwarded, ...named].every((address = "") =>
-    isLoopback(address.trim().replace(/^::ffff:/, "")),
+    isLoopback(
+      address
+        .trim()
+        .replace(/^::ffff:/, "")
+        .replace(/^([\d.]+):\d+$/, "$1"),
+    ),
   );
 }
 
