@@ -7,8 +7,10 @@ import { fileURLToPath } from "node:url";
 import { disownOrphan, endProcess, killOrphan, own, ownOrphan, removeFolder, temporaryFolder } from "./owned.ts";
 import { PATIENCE } from "./patience.ts";
 
+/** See .ci/coverage. */
+const ENTRY = process.env.NODE_V8_COVERAGE === undefined ? "bin/amqp-gateway.js" : "src/main.ts";
 /** The program. */
-export const BIN = fileURLToPath(new URL("../../apps/gateway/bin/amqp-gateway.js", import.meta.url));
+export const BIN = fileURLToPath(new URL(`../../apps/gateway/${ENTRY}`, import.meta.url));
 const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env;
 /** An environment without settings for the gateway. It keeps what makes Node.js start faster (scripts/fast-start.mjs). */
 export const BARE_ENV: Readonly<NodeJS.ProcessEnv> = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS };
