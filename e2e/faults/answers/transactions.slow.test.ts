@@ -66,7 +66,7 @@ const PLAIN: Readonly<Record<string, Failure>> = {
 };
 const SERVICE_BUS: Readonly<Record<string, Failure>> = {
   ...COMMON,
-  "a missing session id": sending({ body }, "sessions"),
+  "a session id that is too long": sending({ body, properties: { groupId: "s".repeat(129) } }),
   "a refused management request": sending(
     { applicationProperties: [["operation", "com.microsoft:update-disposition"]], body },
     "entity/$management",
