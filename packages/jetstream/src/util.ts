@@ -7,5 +7,6 @@ export { diskSpace } from "./util/disk-space.ts";
 export { Fifo } from "./util/fifo.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
 export { free, MIN_FREED_BYTES } from "./util/free.ts";
+export { memoryLimit } from "./util/memory-limit.ts";
 export { natsNow, toNatsTime } from "./util/nats-time.ts";
 export { type Backoff, backoffMs, retry } from "./util/retry.ts";

@@ -1,12 +1,7 @@
-/**
- * Limits how many pulls read a backlog at once, where nats-server shares this machine's or container's memory.
- *
- * For one old message the server loads a whole block of 8 MiB, and its heap grows to twice the blocks that are in use together.
- */
-import { totalmem } from "node:os";
+import { memoryLimit } from "../util/memory-limit.ts";
 
 const MEMORY_PER_TURN_BYTES: number = 128 * 1024 * 1024;
-const MEMORY_BYTES: number = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+const MEMORY_BYTES: number = memoryLimit();
 /** Long enough to read a block, so that the server need not load it again. */
 const TURN_MS = 100;
 

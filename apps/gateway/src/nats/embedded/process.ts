@@ -4,10 +4,11 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, totalmem } from "node:os";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { memoryLimit } from "@amqp/jetstream/util";
 import type { Logger } from "../../telemetry/log.ts";
 import { signalServer } from "./stop.ts";
 
@@ -91,11 +92,7 @@ export async function serveNats(
   const child = spawn(binary, ["-c", configFile, "--ports_file_dir", portsFolder], {
     detached: true,
     windowsHide: true,
-    env: environmentOf(
-      process.env,
-      availableParallelism(),
-      Math.min(totalmem(), process.constrainedMemory() || Infinity),
-    ),
+    env: environmentOf(process.env, availableParallelism(), memoryLimit()),
     stdio: ["ignore", "ignore", "pipe", claim?.serverLock ?? "ignore"],
   });
   const complaints: string[] = [];

@@ -1,6 +1,6 @@
 /** The memory and file limits of this process, as far as the system tells them. */
 import { readdirSync, readFileSync } from "node:fs";
-import { totalmem } from "node:os";
+import { memoryLimit } from "@amqp/jetstream/util";
 
 /** Listing the files of a process with many sockets takes milliseconds. */
 const MAX_AGE_MS = 5_000;
@@ -18,8 +18,7 @@ let latest: { readonly at: number; readonly resources: ProcessResources } | unde
 export function processResources(): ProcessResources {
   const at = performance.now();
   if (latest === undefined || at - latest.at > MAX_AGE_MS) {
-    const memoryLimit = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
-    latest = { at, resources: { memoryLimit, ...readFiles() } };
+    latest = { at, resources: { memoryLimit: memoryLimit(), ...readFiles() } };
   }
   return latest.resources;
 }

@@ -1,10 +1,5 @@
-/**
- * Bounds the memory of unacknowledged deliveries in this process.
- *
- * A queue may hold as much as is still free. So one queue gets at most half of the budget, and room remains for the others.
- */
-import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
+import { memoryLimit } from "@amqp/jetstream/util";
 
 /** The objects and the ack subject of one delivery. */
 export const DELIVERY_OVERHEAD_BYTES = 1_024;
@@ -13,10 +8,7 @@ export const DELIVERY_OVERHEAD_BYTES = 1_024;
 const RESUME_RATIO = 0.75;
 
 /** Half of the machine's or container's memory, and no more than V8's heap limit. */
-const BUDGET_BYTES: number = Math.min(
-  Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2,
-  getHeapStatistics().heap_size_limit,
-);
+const BUDGET_BYTES: number = Math.min(memoryLimit() / 2, getHeapStatistics().heap_size_limit);
 
 let freeBytes: number = BUDGET_BYTES;
 const exhausted: Set<MemoryShare> = new Set();
