@@ -1,7 +1,7 @@
 /** Tunes V8's memory management. The flags apply to the whole process, so only the program and its workers set them. */
 import { performance } from "node:perf_hooks";
 import process from "node:process";
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** The first Node.js whose V8 can count buffers with the heap. Older ones would print an error about the flag. */
 const MIN_NODE_FOR_BUFFER_ACCOUNTING = 24;
@@ -9,9 +9,15 @@ const MIN_NODE_FOR_BUFFER_ACCOUNTING = 24;
 const POLL_INTERVAL_MS = 500;
 /** Below this event loop utilization the process is idle. */
 const IDLE_UTILIZATION = 0.05;
+const MAX_IDLE_UTILIZATION = 0.2;
 /** The heap shrinks after 30 idle seconds, and for 20 seconds. */
 const IDLE_POLLS_BEFORE_SHRINK = 60;
 const SHRINK_POLLS = 40;
+/** A heap may grow by this much between two full collections, within these percentages. */
+const GARBAGE_BYTES: number = 100 * 1024 * 1024;
+const GROWTH_PERCENT = { min: 25, max: 300 };
+/** The heap's smallest size in so many polls stands for its live objects. */
+const HEAP_POLLS = 20;
 
 export function tuneHeap(): void {
   if (Number.parseInt(process.versions.node, 10) >= MIN_NODE_FOR_BUFFER_ACCOUNTING) reduceFullCollections();
@@ -22,11 +28,19 @@ export function tuneHeap(): void {
  * Message bodies are buffers outside V8's heap. By default V8 collects the whole heap after about every 32 MiB of them: with
  * bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/performance-notes.md). The first flag makes
  * their limit grow with the memory in use, like the heap's. The second lets both grow to four times that memory, which V8
- * otherwise permits only larger heaps, so young buffers are freed before a full collection is due.
+ * otherwise permits only larger heaps, so young buffers are freed before a full collection is due. A large heap, as with thousands of
+ * queues, grows by less.
  */
 function reduceFullCollections(): void {
   setFlagsFromString("--external-memory-accounted-in-global-limit");
-  setFlagsFromString("--heap-growing-percent=300");
+  const sizes: number[] = [];
+  const poll = (): void => {
+    if (sizes.push(getHeapStatistics().used_heap_size) > HEAP_POLLS) sizes.shift();
+    const percent = Math.round((100 * GARBAGE_BYTES) / Math.min(...sizes));
+    setFlagsFromString(`--heap-growing-percent=${Math.max(GROWTH_PERCENT.min, Math.min(percent, GROWTH_PERCENT.max))}`);
+  };
+  poll();
+  setInterval(poll, POLL_INTERVAL_MS).unref();
 }
 
 /**
@@ -41,7 +55,10 @@ function returnMemoryWhenIdle(): void {
     idleFor >= IDLE_POLLS_BEFORE_SHRINK && idleFor < IDLE_POLLS_BEFORE_SHRINK + SHRINK_POLLS;
   const poll = (): void => {
     const now = performance.eventLoopUtilization();
-    const isIdle = performance.eventLoopUtilization(now, before).utilization < IDLE_UTILIZATION;
+    // Thousands of idle queues take both memory and a little time.
+    const idleBelow = IDLE_UTILIZATION * Math.max(1, getHeapStatistics().used_heap_size / GARBAGE_BYTES);
+    const isIdle =
+      performance.eventLoopUtilization(now, before).utilization < Math.min(idleBelow, MAX_IDLE_UTILIZATION);
     before = now;
     const wasReturning = isReturning();
     idleFor = isIdle ? idleFor + 1 : 0;
