@@ -28,6 +28,7 @@ it.for([
     profile: "rabbitmq",
     auth: { kind: "none", vhosts: ["shop"] },
     maxReplicatedQueues: maxQueues === undefined ? 2 : undefined,
+    replicatesClassicQueues: true,
     syncStream: async () => await slowSyncs.pop(),
   });
   const disk = Promise.withResolvers<void>();

@@ -1,6 +1,6 @@
 // A store on a file system that ignores case, as on macOS and Windows. exFAT has no hard links either.
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
@@ -27,8 +27,9 @@ it("refuses the second of two names that would share a folder", async ({ skip })
   skip(!canMount && process.env.AMQP_CLIENTS_REQUIRED === undefined, "needs root, exfat-fuse and exfatprogs");
   const noDisk = await whyNoDisk();
   skip(noDisk !== undefined, noDisk);
-  const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop,Shop" };
-  const gateway = await bootGateway({ dataDir: mountExfat(), env });
+  const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop,Shop", AMQP_DEFAULT_QUEUE_TYPE: "quorum" };
+  const dataDir = mountExfat();
+  const gateway = await bootGateway({ dataDir, env });
   onTestFinished(() => gateway.stop());
   const open = async (vhost = "") => {
     const connection = (await amqplib.connect(`${gateway.url}/${vhost}`)).on("error", () => undefined);
@@ -39,6 +40,11 @@ it("refuses the second of two names that would share a folder", async ({ skip })
   channel.sendToQueue("orders", Buffer.from("kept"), { persistent: true });
   await channel.waitForConfirms();
   await expect((await open()).assertQueue("Orders")).rejects.toThrow(/406.*'Orders'.*differs only in case/);
+  // A classic queue has no folder.
+  await channel.assertQueue("ORDERS", { arguments: { "x-queue-type": "classic" } });
+  await channel.deleteQueue("ORDERS");
+  await channel.assertQueue("ORDERS", { arguments: { "x-queue-type": "classic" } });
+  expect(globSync("**/AMQP/obs/*/meta.inf", { cwd: dataDir })).toEqual([expect.stringContaining("/orders/")]);
   expect(await channel.get("orders")).toMatchObject({ content: Buffer.from("kept") });
   await channel.deleteQueue("orders");
   await expect.poll(async () => (await open()).assertQueue("Orders")).toMatchObject({ messageCount: 0 });

@@ -71,8 +71,14 @@ async function declare(channel: ConfirmChannel, queue: string) {
 const zero = (file: string) => writeFileSync(file, Buffer.alloc(statSync(file).size));
 
 describe.each(["before the gateway starts", "under a running gateway"] as const)("%s", (moment) => {
-  it.each(["/", "shop", "a NATS account"] as const)("the stream goes back behind bindings in %s", async (namespace) => {
-    const site = await startSite(moment, namespace);
+  it.each([
+    ["/", "hip"],
+    ["shop", "hip"],
+    ["a NATS account", "hip"],
+    ["/", "rabbitmq"],
+    ["shop", "rabbitmq"],
+  ] as const)("the stream goes back behind bindings in %s, with the profile %s", async (namespace, profile) => {
+    const site = await startSite(moment, namespace, { AMQP_PROFILE: profile });
     const before = await site.channel();
     for (const queue of ["early", "busy"]) await declare(before, queue);
     await before.bindQueue("early", "x", "unbound");
@@ -80,6 +86,7 @@ describe.each(["before the gateway starts", "under a running gateway"] as const)
     const snapshot = site.snapshot();
     for (let n = 0; n < 20; n++) await publish(before, "x", "busy", "gone");
     await drain(before, "busy");
+    await before.checkQueue("busy");
     await declare(before, "late");
     await before.unbindQueue("early", "x", "unbound");
     await site.restart(() => damageStore(site.store, { damage: "older", part: "stream", snapshot }));
@@ -94,8 +101,8 @@ describe.each(["before the gateway starts", "under a running gateway"] as const)
     expect(site.log()).toContain("messages above 1 may be missing");
   });
 
-  it("the bucket loses a binding", async () => {
-    const site = await startSite(moment);
+  it.each(["hip", "rabbitmq"])("the bucket loses a binding, with the profile %s", async (profile) => {
+    const site = await startSite(moment, "/", { AMQP_PROFILE: profile });
     const before = await site.channel();
     await declare(before, "q");
     await publish(before, "x", "q", "survivor");

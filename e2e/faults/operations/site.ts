@@ -28,6 +28,7 @@ const BACKGROUND = [
 export function kindOf({ subject, reply, command }: Passing): string | undefined {
   if (BACKGROUND.some((pattern) => pattern.test(subject))) return undefined;
   if (subject.startsWith("$JS.ACK.")) return command.includes("+WPI") ? undefined : "acknowledgement";
+  if (subject.includes(".$pos.")) return reply === "" ? undefined : "checkpoint";
   const [, verb] = /^\$JS\.API\.(\w+\.(?:CREATE|UPDATE|DELETE|PURGE|MSG\.DELETE))\./.exec(subject) ?? [];
   const [, key] = /^\$KV\.amqp\.(?:o\.[^.]+\.)?(\w+)/.exec(subject) ?? [];
   const [, root] = /^(amqp(?:-\w+)?)\./.exec(subject) ?? [];

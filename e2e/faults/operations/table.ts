@@ -319,33 +319,64 @@ const readRule = async (each: Clients) =>
   /first|later/.exec(JSON.stringify(await each.get(`servicebus/${each.name}%2FSubscriptions%2Fs`)))?.[0] ?? "missing";
 const TOMORROW = new Date(Date.now() + 86_400_000);
 
+const QUORUM = { "x-queue-type": "quorum" };
+
+/** `ranked`: the arguments of such a queue with priorities. */
+function queueOperations(suffix: string, plain: object, ranked: object): Record<string, Operation> {
+  const rows: Record<string, Operation> = {
+    "queue.declare": { ...queue("missing", plain), run: queue("missing", plain).declare, done: "|" },
+    "queue.delete": {
+      ...queue("a", plain),
+      run: inChannel((channel, name) => channel.deleteQueue(name)),
+      done: "missing|",
+    },
+    "queue.purge": {
+      ...queue("a b", plain),
+      run: inChannel((channel, name) => channel.purgeQueue(name)),
+      done: "|",
+      between: "b|",
+    },
+    "basic.publish": {
+      ...queue("a", plain),
+      run: inChannel((channel, name) => publish(channel, "", name, "b")),
+      done: "a b|",
+    },
+    "basic.publish to a new priority": {
+      ...queue("a", ranked),
+      run: inChannel(async (channel, name) => {
+        channel.sendToQueue(name, Buffer.from("b"), { priority: 5 });
+        await channel.waitForConfirms();
+      }),
+      done: "b a|",
+    },
+    "basic.ack of a priority": {
+      ...queue("b", ranked),
+      create: async (each) => {
+        await queue("b", ranked).create(each);
+        await inChannel(async (channel, name) => {
+          channel.sendToQueue(name, Buffer.from("a"), { priority: 5 });
+          await channel.waitForConfirms();
+        })(each);
+      },
+      run: settling("ack"),
+      done: "b|",
+    },
+    "basic.ack": { ...queue("a b", plain), run: settling("ack"), done: "b|" },
+    // The guarantees list this repeat: the dead letter is stored before the original is removed.
+    "basic.reject": {
+      ...queue("a b", plain),
+      run: settling("reject"),
+      done: "b|a",
+      between: "a b|a",
+      kept: /^b later\|a( a)?$/,
+    },
+  };
+  return Object.fromEntries(Object.entries(rows).map(([name, row]) => [name + suffix, row]));
+}
+
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
-  "queue.declare": { ...queue("missing"), run: queue("missing").declare, done: "|" },
-  "queue.delete": { ...queue("a"), run: inChannel((channel, name) => channel.deleteQueue(name)), done: "missing|" },
-  "queue.purge": {
-    ...queue("a b"),
-    run: inChannel((channel, name) => channel.purgeQueue(name)),
-    done: "|",
-    between: "b|",
-  },
-  "basic.publish": { ...queue("a"), run: inChannel((channel, name) => publish(channel, "", name, "b")), done: "a b|" },
-  "basic.publish to a new priority": {
-    ...queue("a", { "x-max-priority": 5 }),
-    run: inChannel(async (channel, name) => {
-      channel.sendToQueue(name, Buffer.from("b"), { priority: 3 });
-      await channel.waitForConfirms();
-    }),
-    done: "b a|",
-  },
-  "basic.ack": { ...queue("a b"), run: settling("ack"), done: "b|" },
-  // The guarantees list this repeat: the dead letter is stored before the original is removed.
-  "basic.reject": {
-    ...queue("a b"),
-    run: settling("reject"),
-    done: "b|a",
-    between: "a b|a",
-    kept: /^b later\|a( a)?$/,
-  },
+  ...queueOperations("", {}, { "x-max-priority": 5 }),
+  ...queueOperations(" (quorum)", QUORUM, QUORUM),
   "queue.declare of a stream": { ...stream(false), run: declareStream, done: "0" },
   "queue.delete of a stream": {
     ...stream(true),

@@ -17,6 +17,13 @@ export const AMQP_RUNS: readonly RunOptions[] = [
   // A tenant with a stream of its own.
   { seed: 53, seconds: 30, faults: ["kill", "nats"], servers: 3, set: "serverFault=kill" },
   { seed: 3, seconds: 30, faults: ["nats"], servers: 3, set: "serverFault=restart,parkedQueues=0,spareServers=0" },
+  // Checkpoints under a power cut, partitions, and kills of gateways and servers together.
+  { seed: 1180, seconds: 12, faults: ALL, set: "profile=rabbitmq" },
+  { seed: 7, seconds: 30, faults: ["nats"], servers: 3, set: "profile=rabbitmq,serverFault=partition,spareServers=0" },
+  {
+    ...{ seed: 76, seconds: 40, faults: ["together"], servers: 3 },
+    set: "profile=rabbitmq,namespace=root,protocol=both,parkedQueues=2000,serverFault=kill,spareServers=0",
+  },
 ];
 
 export const SERVICE_BUS_RUNS: readonly RunOptions[] = [

@@ -117,7 +117,8 @@ function parseValues(dimensions: Dimensions, text: string): ReadonlyMap<string, 
     const [name = "", wanted] = pair.split("=");
     const values = dimensions[name];
     if (values === undefined) throw new Error(`unknown dimension ${name}: use ${Object.keys(dimensions).join(", ")}`);
-    const value = values.find((each) => `${each}` === wanted);
+    const isCount = name === "parkedQueues" && /^\d+$/.test(wanted ?? "");
+    const value = isCount ? Number(wanted) : values.find((each) => `${each}` === wanted);
     if (value === undefined) throw new Error(`invalid ${pair}: use ${[...new Set(values)].join(", ")}`);
     given.set(name, value);
   }

@@ -39,6 +39,8 @@ export const QUEUES: readonly string[] = [
 ];
 /** These have priorities under the RabbitMQ profile. */
 export const PRIORITY_QUEUES: readonly string[] = ["lasting-2", "churned-1", "purged-1", ...MOVED_QUEUES];
+/** Of those, the quorum queues. All other queues are classic. */
+export const QUORUM_QUEUES: readonly string[] = ["lasting-2", "moved-1"];
 export const MAX_PRIORITY = 2;
 /** Names for which the owners of exclusive queues contend. */
 export const OWNED_NAMES: readonly string[] = ["own-0", "own-1"];

@@ -86,6 +86,7 @@ export type {
   Watcher,
 } from "./core/ports/virtual-host.ts";
 export { PROFILE_NAMES } from "./core/replicas/replica-lease.ts";
+export { isCheckpointSubject } from "./core/storage/checkpoints.ts";
 export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
 export {
   type BindingDeclaration,

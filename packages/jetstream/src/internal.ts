@@ -7,7 +7,7 @@ export { BootError, bootRequests, retryUnanswered, toBootError } from "./api/boo
 export { ELECTION_TIMEOUT_MS, onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,
-  isBatchTransient,
+  isBatchTemporary,
   isJetStreamFailure,
   isRejection,
   isUnanswered,

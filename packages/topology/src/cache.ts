@@ -208,13 +208,14 @@ export class TopologyCache {
 
   fleet(): Fleet {
     const held = this.#records.get(FLEET_KEY);
-    const { clean, requeued, unseen, handovers } = held?.raw ?? {};
+    const { clean, requeued, unseen, handovers, suspect } = held?.raw ?? {};
     const revisions = Array.isArray(requeued) ? requeued.map(Number) : [];
     return {
       clean: clean === true,
       requeued: revisions,
       ...toUnseen(unseen),
       ...toHandovers(handovers),
+      ...(typeof suspect === "number" && { suspect }),
       revision: held?.revision ?? 0,
     };
   }

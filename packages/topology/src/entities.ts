@@ -122,7 +122,11 @@ export interface QueueRecord {
   /** The consumer is about to get more messages, unless the revision in its metadata is above this one. */
   readonly extendedAt?: number;
   /** On a cluster, the only server that keeps its consumer, in memory. The consumer is rebuilt when that run ends. */
-  readonly server?: ServerRun;
+  readonly server?: ServerRun | undefined;
+  /** Present if the queue's owner stores checkpoints, which it signs with this key. Its consumer can then be kept in memory. */
+  readonly epoch?: string | undefined;
+  /** It has an epoch, and may still have a replicated consumer, or have one again. */
+  readonly isConverting?: true | undefined;
   /** @deprecated Written by releases without queue owners, and ignored. */
   readonly active?: string;
   /** @deprecated As {@link active}. */
@@ -203,7 +207,7 @@ export interface Handover {
   readonly queueId: number;
   /** For each priority level: the consumer sequence at which the owner stopped, and the highest sequence that a client has seen. */
   readonly levels: readonly (readonly [name: string, stoppedAt: number, seenUpTo: number])[];
-  /** Of a transient queue, whose consumer NATS may lose: all messages up to `upTo` are settled, except for these. */
+  /** @deprecated Written by releases without stored checkpoints, and ignored. */
   readonly checkpoint?: { readonly upTo: number; readonly sequences: readonly number[] };
   /** The messages that have failed, or whose properties (in base64) were amended. */
   readonly marks: readonly (readonly [
@@ -226,6 +230,8 @@ export interface Fleet {
   /** @deprecated Written by releases without queue owners, and ignored. */
   readonly unseen?: readonly UnseenMessages[];
   readonly handovers?: readonly Handover[];
+  /** The stream's end at the latest crash of a replica, whose last deliveries no checkpoint names. */
+  readonly suspect?: number;
   /** 0 where nothing is stored yet. */
   readonly revision: number;
 }

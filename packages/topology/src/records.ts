@@ -77,6 +77,8 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...toPurged(raw.purged),
     ...(typeof raw.extendedAt === "number" ? { extendedAt: raw.extendedAt } : {}),
     ...server,
+    ...(typeof raw.epoch === "string" ? { epoch: raw.epoch } : {}),
+    ...(raw.isConverting === true ? { isConverting: true as const } : {}),
     ...policy,
     ...active,
     ...(raw.isYielding === true ? { isYielding: true } : {}),

@@ -18,11 +18,15 @@ export function lackOfRoom(
   return `the virtual host has ${size[kind]} ${kind}, and ${count} more would exceed its limit of ${limit}: delete some, or raise ${setting}`;
 }
 
-/** Why `added` new durable queues do not fit the deployment. It asks the gateways, because a command does not know their limit. */
-export async function lackOfReplicatedRoom({ inspector }: Management, added: number): Promise<string | undefined> {
-  if (added === 0) return undefined;
+/** Why new durable queues of these types do not fit the deployment. It asks the gateways, because a command does not know their limit. */
+export async function lackOfReplicatedRoom(
+  { inspector }: Management,
+  types: readonly string[],
+): Promise<string | undefined> {
+  if (types.length === 0) return undefined;
   const { items } = await inspector.gateways();
-  const usage = (items.find(({ leads }) => leads) ?? items[0])?.replicatedQueues;
-  if (usage?.limit === undefined || usage.count + added <= usage.limit) return undefined;
-  return `the broker has ${usage.count} durable queues and Service Bus entities, and ${added} more would exceed its limit of ${usage.limit}: delete some, or raise AMQP_MAX_REPLICATED_QUEUES`;
+  const { replicatedQueues: usage, usesCheckpoints } = items.find(({ leads }) => leads) ?? items[0] ?? {};
+  const added = types.filter((type) => type !== "classic" || usesCheckpoints !== true).length;
+  if (usage?.limit === undefined || added === 0 || usage.count + added <= usage.limit) return undefined;
+  return `the broker has ${usage.count} replicated queues and Service Bus entities, and ${added} more would exceed its limit of ${usage.limit}: delete some, or raise AMQP_MAX_REPLICATED_QUEUES`;
 }

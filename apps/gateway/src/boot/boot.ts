@@ -306,6 +306,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     autoCreate: config.autoCreate,
     loopbackUsers: config.loopbackUsers,
     maxReplicatedQueues: config.maxReplicatedQueues,
+    replicatesClassicQueues: config.replicatesClassicQueues,
     plainPublishes: config.plainPublishes === true,
     natsTimeout,
     unconfirmed,

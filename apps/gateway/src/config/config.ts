@@ -36,7 +36,7 @@ import type { LOG_LEVELS } from "./settings.ts";
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { readTls, type TlsConfig } from "./tls-config.ts";
-import { bad, read, required } from "./values.ts";
+import { bad, profileHas, read, required } from "./values.ts";
 
 /** The least severe lines that are logged. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -106,6 +106,8 @@ export interface Config {
   readonly streamKeep: Keep | undefined;
   /** Undefined: no limit. */
   readonly maxReplicatedQueues?: number | undefined;
+  /** See `BrokerOptions.replicatesClassicQueues`. */
+  readonly replicatesClassicQueues?: boolean;
   /** See `BrokerOptions.plainPublishes`. */
   readonly plainPublishes?: boolean;
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
@@ -215,10 +217,13 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
   };
 }
 
-function readProfile(given: Gathered): Pick<Config, "profile" | "names"> {
+function readProfile(given: Gathered): Pick<Config, "profile" | "names" | "replicatesClassicQueues"> {
   const [profile, names] = [read(given, "profile"), read(given, "names")];
+  const classicQueues = read(given, "classicQueues");
+  if (classicQueues === "checkpoints" && !profileHas(given, "durable-checkpoints"))
+    throw bad(required(given, "classicQueues"), "needs AMQP_PROFILE=rabbitmq", { instead: "set that, or unset this" });
   if (profile === "hip") return { names };
   if (names === "strict" && given.names?.isDefault !== true)
     throw bad(required(given, "names"), "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
-  return { profile, names: "escaped" };
+  return { profile, names: "escaped", ...(classicQueues === "replicated" && { replicatesClassicQueues: true }) };
 }

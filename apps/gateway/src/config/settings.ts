@@ -635,6 +635,14 @@ export const SETTINGS = {
       about:
         "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); the same on all gateways",
     },
+    classicQueues: {
+      env: "AMQP_CLASSIC_QUEUES",
+      flag: "--classic-queues",
+      value: "KIND",
+      type: choice("checkpoints", "replicated"),
+      about:
+        "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there) or replicated (as quorum queues do)",
+    },
     autoCreate: {
       env: "AMQP_AUTO_CREATE",
       flag: "--auto-create",
@@ -721,7 +729,7 @@ export const SETTINGS = {
       flag: "--max-replicated-queues",
       value: "COUNT",
       type: COUNT,
-      about: "durable queues and Service Bus entities of all virtual hosts; default: no limit",
+      about: "queues with replicated consumers and Service Bus entities, of all virtual hosts; default: no limit",
     },
     maxNamespaceQueues: {
       env: "AMQP_MAX_NAMESPACE_QUEUES",

@@ -8,8 +8,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
-import { Code, clientRequests, JetStreamError } from "@amqp/jetstream";
-import { limitIn } from "@amqp/jetstream/internal";
+import { Code, clientRequests, JetStreamError, limitIn } from "@amqp/jetstream/internal";
 import {
   type Authenticator,
   AuthorizationError,

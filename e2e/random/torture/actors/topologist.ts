@@ -11,6 +11,7 @@ import {
   MAX_PRIORITY,
   PRIORITY_QUEUES,
   QUEUES,
+  QUORUM_QUEUES,
   type World,
 } from "../world.ts";
 import type { Answer, Peer } from "./peer.ts";
@@ -62,7 +63,14 @@ export function bindQueue(
 
 export function declareQueue(world: World, peer: Peer, queue: string): Promise<Answer> {
   const hasPriorities = world.setup.profile === "rabbitmq" && PRIORITY_QUEUES.includes(queue);
-  const args = hasPriorities ? ([["x-max-priority", { type: "int32", value: MAX_PRIORITY }]] as const) : [];
+  const args = !hasPriorities
+    ? []
+    : QUORUM_QUEUES.includes(queue)
+      ? ([
+          ["x-queue-type", { type: "longstr", value: "quorum" }],
+          ["x-delivery-limit", { type: "int32", value: -1 }],
+        ] as const)
+      : ([["x-max-priority", { type: "int32", value: MAX_PRIORITY }]] as const);
   return operated(world, peer, "declare", { queue }, () =>
     peer.ask(1, "queue.declare", { queue, durable: true, arguments: args }),
   );

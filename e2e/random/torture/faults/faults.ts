@@ -4,16 +4,17 @@ import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 import type { Processes } from "./processes.ts";
 
-/** What may be done. */
-export type FaultKind = "kill" | "stop" | "restart" | "nats";
+/** What may be done. `together` kills a gateway and a NATS server at once, and replaces `nats` on a cluster. */
+export type FaultKind = "kill" | "stop" | "restart" | "nats" | "together";
 
 /** `--faults`: `gateway` is its three, `nats` NATS's one; each may also be named alone. */
 export function parseFaults(text: string): FaultKind[] {
   const kinds = new Set<FaultKind>();
   for (const word of text.split(",").filter((each) => each !== "" && each !== "none")) {
     if (word === "gateway") for (const kind of ["kill", "stop", "restart"] as const) kinds.add(kind);
-    else if (word === "kill" || word === "stop" || word === "restart" || word === "nats") kinds.add(word);
-    else throw new Error(`${word} is no fault: use gateway, nats, kill, stop, restart or none`);
+    else if (word === "kill" || word === "stop" || word === "restart" || word === "nats" || word === "together")
+      kinds.add(word);
+    else throw new Error(`${word} is no fault: use gateway, nats, kill, stop, restart, together or none`);
   }
   return [...kinds];
 }
@@ -38,7 +39,8 @@ export async function dealFaults(
     const gateway = random.integer(0, gateways - 1);
     const blows = [blow(random.pick(kinds), gateway)];
     // Now and then two at once; never two on one gateway, which would be one.
-    if (random.chance(0.25)) blows.push(blow(random.pick(kinds), (gateway + 1) % gateways));
+    if (random.chance(0.25) && !kinds.includes("together"))
+      blows.push(blow(random.pick(kinds), (gateway + 1) % gateways));
     if (world.isStopping) return;
     const struck = new Set<string>();
     await Promise.all(blows.filter(({ what }) => !struck.has(what) && struck.add(what)).map(({ deal }) => deal()));
@@ -58,6 +60,10 @@ export async function dealFaults(
         return { what: `gateway ${gateway}`, deal: () => processes.freeze(gateway, long) };
       case "restart":
         return { what: `gateway ${gateway}`, deal: () => processes.restart(gateway) };
+      case "together": {
+        const deal = async () => void (await Promise.all([processes.kill(gateway, short), strikeNats(short)]));
+        return { what: "nats", deal };
+      }
       case "nats":
         return { what: "nats", deal: () => strikeNats(random.chance(0.5) ? short : long / 2) };
     }

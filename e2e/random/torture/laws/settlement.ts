@@ -1,7 +1,7 @@
 // The laws of what happens to a message after it was delivered: settled is settled, a second delivery says so, order is
 // kept, and in the end nothing is left.
 import type { Delivery, Fault, History, Publish } from "../history.ts";
-import { PRIORITY_QUEUES } from "../world.ts";
+import { PRIORITY_QUEUES, QUORUM_QUEUES } from "../world.ts";
 import { byId } from "./delivery.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import type { Spans } from "./spans.ts";
@@ -69,11 +69,12 @@ export function orderIsKept(history: History, spans: Spans): Violation[] {
   for (const delivery of history.deliveries) {
     const publish = published.get(delivery.id);
     if (publish === undefined || delivery.redelivered) continue;
-    const priority = PRIORITY_QUEUES.includes(delivery.queue) ? (publish.priority ?? 0) : 0;
+    const byDefault = QUORUM_QUEUES.includes(delivery.queue) ? 4 : 0;
+    const priority = PRIORITY_QUEUES.includes(delivery.queue) ? (publish.priority ?? byDefault) : 0;
     if (mayBeStoredLate(delivery, publish, history.faults)) continue;
     // A message that races with a change of the binding can get the default priority.
     const { exchange, routingKey, sent, answered = delivery.at } = publish;
-    if (priority > 0 && !spans.certainly(delivery.queue, exchange, routingKey, sent, answered)) continue;
+    if (priority !== byDefault && !spans.certainly(delivery.queue, exchange, routingKey, sent, answered)) continue;
     const stream = `${delivery.consumer} ${publish.channel} ${priority}`;
     const before = latest.get(stream);
     if (before !== undefined && before.place > publish.place) {

@@ -127,6 +127,7 @@ export async function openStorage(
     replies: replies(),
     names: options.names,
     profile: options.profile,
+    replicatesClassicQueues: options.replicatesClassicQueues,
     visits,
     tracer: options.tracer,
     log,

@@ -110,9 +110,11 @@ export class Tenants {
     const own = await retryUnanswered(() => placement.of(tenancy), natsTimeout, log);
     const leases = this.#leases.within(namespace.keyPrefix);
     const purgeFence = this.#options.root.purgeFence.within(namespace.consumerPrefix);
+    const { gatewayLeases } = this.#options.root;
+    const onSharedStream = { ...inNamespace(shared, namespace), leases, purgeFence, gatewayLeases };
     const { virtualHost, storage, close } =
       own === undefined
-        ? { ...(await openVirtualHost({ ...inNamespace(shared, namespace), leases, purgeFence })), storage: undefined }
+        ? { ...(await openVirtualHost(onSharedStream)), storage: undefined }
         : await this.#openOwn(withOwnStream(namespace), own);
     log.info({}, "virtual host opened");
     return {
@@ -148,6 +150,7 @@ export class Tenants {
 
   async #openOwn(namespace: Namespace, own: TenantStream): Promise<OpenVirtualHost & { readonly storage: Storage }> {
     const { broker, storage: shared, lose } = this.#options;
+    const { gatewayLeases } = this.#options.root;
     const { monitored, names, profile, opensOnDemand } = shared.virtualHost;
     const vhost = toName(namespace.org);
     const log = childLogger(broker.log, { vhost });
@@ -159,7 +162,7 @@ export class Tenants {
       pair,
     );
     const closeStorage = (): Promise<void> => storage.virtualHost.jetstream.close().finally(() => pair.close());
-    const opened = await closeOnFailure(openVirtualHost({ ...storage.virtualHost, opensOnDemand }), {
+    const opened = await closeOnFailure(openVirtualHost({ ...storage.virtualHost, opensOnDemand, gatewayLeases }), {
       close: closeStorage,
     });
     if (afterRollback) this.#flagged.add(vhost);

@@ -71,7 +71,9 @@ export interface BrokerOptions {
   readonly afterRollback?: boolean;
   /** Observes every publish and delivery, for distributed tracing. */
   readonly tracer?: Tracer | undefined;
-  /** Refuses durable queues, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */
+  /** Under the RabbitMQ profile, durable classic queues get replicated consumers, as quorum queues do, instead of checkpoints. */
+  readonly replicatesClassicQueues?: boolean | undefined;
+  /** Refuses queues with replicated consumers, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */
   readonly maxReplicatedQueues?: number | undefined;
   readonly log: Log;
 }

@@ -295,12 +295,15 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return this.#last;
   }
 
+  /** Nothing watches the server of an unreplicated stream on a cluster, which would create a consumer in memory again by itself. */
+  get allowsSingleCopies(): boolean {
+    return this.#isReplicated || this.#isStandalone;
+  }
+
   async createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
-    // Nothing watches the server of an unreplicated stream on a cluster, which would create a consumer in memory again by itself.
-    const isSingleCopy = spec.isSingleCopy === true && (this.#isReplicated || this.#isStandalone);
-    const create = (): Promise<CreatedConsumer> => this.#consumers.create({ ...spec, isSingleCopy }, leaseCheck);
-    // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name.
-    return await (spec.deliversAll === true
+    const create = (): Promise<CreatedConsumer> => this.#consumers.create(spec, leaseCheck);
+    // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name. One in memory has no folder.
+    return await (spec.deliversAll === true || spec.isSingleCopy === true
       ? create()
       : withOwnFolder({ ...this.#options, name: fittedName(spec.queue) }, create));
   }
@@ -323,8 +326,8 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return await this.#consumers.state(queue, isSingleCopy);
   }
 
-  async queueConsumers(): Promise<readonly ConsumerState[]> {
-    return (await this.#consumers.durable()).filter(
+  async queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]> {
+    return (await this.#consumers.durable(offline)).filter(
       ({ queueId, isLeaderless }) => isLeaderless === true || queueId > 0,
     );
   }
@@ -339,6 +342,10 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
 
   async readMessage(sequence: number): Promise<WholeMessage | undefined> {
     return toWholeMessage(await this.stream.get({ seq: sequence }));
+  }
+
+  async lastOn(subject: string): Promise<WholeMessage | undefined> {
+    return toWholeMessage(await this.stream.get({ last_by_subj: subject }));
   }
 
   async nextAbove(filter: string, above: number): Promise<number | undefined> {

@@ -73,9 +73,9 @@ export function withSyncedWrites(bucket: Bucket, sync: () => Promise<void>): Buc
       if (durable === false || exclusive) transientQueues.add(queue);
       else transientQueues.delete(queue);
     }
-    const isTransientQueue =
+    const endsWithBroker =
       kind === "q" && value === undefined ? transientQueues.delete(queue) : transientQueues.has(queue);
-    if (!(isTransientQueue && ["q", "b", "c"].includes(kind))) await sync();
+    if (!(endsWithBroker && ["q", "b", "c"].includes(kind))) await sync();
     return written;
   };
   return deriveBucket(bucket, {

@@ -24,7 +24,7 @@ import type {
 } from "../core/ports/jetstream.ts";
 import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
 import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
-import { base64Length, HEADER_OVERHEAD, PropsHeader, toPayload } from "./headers.ts";
+import { base64Length, HEADER_OVERHEAD, NO_PROPERTIES, PropsHeader, toPayload } from "./headers.ts";
 import type { SyncStream } from "./persistence.ts";
 import { isTransientMessage, syncOf } from "./persistence.ts";
 
@@ -48,6 +48,9 @@ export const NATS_TIMEOUT_MS = 30_000;
 /** A login's window for the messages that the gateway's login stores in priority levels. */
 const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
 
+/** As often as the states of consumers with files are saved. */
+const RECORD_SYNC_MS = 3_000;
+
 export class NatsPublisher implements StreamPublisher {
   protected readonly stream: Stream;
   protected readonly connections: Connections;
@@ -56,6 +59,7 @@ export class NatsPublisher implements StreamPublisher {
   readonly #header: PropsHeader = new PropsHeader();
   readonly #gateway: NatsPublisher | undefined;
   #pendingLevelBytes = 0;
+  #recordSync: NodeJS.Timeout | undefined;
 
   /** @param gateway the publisher of the gateway's own login, if this is another one's */
   constructor(stream: Stream, connections: Connections, options: PublishingOptions, gateway?: NatsPublisher) {
@@ -87,6 +91,7 @@ export class NatsPublisher implements StreamPublisher {
 
   /** Does not wait for publishes in flight. The caller closes the NATS connections. */
   async close(): Promise<void> {
+    clearTimeout(this.#recordSync);
     this.#writer.close();
     this.connections.close();
   }
@@ -139,6 +144,20 @@ export class NatsPublisher implements StreamPublisher {
       routed?.isDeadLetter,
       skipsSync,
     );
+  }
+
+  record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome> {
+    const { syncStream } = this.#options;
+    if (!isSynced && syncStream !== undefined)
+      this.#recordSync ??= setTimeout(() => {
+        this.#recordSync = undefined;
+        // The next persistent message reports a failing disk.
+        void syncStream(this.stream.name).catch(() => undefined);
+      }, RECORD_SYNC_MS).unref();
+    return new Promise((resolve) => {
+      const sink: PublishSink = { published: (_, outcome) => resolve(outcome) };
+      this.#writer.publisher.publish(subject, this.#header.block(NO_PROPERTIES), [payload], sink, 0, true, !isSynced);
+    });
   }
 
   #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {

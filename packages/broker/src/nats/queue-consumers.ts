@@ -19,6 +19,7 @@ const QUEUE_ID_KEY = "amqp-queue-id";
 /** The whole name, if the consumer's own is hashed. */
 const QUEUE_KEY = "amqp-queue";
 const REVISION_KEY = "amqp-revision";
+const DURABLE_KEY = "amqp-durable";
 const NAME_CONCURRENCY = 512;
 
 /** The state of a consumer without a leader. */
@@ -72,8 +73,10 @@ export class QueueConsumers {
   }
 
   /** Every durable consumer that exists throughout the call. */
-  async durable(): Promise<readonly ConsumerState[]> {
-    return [...(await this.#stream.consumers.durable())].map(([name, info]) => this.#toListed(name, info));
+  async durable(offline: readonly string[] = []): Promise<readonly ConsumerState[]> {
+    const unasked = new Set(offline.map(fittedName));
+    const all = await this.#stream.consumers.durable((name) => unasked.has(name));
+    return [...all].map(([name, info]) => this.#toListed(name, info));
   }
 
   /** Undefined if there is none, or it is not durable. */
@@ -122,6 +125,7 @@ function toConfig(spec: ConsumerSpec): ConsumerConfig {
     metadata: {
       [QUEUE_ID_KEY]: String(spec.queueId),
       [REVISION_KEY]: String(spec.revision),
+      ...(spec.isSingleCopy === true && spec.isDurable === true && { [DURABLE_KEY]: "true" }),
       ...(name !== spec.queue && { [QUEUE_KEY]: spec.queue }),
     },
   };
@@ -148,9 +152,11 @@ function toState(info: ConsumerInfo): ConsumerState {
     revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
     queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),
     ...(config.mem_storage === true && { isSingleCopy: true }),
+    ...(config.metadata?.[DURABLE_KEY] === "true" && { isDurable: true }),
     ...(config.deliver_policy === "all" && { deliversAll: true }),
     ...(config.opt_start_seq !== undefined && { startsAbove: config.opt_start_seq - 1 }),
     ...(config.ack_wait !== undefined && config.ack_wait !== ACK_WAIT_NS && { ackWaitMs: config.ack_wait / 1_000_000 }),
+    created: info.created,
     isReplicated: (info.cluster?.replicas?.length ?? 0) > 0,
     pending: info.num_pending,
     ackPending,

@@ -1,6 +1,7 @@
 // Which consumer gets which message, and what a queue makes of the reports of gateways and of earlier owners.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { Progress } from "../../src/core/queue/state/progress.ts";
 import { ReadyList } from "../../src/core/queue/state/ready-list.ts";
 import { DEAD_LETTER, settlement, specOf, TestQueue } from "./queue.ts";
 
@@ -271,18 +272,18 @@ describe("takeovers", () => {
     expect(queue.arrive([{ attempts: 3 }]).entry(1)).toMatchObject(entry);
   });
 
-  it("discards the settled messages that the rebuilt consumer of a transient queue replays", () => {
+  it("discards the settled messages that the rebuilt consumer replays", () => {
     const first = new TestQueue();
-    first.level(1, true);
+    const progress = new Progress("epoch", true);
+    first.level(1, progress);
     first
       .publish(Array(3).fill({ priority: 1 }))
       .consume(1, 2)
       .ack(2)
       .state.ended();
-    expect(first.acks.checkpoint).toEqual({ upTo: 3, sequences: [1, 3] });
-    const next = new TestQueue().join({ checkpoint: first.acks.checkpoint });
-    next.level(1, true);
-    expect(next.acks.settledUpTo).toBe(0);
+    expect(progress.checkpoint).toMatchObject({ settled: [[1, 2]], seenUpTo: 2 });
+    const next = new TestQueue();
+    next.level(1, progress);
     expect(next.publish(Array(4).fill({ priority: 1 }))).toMatchObject({ ready: [1, 3, 4], settled: ["ack 2"] });
   });
 

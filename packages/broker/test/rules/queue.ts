@@ -3,6 +3,7 @@ import type { QueuePolicy } from "@amqp/topology";
 import type { ConsumerSpec, JoinEvent, Message, SettleEvent } from "../../src/core/queue/protocol.ts";
 import type { ConsumerRules } from "../../src/core/queue/state/consumers.ts";
 import { type Entry, Gateway, type Level } from "../../src/core/queue/state/entities.ts";
+import type { Progress } from "../../src/core/queue/state/progress.ts";
 import { QueueState } from "../../src/core/queue/state/queue-state.ts";
 import { RecentAcks } from "../../src/core/queue/state/recent-acks.ts";
 
@@ -64,10 +65,10 @@ export class TestQueue {
     );
   }
 
-  level(priority = 0, isTransient = false): Level {
+  level(priority = 0, progress?: Progress): Level {
     const known = this.state.levels.find((each) => each.priority === priority);
     if (known !== undefined) return known;
-    const level = this.state.addLevel(`level-${priority}`, priority, isTransient);
+    const level = this.state.addLevel(`level-${priority}`, priority, progress);
     this.state.takeoverCompleted(level, { delivered: 0, pending: 0, undeliverable: 0, committed: undefined });
     level.announced(0, true);
     return level;

@@ -146,7 +146,7 @@ export function wasInterrupted(code: number, description: string): boolean {
 }
 
 /** Not done, and it may work in a moment. */
-export function isTransient(code: number): boolean {
+export function isTemporary(code: number): boolean {
   return code === Code.noResponders || isLeaderless(code);
 }
 
@@ -154,8 +154,8 @@ export function isTransient(code: number): boolean {
  * Whether a refused batch may succeed in a moment. It is incomplete if its leader changed in the middle of it, or if the server had
  * too many open batches at its first message. That limit has no code in some versions, only a text.
  */
-export function isBatchTransient(code: number, description: string): boolean {
-  return isTransient(code) || code === Code.batchIncomplete || description.includes("too many inflight");
+export function isBatchTemporary(code: number, description: string): boolean {
+  return isTemporary(code) || code === Code.batchIncomplete || description.includes("too many inflight");
 }
 
 /** Converts the error of an unanswered request to a {@link JetStreamError}. */
@@ -183,7 +183,7 @@ export function isGone(code: number, description: string): boolean {
 
 /** Whether the request was not answered, or found no leader. */
 export function isUnavailable(error: unknown): boolean {
-  return isJetStreamFailure(error) && (error.timeout || isTransient(error.code));
+  return isJetStreamFailure(error) && (error.timeout || isTemporary(error.code));
 }
 
 /** Resolves to undefined instead of rejecting with one of these codes. */

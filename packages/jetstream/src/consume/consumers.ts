@@ -158,9 +158,9 @@ export class Consumers {
   /**
    * Every durable consumer that exists throughout the call. The list of names decides which exist; JetStream's list of states
    * only saves requests, because it omits offline consumers and those at the seam of two pages. On a cluster it is not used: it
-   * waits four seconds for consumers without a leader.
+   * waits four seconds for consumers without a leader. Those that `isOffline` names are not asked.
    */
-  async durable(): Promise<ReadonlyMap<string, ConsumerInfo | "leaderless">> {
+  async durable(isOffline?: (name: string) => boolean): Promise<ReadonlyMap<string, ConsumerInfo | "leaderless">> {
     const names = await this.names();
     // A page of states can exceed the payload limit of a leaf node.
     const listed = this.#requests.isClustered || this.#requests.isBehindLeaf ? [] : (await this.listInfos()).infos;
@@ -168,7 +168,7 @@ export class Consumers {
     const unlisted = names.filter((name) => !all.has(name));
     for (const { name, config } of listed) if (config.durable_name === undefined) all.delete(name);
     await forEachConcurrently(unlisted, READ_CONCURRENCY, async (name) => {
-      const info = await this.infoOrLeaderless(name);
+      const info = isOffline?.(name) === true ? "leaderless" : await this.infoOrLeaderless(name);
       if (info !== undefined) all.set(name, info);
     });
     return all;

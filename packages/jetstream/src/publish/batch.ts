@@ -6,7 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { nuid } from "@nats-io/nats-core";
-import { batchLimitOf, Code, isBatchTransient, isTransient, isUnanswered, wasInterrupted } from "../api/errors.ts";
+import { batchLimitOf, Code, isBatchTemporary, isTemporary, isUnanswered, wasInterrupted } from "../api/errors.ts";
 import { isNoResponders, isTimeout } from "../connection/client-errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import type { RequestOptions } from "../connection/reply-inbox.ts";
@@ -221,8 +221,8 @@ export class Batch {
     if (!isUndecided) this.#doubtful.delete(attempt);
     // A later attempt may still succeed.
     if (attempt < this.#attempts) return;
-    if (isTransient(code)) this.#listener.leaderless?.(description, performance.now() - this.#began);
-    if (this.#listener.isOnce !== true && (isUndecided || isBatchTransient(code, description))) {
+    if (isTemporary(code)) this.#listener.leaderless?.(description, performance.now() - this.#began);
+    if (this.#listener.isOnce !== true && (isUndecided || isBatchTemporary(code, description))) {
       this.#after(this.#retryDelayMs);
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, MAX_RETRY_DELAY_MS);
     } else if (this.#doubtful.size > 0 && code !== Code.wrongSequence) {

@@ -21,7 +21,7 @@ export interface Publish extends Outgoing {
   /** A dead letter, which may use the reserve of a full stream. */
   readonly usesReserve?: boolean;
   /** It is answered at its PubAck, without a disk sync. */
-  readonly isTransient?: boolean;
+  readonly skipsSync?: boolean;
   /** Its position in the window. */
   number: number;
   /** The highest stream sequence known when it was sent: it must be stored above that. */

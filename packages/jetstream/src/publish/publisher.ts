@@ -96,7 +96,7 @@ export class Publisher {
    * Publishes without waiting, in the order of the calls. The bytes must not change before the sink is called.
    * @param head an encoded header block, which may be used for several messages
    * @param usesReserve it may use the reserve of a full stream
-   * @param isTransient it is answered without a disk sync
+   * @param skipsSync it is answered without a disk sync
    */
   publish(
     subject: string,
@@ -105,7 +105,7 @@ export class Publisher {
     sink: WriteSink,
     tag: number,
     usesReserve: boolean = false,
-    isTransient: boolean = false,
+    skipsSync: boolean = false,
   ): void {
     let size = head.length;
     for (const piece of body) size += piece.length;
@@ -117,7 +117,7 @@ export class Publisher {
       sink,
       tag,
       usesReserve,
-      isTransient,
+      skipsSync,
       number: 0,
       floor: 0,
       awaitsPubAck: false,
@@ -194,7 +194,7 @@ export class Publisher {
     }
     if (this.#options.isAdmitted !== true && this.#options.stream.refusesPublishes)
       queueMicrotask(() => this.#answer(publish, "refused"));
-    else if (this.#isSyncFailing && publish.isTransient !== true) void this.#refuseAndRetrySync(publish);
+    else if (this.#isSyncFailing && publish.skipsSync !== true) void this.#refuseAndRetrySync(publish);
     else if (isFull) queueMicrotask(() => this.#answer(publish, "full"));
     else this.#sender.add(publish);
   }
@@ -209,7 +209,7 @@ export class Publisher {
   }
 
   #ended(publish: Publish, outcome: WriteOutcome): void {
-    const synced = outcome === "stored" && publish.isTransient !== true ? this.#options.sync?.() : undefined;
+    const synced = outcome === "stored" && publish.skipsSync !== true ? this.#options.sync?.() : undefined;
     if (synced === undefined) this.#answer(publish, outcome);
     else if (synced === this.#unsynced?.synced) this.#unsynced.publishes.push(publish);
     else {

@@ -46,7 +46,11 @@ async function runRound(job: Job, copies: Map<string, StreamCopy>): Promise<bool
     await copy.discard();
   }
   // A stream's consumers are read in its second round, so that few messages are settled afterwards.
-  for (const copy of copies.values()) copy.consumers ??= await patiently(job, () => api.durableConsumers(copy.name));
+  for (const copy of copies.values()) {
+    if (copy.consumers !== undefined) continue;
+    copy.consumers = await patiently(job, () => api.durableConsumers(copy.name));
+    copy.checkpointsUpTo = copy.position;
+  }
   for (const [name, info] of listed) {
     const copy = copies.get(name) ?? new StreamCopy(job, info);
     copy.listed = info;

@@ -4,6 +4,7 @@
  */
 import { appendFile, open, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { isCheckpointSubject } from "@amqp/broker/internal";
 import type { ArchivedMessage, ConsumerInfo, MessageRun, StreamConfig, StreamInfo } from "@amqp/jetstream/internal";
 import { mayHaveDeposedLeader } from "@amqp/jetstream/internal";
 import { retry } from "@amqp/jetstream/util";
@@ -29,6 +30,8 @@ export class StreamCopy {
   listed: StreamInfo;
   /** The durable consumers, once they have been read. */
   consumers: readonly ConsumerInfo[] | undefined;
+  /** A later checkpoint may settle a message that has moved to a stream which was read before, so it is left out. */
+  checkpointsUpTo: number = 0;
   readonly #job: Job;
   readonly #spool: string;
   readonly #initialEnd: number;
@@ -130,7 +133,8 @@ export class StreamCopy {
   async *#readSpool(): AsyncIterable<readonly Entry[]> {
     if (this.#batchSizes.length === 0) return;
     const isKept = ({ subject, sequence }: Entry): boolean =>
-      sequence >= Math.max(this.listed.state.first_seq, this.#rollups.get(subject) ?? 0);
+      sequence >= Math.max(this.listed.state.first_seq, this.#rollups.get(subject) ?? 0) &&
+      (sequence <= this.checkpointsUpTo || !isCheckpointSubject(subject));
     const file = await open(this.#spool);
     try {
       for (const size of this.#batchSizes) {

@@ -96,8 +96,8 @@ export async function planImport(
     steps.queues.push(...planned.queues);
     steps.bindings.push(...planned.bindings);
   }
-  const replicated = steps.queues.filter(({ state, isReplicated }) => state === "new" && isReplicated).length;
-  const lack = root && (await lackOfReplicatedRoom(root, replicated));
+  const types = steps.queues.flatMap(({ state, durableType }) => (state === "new" ? (durableType ?? []) : []));
+  const lack = root && (await lackOfReplicatedRoom(root, types));
   if (lack !== undefined) problems.push(lack);
   const { steps: users, notes } = await planUsers(definitions, store);
   const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
@@ -236,7 +236,7 @@ class VirtualHostPlan {
           name: `queue ${name}${this.#where}`,
           details: formatArguments(definition.arguments, applied),
           state: toState(previewer.queue(name, declaration), applied),
-          isReplicated: definition.durable,
+          durableType: definition.durable ? String(definition.arguments["x-queue-type"] ?? "classic") : undefined,
           run: async () => {
             const made = await management.declareQueue(name, declaration);
             return isRefusal(made) ? made : undefined;

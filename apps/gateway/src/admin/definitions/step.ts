@@ -8,8 +8,8 @@ export interface Step {
   readonly details: string;
   /** `new`: the import would create the item. `present`: it already exists as declared. */
   readonly state: "new" | "present" | { readonly refused: string };
-  /** It declares a durable queue, which counts towards `AMQP_MAX_REPLICATED_QUEUES`. */
-  readonly isReplicated?: boolean;
+  /** The type of the durable queue that it declares, which may count towards `AMQP_MAX_REPLICATED_QUEUES`. */
+  readonly durableType?: string | undefined;
   /** Further fields of its audit line. */
   readonly audit?: object;
   run(): Promise<Pick<Refusal, "text"> | undefined>;

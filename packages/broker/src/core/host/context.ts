@@ -5,4 +5,5 @@ import type { StreamQueues } from "../streams/stream-queues.ts";
 export interface ReplicaContext extends LeaderContext {
   readonly localQueues: LocalQueues;
   readonly streamQueues: StreamQueues;
+  repair(queue: string): Promise<void>;
 }

@@ -7,7 +7,7 @@
  * token (`names.ts`).
  */
 
-import { type NamespaceRecords, SETTINGS_KEY, type Settings, type Topology } from "@amqp/topology";
+import { type NamespaceRecords, type ReplicaRecord, SETTINGS_KEY, type Settings, type Topology } from "@amqp/topology";
 import {
   checkRoutingKey,
   type ExchangeKind,
@@ -198,6 +198,9 @@ export class LocalVirtualHost implements VirtualHost {
   get tenantLeases(): Replica["tenantLeases"] {
     return this.#replica.tenantLeases;
   }
+
+  /** The leases of all gateways, for the tenants. */
+  readonly gatewayLeases = (): Iterable<ReplicaRecord> => this.#replica.context.topology.replicas().values();
 
   /** For the virtual hosts on this one's stream. */
   get purgeFence(): Replica["context"]["purgeFence"] {

@@ -5,6 +5,7 @@ import { atMost, natsNow } from "@amqp/jetstream/util";
 import type { Handover, Topology } from "@amqp/topology";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { Peers } from "../queue/queue-context.ts";
+import type { Crashes } from "../replicas/crashes.ts";
 import type { LeaderClient } from "../replicas/leader-client.ts";
 import { uniqueId, withRequeued } from "../replicas/replica-lease.ts";
 import type { Replicas } from "../replicas/replicas.ts";
@@ -24,6 +25,8 @@ export interface PeersOptions {
   holdsLease(): boolean;
   /** For a visitor without a gateway: see {@link Grant}. */
   flaggedUpTo(): Promise<number>;
+  readonly crashes: Crashes;
+  repair(queue: string): Promise<void>;
 }
 
 export class ReplicaPeers implements Peers {
@@ -113,9 +116,16 @@ export class ReplicaPeers implements Peers {
     });
   }
 
-  async repair(queue: string): Promise<void> {
-    const { replicas, visits } = this.#options;
-    if (!visits || replicas.serving.length > 0) await this.#options.leader().call("repair", { queue });
+  suspectUpTo(): Promise<number> {
+    return this.#options.crashes.suspectUpTo();
+  }
+
+  recordCrash(): Promise<void> {
+    return this.#options.crashes.record();
+  }
+
+  repair(queue: string): Promise<void> {
+    return this.#options.repair(queue);
   }
 
   async redeliver(queue: string, attempt: number): Promise<boolean> {

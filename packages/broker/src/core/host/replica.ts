@@ -5,7 +5,7 @@
  */
 
 import { atMostUntil } from "@amqp/jetstream/util";
-import { type Bucket, type Fleet, isClosing, type Queue, Topology } from "@amqp/topology";
+import { type Bucket, type Fleet, isClosing, type Queue, type ReplicaRecord, Topology } from "@amqp/topology";
 import { type NameRule, ROOT } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { AlarmWatch } from "../../util/alarms.ts";
@@ -21,16 +21,19 @@ import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../po
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
-import { isTransient } from "../ports/specs.ts";
+import { isReplicated } from "../ports/specs.ts";
+import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
+import { Crashes } from "../replicas/crashes.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
 import {
   type Absence,
+  LEASE_PER_QUEUE_MS,
   type Leases,
   namesOfLease,
   PROFILE_NAMES,
@@ -82,6 +85,10 @@ export interface ReplicaOptions {
   readonly names?: NameRule | undefined;
   /** `hip` by default; a visitor defaults to the gateways' profile. `rabbitmq` implies escaped names. */
   readonly profile?: Profile | undefined;
+  /** See `BrokerOptions.replicatesClassicQueues`. */
+  readonly replicatesClassicQueues?: boolean | undefined;
+  /** Set for a tenant: see {@link Replicas.gatewayLeases}. */
+  readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
   readonly health: Health;
   readonly log: Log;
   /** Called once: the topology cannot be followed any more. Connections are closed by then; accept no others. */
@@ -94,6 +101,7 @@ export interface ReplicaOptions {
 }
 
 const RECOVERIES: RecoveryBudget = new RecoveryBudget(SYSTEM_CLOCK);
+const CHECKPOINTS: CheckpointPace = new CheckpointPace(SYSTEM_CLOCK);
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
 const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
@@ -121,12 +129,13 @@ function profileOf(topology: Topology): Profile {
   return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
 }
 
-/** How many queues of all virtual hosts have a consumer on every server of their stream. */
-function durableQueues(topology: Topology): number {
-  let count = 0;
+/** The lease that the queues of all virtual hosts need on a cluster, in milliseconds. */
+function leaseFor(topology: Topology): number {
+  let needed = 0;
   for (const namespace of [topology, ...topology.tenants().values()])
-    for (const queue of namespace.queues()) if (!isTransient(queue)) count++;
-  return count;
+    for (const queue of namespace.queues())
+      needed += LEASE_PER_QUEUE_MS[isReplicated(queue) ? "replicated" : "inMemory"];
+  return needed;
 }
 
 export class Replica {
@@ -150,6 +159,7 @@ export class Replica {
   /** Its own, and one for each login. */
   readonly #routings: Set<Routing> = new Set();
   readonly #stalls: AlarmWatch;
+  readonly #crashes: Crashes;
   readonly #rpc: ReplicaRpc;
   readonly #lease: ReplicaLease;
   readonly #election: LeaderElection;
@@ -158,6 +168,7 @@ export class Replica {
   /** No other replica was alive when this one booted, and none has served since. */
   #starting: boolean;
   readonly #visits: boolean;
+  #needsRebuild: boolean = false;
   /**
    * The id under which messages are delivered and acknowledged. After a lapse it changes later than the lease's id, once the
    * deliveries that became invalid are dropped.
@@ -188,9 +199,11 @@ export class Replica {
     const names = serves(profile, "escaped-names")
       ? "escaped"
       : (options.names ?? (visits ? namesOf(topology) : "strict"));
-    const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? durableQueues(topology) : 0)) } = options;
+    const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? leaseFor(topology) : 0)) } = options;
     const hasProfileRecords = serves(profile, "live-policies");
-    const lease = new ReplicaLease(leases, topology, hasProfileRecords ? PROFILE_NAMES : names, log, visits);
+    const leaseNames = hasProfileRecords ? PROFILE_NAMES : names;
+    const wantsCheckpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
+    const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, wantsCheckpoints);
     try {
       const starting =
         !visits &&
@@ -211,7 +224,8 @@ export class Replica {
       // Another one may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
-      if (starting) await replica.#markFleet({ clean: false });
+      if (starting || flaggedUpTo > 0)
+        await replica.#markFleet({ clean: false, ...(flaggedUpTo > 0 && { suspect: flaggedUpTo }) });
       replica.#checkOlder();
       if (!visits) {
         await logWait(log, "the election of the topology leader", replica.#election.campaign());
@@ -266,7 +280,12 @@ export class Replica {
       log,
       () => this.routing.flushed(),
     );
+    replicas.gatewayLeases = options.gatewayLeases;
+    this.#crashes = new Crashes({ jetstream, topology, replicas, log });
+    const repair = (queue: string): Promise<void> => this.#repair(queue);
     const peers = new ReplicaPeers({
+      repair,
+      crashes: this.#crashes,
       topology,
       replicas,
       rpc,
@@ -280,12 +299,13 @@ export class Replica {
       ...queueContext,
       clock: SYSTEM_CLOCK,
       recoveries: RECOVERIES,
+      checkpoints: CHECKPOINTS,
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
     });
     // A visitor leads only if it has a change to make and no gateway could make it.
     const mayLead = (): boolean =>
       replicas.older.length === 0 &&
-      (!this.#visits || (options.opensOnDemand === true && replicas.serving.length === 0));
+      (!this.#visits || ((options.opensOnDemand === true || this.#needsRebuild) && replicas.serving.length === 0));
     const election = new LeaderElection(options.leases, topology, lease, log, mayLead, () =>
       this.leader.takeOver(this.#starting),
     );
@@ -297,6 +317,7 @@ export class Replica {
       replicatedQueues: options.replicatedQueues,
       keyPrefix: options.keyPrefix,
       localQueues,
+      repair,
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
       purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology, options.trim?.stream),
@@ -328,7 +349,7 @@ export class Replica {
         options.witness?.sawSequence(queue?.from ?? 0);
         if (before?.state === "ready" && (queue?.state !== "ready" || queue.id !== before.id)) this.#queueEnded(before);
         localQueues.queueChanged(name, queue);
-        if (before?.server !== undefined && before.server.id !== queue?.server?.id) localQueues.consumerChanged(name);
+        if (before?.id === queue?.id && before?.server?.id !== queue?.server?.id) localQueues.consumerChanged(name);
         this.context.streamQueues.queueChanged(name, queue);
         for (const routing of this.#routings) routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
@@ -346,6 +367,7 @@ export class Replica {
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);
+          if (!isReleased && !this.#visits) void this.#crashes.expired(id);
         }
         this.#checkOlder();
       },
@@ -364,7 +386,7 @@ export class Replica {
       consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
       consumerUpdated: (state) => this.leader.consumerUpdated(state),
       streamUpdated: (queueId) => this.leader.streamUpdated(queueId),
-      consumersMissing: (queues) => void this.leader.consumersMissing(queues),
+      consumersMissing: (queues) => this.leader.consumersMissing(queues),
       held: (queue) => this.leader.held(queue),
       // Before it first holds its lease there is nothing to write.
       mayWrite: () => this.#actingId === "" || this.holdsLease,
@@ -408,6 +430,16 @@ export class Replica {
     queueMicrotask(() => this.inspector.closeOwn(exclusive.connection, reason));
   }
 
+  /** Without a gateway, a visitor leads to rebuild a consumer that NATS had in memory. */
+  async #repair(name: string): Promise<void> {
+    const { topology, replicas } = this.context;
+    if (this.#visits && replicas.serving.length === 0) {
+      if (topology.queue(name)?.epoch === undefined) return;
+      this.#needsRebuild = true;
+    }
+    await this.leaderClient.call("repair", { queue: name });
+  }
+
   /** Gateways of a release without queue owners read every queue themselves, so this one serves no client beside them. */
   #checkOlder(): void {
     const { replicas, topology, log } = this.context;
@@ -434,6 +466,7 @@ export class Replica {
   async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     this.#stalls.close();
+    this.#crashes.close();
     this.#endSweeps();
     this.#tenantLeases?.close();
     // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
@@ -462,7 +495,7 @@ export class Replica {
   /**
    * Records whether all replicas were stopped gracefully, for the next boot. On a conflict another replica has written.
    */
-  async #markFleet(change: Pick<Fleet, "clean">): Promise<void> {
+  async #markFleet(change: Pick<Fleet, "clean" | "suspect">): Promise<void> {
     const { topology, replicas } = this.context;
     while ((await topology.writeFleet(change)) === "conflict") if (change.clean && replicas.serving.length > 0) return;
   }
@@ -565,7 +598,9 @@ export class Replica {
       case "reconnected":
         return ++this.context.replicas.reconnects;
       case "position":
-        return this.context.localQueues.find(queue)?.position() ?? null;
+        return this.context.localQueues.position(queue) ?? null;
+      case "rebuilt":
+        return this.context.localQueues.consumerChanged(queue);
       case "claiming":
         return this.context.localQueues.find(queue)?.claim.isClaiming === true;
       case "consumers":

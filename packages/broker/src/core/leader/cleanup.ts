@@ -11,6 +11,7 @@ import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { isVolatile } from "../ports/specs.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
@@ -155,7 +156,8 @@ export class Cleanup {
     const isNative = state.queueId === 0;
     const isEmpty = async (): Promise<boolean> =>
       state.ackPending === 0 && !(await anyAbove(jetstream, state.filters, state.delivered, undefined));
-    if (!isNative && (state.isSingleCopy === true || (await isEmpty()) || (await topology.wasDeleted(name)))) {
+    const endsWithBroker = state.isSingleCopy === true && state.isDurable !== true;
+    if (!isNative && (endsWithBroker || (await isEmpty()) || (await topology.wasDeleted(name)))) {
       await jetstream.deleteConsumer(name, election.leaseCheck);
       return;
     }
@@ -179,7 +181,8 @@ export class Cleanup {
     // An earlier removal of filters may have failed, though no record asks for it any more.
     if (closed.length === 0 && this.#filters.match(queue, topology.filters(queue.name))) return true;
     const state = await this.#filters.read(queue);
-    if (state?.queueId !== queue.id) return true;
+    // A consumer in memory is about to be rebuilt.
+    if (state?.queueId !== queue.id) return !isVolatile(queue);
     if (await this.#repair.restoreFilters(queue, state)) return false;
     let left = false;
     for (const { exchange, key, arguments: args } of closed) {

@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
-import { type ConsumerSpec, type ConsumerState, isTimeout } from "../ports/jetstream.ts";
+import { type ConsumerSpec, type ConsumerState, type CreatedConsumer, isTimeout } from "../ports/jetstream.ts";
+import { findConsumer } from "../storage/consumer-state.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
@@ -33,6 +34,18 @@ export class ConsumerFilters {
 
   get isRedelivering(): boolean {
     return performance.now() - this.#redeliveredAt < REDELIVERY_PULL_MS;
+  }
+
+  async create(
+    { name: queue, id: queueId, durable, exclusive }: Pick<Queue, "name" | "id" | "durable" | "exclusive">,
+    options: Omit<ConsumerSpec, "queue" | "queueId" | "revision">,
+    revision: number = this.#context.topology.revision,
+  ): Promise<CreatedConsumer> {
+    const { jetstream, election } = this.#context;
+    const spec = { ...options, queue, queueId, revision, isDurable: durable && exclusive === null };
+    const created = await jetstream.createConsumer(spec, election.leaseCheck);
+    this.note(queue, created.made);
+    return created;
   }
 
   /** A consumer's configuration, as it was created or read. */
@@ -111,8 +124,9 @@ export class ConsumerFilters {
   }
 
   /** Asks NATS, because a former leader's late update can have replaced the known configuration. */
-  async read({ name, id, server }: Queue): Promise<ConsumerState | undefined> {
-    const state = await this.#context.jetstream.consumerState(name, server !== undefined);
+  async read(queue: Queue): Promise<ConsumerState | undefined> {
+    const { name, id } = queue;
+    const state = await findConsumer(this.#context.jetstream, queue);
     if (state?.queueId !== id) return state;
     this.note(name, state);
     this.#readAt.set(name, state.deliveredSequence);

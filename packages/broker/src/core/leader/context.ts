@@ -3,8 +3,9 @@
  * client may use it.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { RetriedTask } from "@amqp/jetstream/util";
-import type { Queue, Topology } from "@amqp/topology";
+import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { type Refusal, refuse } from "../../refusals.ts";
@@ -24,7 +25,10 @@ export interface LeaderContext {
   readonly topology: Topology;
   readonly replicas: Replicas;
   readonly mutex: KeyedMutex;
-  readonly localQueues: Pick<LocalQueues, "of" | "find" | "wake" | "held" | "report">;
+  readonly localQueues: Pick<
+    LocalQueues,
+    "of" | "find" | "wake" | "held" | "report" | "position" | "checkpoint" | "consumerChanged"
+  >;
   readonly streamQueues: Pick<StreamQueues, "streamOf" | "count" | "consumerCount">;
   readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;
   readonly election: LeaderElection;
@@ -86,6 +90,23 @@ export async function retryConflicts<T>(context: LeaderContext, attempt: () => P
     await context.topology.sync();
   }
   throw new Error("the topology bucket kept changing under a write; is another program writing to it?");
+}
+
+/** Writes the fields that `change` returns, unless the queue is gone or has them. The caller holds the queue's mutex. */
+export async function changeQueue(
+  context: LeaderContext,
+  { name, id }: Queue,
+  change: (present: Queue) => Partial<QueueRecord>,
+): Promise<void> {
+  await retryConflicts(context, async () => {
+    const present = context.topology.queue(name);
+    if (present?.id !== id || present.state !== "ready") return undefined;
+    const fields = change(present);
+    const hasThem = Object.entries(fields).every(([key, value]) =>
+      isDeepStrictEqual(present[key as keyof Queue], value),
+    );
+    return hasThem ? undefined : context.topology.updateQueue(present, fields);
+  });
 }
 
 const LEADER_RETRY_MS = 1_000;

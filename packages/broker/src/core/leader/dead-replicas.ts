@@ -4,6 +4,7 @@
  */
 
 import { untilDone } from "@amqp/jetstream/util";
+import { reliesOnCheckpoints } from "../ports/specs.ts";
 import { type LeaderContext, leaderTask } from "./context.ts";
 import type { Queues } from "./queues.ts";
 
@@ -51,6 +52,8 @@ export class DeadReplicas {
     const { replicas, topology, jetstream } = this.#context;
     if (!replicas.hasLostCounts) return;
     const upTo = await jetstream.lastSequence();
-    await Promise.all([...topology.queues()].map(({ name }) => this.#queues.flagRedelivered(name, upTo)));
+    // `Fleet.suspect` covers the queues with checkpoints.
+    const queues = [...topology.queues()].filter((queue) => !reliesOnCheckpoints(queue));
+    await Promise.all(queues.map((queue) => this.#queues.flagRedelivered(queue, upTo)));
   }
 }

@@ -6,6 +6,7 @@
  */
 
 import type { Delivery } from "../ports/message.ts";
+import { findConsumer } from "../storage/consumer-state.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
 /** Each gap makes an exact count of the queue take more requests. */
@@ -38,7 +39,7 @@ export async function exclude(
 
 /** The queue's gaps, without the single messages that its consumer has acknowledged since. */
 async function neededGaps({ topology, jetstream }: LeaderContext, queue: string): Promise<readonly Gap[]> {
-  const { ackFloor = 0 } = (await jetstream.consumerState(queue)) ?? {};
+  const { ackFloor = 0 } = (await findConsumer(jetstream, topology.queue(queue) ?? { name: queue })) ?? {};
   return (topology.queue(queue)?.purged?.gaps ?? []).filter((gap) => !isSingle(gap) || gap[1] > ackFloor);
 }
 

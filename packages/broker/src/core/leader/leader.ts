@@ -12,13 +12,16 @@ import {
 } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { isVolatile, reliesOnCheckpoints } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
 import { Bindings, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
 import { ConsumerFilters } from "./consumer-filters.ts";
+import { ConsumerRestorer } from "./consumer-restorer.ts";
 import { type LeaderContext, leaderTask, queueLock, readyQueue } from "./context.ts";
+import { Conversion } from "./conversion.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { exclude } from "./exclusion.ts";
@@ -27,6 +30,7 @@ import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
 import { QueueLifecycle } from "./queue-lifecycle.ts";
 import { Queues } from "./queues.ts";
+import { Rebuilds } from "./rebuilds.ts";
 import { reconcile } from "./reconcile.ts";
 import { Repair } from "./repair.ts";
 import { SingleCopyQueues } from "./single-copy.ts";
@@ -50,6 +54,8 @@ export class Leader {
   readonly #expiry: Expiry;
   readonly #policies: Policies;
   readonly #repair: Repair;
+  readonly #rebuilds: Rebuilds;
+  readonly #conversion: Conversion;
   readonly #owners: OwnerRegistry;
   readonly #flaggedUpTo: number;
   readonly #deadReplicas: DeadReplicas;
@@ -62,10 +68,17 @@ export class Leader {
     this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
     this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
     this.#filters = new ConsumerFilters(context);
-    this.#singleCopies = new SingleCopyQueues(context, (queue) => this.#lifecycle.restoreConsumer(queue));
-    this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies);
+    this.#singleCopies = new SingleCopyQueues(context, (queues) => this.#rebuilds.add(queues));
+    const restorer = new ConsumerRestorer(context, this.#filters, this.#singleCopies);
+    this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies, restorer);
     this.#closer = new IntervalCloser(context);
-    this.#repair = new Repair(context, this.#filters, this.#lifecycle);
+    this.#repair = new Repair(context, this.#filters, restorer, this.#singleCopies);
+    this.#rebuilds = new Rebuilds(
+      context,
+      (name) => this.#check(name),
+      (queue) => this.#ownerOf(queue) !== undefined || this.#subscriptions.has(queue.level?.queue ?? queue.name),
+    );
+    this.#conversion = new Conversion(context, this.#singleCopies, restorer, this.#repair);
     this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#repair, this.#closer, (exchange) =>
       this.exchanges.bindingsRemovedInBackground(exchange),
     );
@@ -85,6 +98,12 @@ export class Leader {
         own: (question) => this.#own(question),
         handOver: (question) => this.#handOver(question),
         redeliver: (question) => this.#redeliver(question),
+        repair: async ({ queue }) => {
+          // The check of a replicated consumer may wait for an election, and must not hold up the others.
+          const record = context.topology.queue(queue);
+          await (record !== undefined && isVolatile(record) ? this.#rebuilds.request(queue) : this.#check(queue));
+          return undefined;
+        },
       },
       this.#expiry,
       this.#repair,
@@ -103,14 +122,16 @@ export class Leader {
       exchanges: this.exchanges,
       cleanup: this.#cleanup,
       repair: this.#repair,
+      singleCopies: this.#singleCopies,
       subscriptions: this.#subscriptions,
       owners: this.#owners,
     };
     await this.#context.replicas.untilReturned();
-    await reconcile(parts, starting);
+    const lost = await reconcile(parts, starting);
     this.#cleanup.searchOrphansLater();
     await this.#queues.deleteUnsubscribed();
     await this.#deadReplicas.flagAll();
+    if (!this.#context.replicas.isVisiting) this.#rebuilds.add(lost);
     this.#expiry.begin();
     if (serves(this.#context.profile, "delayed-messages")) this.#context.dueMessages.begin();
     // Not awaited: a queue whose consumer has no leader stays locked.
@@ -129,6 +150,8 @@ export class Leader {
   /** The update may be a former leader's, which has taken newer filters from the consumer. */
   consumerUpdated(state: ConsumerState): void {
     if (state.revision <= (this.#queueOf(state.queue)?.extendedAt ?? -1)) this.#trim?.awaitRepair();
+    // A consumer in memory may be lost before the trim finds that it lacks a filter.
+    if (state.isSingleCopy === true) this.consumersMissing([state.queue]);
     if (!this.#filters.mayHide(state)) return;
     const task = leaderTask(this.#context, "repair", "checking a consumer after a late update failed");
     void untilDone(task, () => this.#repair.afterUpdate(state));
@@ -145,7 +168,7 @@ export class Leader {
   /** A NATS server restarted, and may not have loaded every consumer. A new leader checks them when it reconciles. */
   jetstreamRestarted(): void {
     const task = leaderTask(this.#context, "repair", "checking the consumers after a NATS restart failed");
-    void untilDone(task, () => this.#repair.consumers());
+    void untilDone(task, async () => this.#rebuilds.add(await this.#repair.consumers()));
   }
 
   /** A queue's record changed. */
@@ -162,14 +185,9 @@ export class Leader {
   }
 
   /** If this replica leads, rebuilds the consumers of these queues. */
-  async consumersMissing(queues: readonly string[]): Promise<void> {
-    const { election, log } = this.#context;
-    if (!election.isLeader) return;
-    try {
-      for (const queue of queues) await this.operations.repair({ queue });
-    } catch (error) {
-      log.warn({ err: error }, "a queue's missing consumer could not be rebuilt");
-    }
+  consumersMissing(names: readonly string[]): void {
+    const { election, topology } = this.#context;
+    if (election.isLeader) this.#rebuilds.add(names.flatMap((name) => topology.queue(name) ?? []));
   }
 
   /** The queue's unsettled messages; undefined if they are uncertain now, or another replica leads. */
@@ -189,14 +207,21 @@ export class Leader {
     await this.#trim?.close();
     this.#expiry.close();
     this.#singleCopies.close();
+    this.#rebuilds.close();
+    this.#conversion.close();
     this.#cleanup.close();
     await this.#context.mutex.idle();
   }
 
+  async #check(name: string): Promise<void> {
+    const queue = await readyQueue(this.#context, name);
+    if (queue !== undefined) await this.#repair.consumer(queue);
+  }
+
   async #own({ replica, claim }: { readonly replica: string; readonly claim: Ownership }): Promise<Grant> {
-    const { replicas, topology, jetstream, election } = this.#context;
+    const { replicas, topology, election } = this.#context;
     if (!replicas.owns(replica) || topology.queue(claim.queue)?.id !== claim.queueId) await topology.sync();
-    const flaggedUpTo = replicas.hasLostCounts ? await jetstream.lastSequence() : this.#flaggedUpTo;
+    const flaggedUpTo = replicas.hasLostCounts ? await this.#uncertainUpTo(claim.queue) : this.#flaggedUpTo;
     // A leader that has just begun again may not have heard of all owners.
     if (!election.isLeader) throw new NotLeading("another replica leads");
     if (replicas.presentId(replica) !== replica || topology.queue(claim.queue)?.id !== claim.queueId)
@@ -211,6 +236,14 @@ export class Leader {
         ? this.#owners.claim(replicas.self, { ...claim, ticket: 0 })
         : this.#owners.claim(replica, claim);
     return { replica: owner, flaggedUpTo };
+  }
+
+  /** A killed server forgets the last deliveries even of a replica that stopped in order, unless checkpoints have them. */
+  async #uncertainUpTo(name: string): Promise<number> {
+    const { topology, jetstream } = this.#context;
+    const queue = topology.queue(name);
+    const isCovered = queue !== undefined && [queue, ...topology.levelsOf(queue)].every(reliesOnCheckpoints);
+    return isCovered ? Math.max(this.#flaggedUpTo, topology.fleet().suspect ?? 0) : await jetstream.lastSequence();
   }
 
   /** The record of a consumer's queue, which may be a tenant's. */
@@ -258,13 +291,13 @@ function toOperations(
   exchanges: Exchanges,
   queues: Queues,
   bindings: Bindings,
-  ownership: Pick<LeaderOperations, "own" | "handOver" | "redeliver">,
+  ownership: Pick<LeaderOperations, "own" | "handOver" | "redeliver" | "repair">,
   expiry: Expiry,
   repair: Repair,
   policies: Policies,
   backlogSkip: BacklogSkip,
 ): LeaderOperations {
-  const { profile, replicas, topology, jetstream, dueMessages } = context;
+  const { profile, replicas, topology, dueMessages } = context;
   // Under the profile gateways route from their caches. A repeated call needs the barrier too: the first may have ended before it.
   const routingChanged = async (): Promise<void> => {
     if (serves(profile, "routing-barrier")) await replicas.barrier(topology.revision);
@@ -349,10 +382,5 @@ function toOperations(
     skip: (request) => backlogSkip.skip(request),
     ...ownership,
     exclude: (question) => exclude(context, question),
-    repair: async ({ queue: name }) => {
-      const queue = await readyQueue(context, name);
-      if (queue !== undefined) await repair.consumer(queue, await jetstream.consumerState(name));
-      return undefined;
-    },
   };
 }

@@ -15,16 +15,16 @@ import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
-import { isReplicated } from "../ports/replicated-queues.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
+import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
 import type { QueueCleanup } from "./bindings.ts";
+import { flagRedelivered } from "./consumer-restorer.ts";
 import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
 import type { Exchanges } from "./exchanges.ts";
-import { autoDeleteExchanges, flagRedelivered, type QueueLifecycle } from "./queue-lifecycle.ts";
+import { autoDeleteExchanges, type QueueLifecycle } from "./queue-lifecycle.ts";
 import { autoDeleteSources } from "./routed-bindings.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -89,7 +89,7 @@ export class Queues {
       if (topology.size.queues + unrecorded.length >= maxQueues)
         return refuse("queue-limit", { queue: spec.name, present: `${maxQueues}` });
     }
-    if (replicatedQueues === undefined || !isReplicated(spec)) return await this.#create(asker, spec);
+    if (replicatedQueues === undefined || !this.#lifecycle.isReplicated(spec)) return await this.#create(asker, spec);
     const key = keyPrefix + queueKey(spec.name);
     const create = async (): Promise<Creation> => {
       const creation = await this.#create(asker, spec);
@@ -123,7 +123,7 @@ export class Queues {
     }
   }
 
-  /** A level is durable and replicated whatever its queue is, so that it ends only with its queue. Resolves to the reason of a failure. */
+  /** A level is durable whatever its queue is, so that it ends only with its queue. Resolves to the reason of a failure. */
   declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined> {
     const { topology, mutex } = this.#context;
     return mutex.run(queueLock(level.queue), () =>
@@ -230,8 +230,8 @@ export class Queues {
   }
 
   /** Stored in the record, since a replica that starts later must know what the others had delivered. */
-  async flagRedelivered(name: string, upTo: number): Promise<void> {
-    await this.#context.mutex.run(queueLock(name), () => flagRedelivered(this.#context, name, upTo));
+  async flagRedelivered(queue: Queue, upTo: number): Promise<void> {
+    await this.#context.mutex.run(queueLock(queue.name), () => flagRedelivered(this.#context, queue, upTo));
   }
 
   /** Transfers the queues and subscriptions of a replica's former ids to its new one. */

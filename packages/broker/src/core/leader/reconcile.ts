@@ -10,6 +10,7 @@ import { forEachConcurrently, untilDone } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { isVolatile } from "../ports/specs.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import type { IntervalCloser } from "./bindings.ts";
@@ -21,6 +22,7 @@ import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
 import type { Repair } from "./repair.ts";
 import { removeRouted } from "./routed-bindings.ts";
+import type { SingleCopyQueues } from "./single-copy.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** How many queues are reconciled at once. */
@@ -34,31 +36,40 @@ export interface ReconcileParts {
   readonly exchanges: Exchanges;
   readonly cleanup: Cleanup;
   readonly repair: Repair;
+  readonly singleCopies: SingleCopyQueues;
   readonly subscriptions: SubscriptionRegistry;
   readonly owners: OwnerRegistry;
 }
 
-/** `starting`: no other replica is alive, so non-durable queues and exchanges are deleted. */
-export async function reconcile(parts: ReconcileParts, starting: boolean): Promise<void> {
+/**
+ * `starting`: no other replica is alive, so non-durable queues and exchanges are deleted. Resolves to the queues that may have lost a
+ * consumer in memory, for which nobody has to wait.
+ */
+export async function reconcile(parts: ReconcileParts, starting: boolean): Promise<readonly Queue[]> {
   const { context } = parts;
   parts.filters.forgetAll();
   await parts.repair.records();
   await learnUses(parts);
   /** Exchanges that lost a binding here. */
   const unbound = new Set<string>();
-  const states = new Map((await ownConsumers(context.jetstream)).map((state) => [state.queue, state]));
+  const listed = await ownConsumers(context.jetstream, await parts.singleCopies.offline());
+  const states = new Map(listed.map((state) => [state.queue, state]));
+  const lost: Queue[] = [];
   await forEachConcurrently(context.topology.queues(), RECONCILE_CONCURRENCY, async (queue) => {
     const state = states.get(queue.name);
+    const isLost = state === undefined ? isVolatile(queue) : state.isLeaderless === true && queue.server !== undefined;
+    if (isLost) lost.push(queue);
+    // This replica began to rebuild it before its lease lapsed.
+    if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, starting);
     try {
-      if (state?.isLeaderless !== true)
+      if (isLost || state?.isLeaderless !== true)
         return await context.mutex.run(queueLock(queue.name), () =>
-          reconcileQueue(parts, queue, state, starting, unbound),
+          reconcileQueue(parts, queue, isLost ? "lost" : state, starting, unbound),
         );
-      if (queue.server === undefined)
-        context.log.warn(
-          { queue: shownName(queue) },
-          "a queue's consumer has no leader; the queue is available when it has one",
-        );
+      context.log.warn(
+        { queue: shownName(queue) },
+        "a queue's consumer has no leader; the queue is available when it has one",
+      );
     } catch (error) {
       // A failure of this queue alone must not stop the others.
       if (isUnanswered(error) || !context.election.mayWrite) throw error;
@@ -73,22 +84,20 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
     else if (unbound.has(exchange.name) || wasBound(context, exchange.name))
       await parts.exchanges.bindingsRemoved(exchange.name);
   }
+  return lost;
 }
 
 /**
  * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is held
- * until then, so that nothing changes the queue first. The exception is a single copy whose server may be gone, because
- * rebuilding it needs the mutex.
+ * until then, so that nothing changes the queue first.
  */
 async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boolean): Promise<void> {
   const { context } = parts;
   const unbound = new Set<string>();
   await untilDone(leaderTask(context, "reconcile", "reconciling a queue failed", { queue: queue.name }), async () => {
-    if (queue.server !== undefined) await context.jetstream.consumerState(queue.name);
     await context.mutex.run(queueLock(queue.name), async () => {
-      const state = await context.jetstream.consumerState(queue.name);
       const present = context.topology.queue(queue.name);
-      if (present?.id === queue.id) await reconcileQueue(parts, present, state, starting, unbound);
+      if (present?.id === queue.id) await reconcileQueue(parts, present, undefined, starting, unbound);
     });
     for (const exchange of unbound) await parts.exchanges.bindingsRemoved(exchange);
   });
@@ -110,20 +119,20 @@ async function learnUses({ context, subscriptions, owners }: ReconcileParts): Pr
 /** `listed`: the state of its consumer, which may have been read before this call had the queue's mutex. */
 async function reconcileQueue(
   parts: ReconcileParts,
-  queue: Queue,
-  listed: ConsumerState | undefined,
+  { name, id }: Queue,
+  listed: ConsumerState | "lost" | undefined,
   starting: boolean,
   unbound: Set<string>,
 ): Promise<void> {
   const { context, repair, closer, cleanup } = parts;
   const { topology } = context;
+  // A priority level may just have been deleted with its queue.
+  const queue = topology.queue(name);
+  if (queue?.id !== id) return;
   // The policies provision its stream.
   if (queue.type === "stream" && queue.state === "ready") return;
-  // A priority level may just have been deleted with its queue.
-  if (queue.level !== undefined && topology.queue(queue.name) === undefined) return;
   // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.
-  const isCurrent = listed?.queueId === queue.id;
-  const state = isCurrent ? listed : await context.jetstream.consumerState(queue.name, queue.server !== undefined);
+  const state = listed === "lost" ? undefined : listed?.queueId === id ? listed : await repair.stateOf(queue);
   const ownerGone = queue.exclusive !== null && !context.replicas.isAlive(queue.exclusive);
   const isLost = state === undefined || state.queueId !== queue.id;
   // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may be lost.
@@ -140,7 +149,7 @@ async function reconcileQueue(
   // declare.
   if (starting && queue.consumed) await topology.updateQueue(queue, { consumed: false });
   for (const exchange of await closer.finish(queue)) unbound.add(exchange);
-  await repair.consumerLocked(queue, state);
+  if (listed !== "lost") await repair.consumerLocked(queue, state);
   if (topology.bindingsOf(queue.name).some(({ intervals }) => intervals.some(({ until }) => until !== undefined)))
     cleanup.schedule(queue.name);
 }

@@ -8,6 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { Interval, Queue } from "@amqp/topology";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
+import { isVolatile } from "../ports/specs.ts";
+import { findConsumer } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import {
   anyAbove,
@@ -18,30 +20,33 @@ import {
   uncovered,
 } from "../storage/stream-search.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
+import { type ConsumerRestorer, LOST_FILTER, MISSING } from "./consumer-restorer.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
-import { LOST_FILTER } from "./queue-lifecycle.ts";
+import type { SingleCopyQueues } from "./single-copy.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */
 const STATE_MAX_AGE_MS = 1_000;
 const REPAIR_CONCURRENCY = 16;
 const POLL_INTERVAL_MS = 100;
 
-/** Replaces the missing or damaged consumer of a queue. */
-interface ConsumerRestorer {
-  restoreConsumer(queue: Queue, damage?: string): Promise<void>;
-}
-
 export class Repair {
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #restorer: ConsumerRestorer;
+  readonly #singleCopies: SingleCopyQueues;
   /** The stream's end when a rollback was last confirmed, so that thousands of queues do not each wait for that. */
   #confirmedEnd: number | undefined;
 
-  constructor(context: LeaderContext, filters: ConsumerFilters, restorer: ConsumerRestorer) {
+  constructor(
+    context: LeaderContext,
+    filters: ConsumerFilters,
+    restorer: ConsumerRestorer,
+    singleCopies: SingleCopyQueues,
+  ) {
     this.#context = context;
     this.#filters = filters;
     this.#restorer = restorer;
+    this.#singleCopies = singleCopies;
   }
 
   /** Moves every sequence in the records back to the stream's end. Runs before a replica accepts publishes. */
@@ -62,27 +67,49 @@ export class Repair {
     for (const { name } of affected) await mutex.run(queueLock(name), () => this.#rewind(name));
   }
 
-  /** Checks the consumers of all queues. */
-  async consumers(): Promise<void> {
+  /** Checks the consumers of all queues, but for single copies on a cluster. Resolves to the queues that have lost one in memory. */
+  async consumers(): Promise<readonly Queue[]> {
     const { jetstream, topology } = this.#context;
-    const states = new Map((await ownConsumers(jetstream)).map((state) => [state.queue, state]));
+    const watched = [...topology.queues()].flatMap(({ name, server }) => (server === undefined ? [] : name));
+    const states = new Map((await ownConsumers(jetstream, watched)).map((state) => [state.queue, state]));
+    const lost: Queue[] = [];
     await forEachConcurrently(topology.queues(), REPAIR_CONCURRENCY, async (queue) => {
       const state = states.get(queue.name);
-      if (queue.state === "ready" && state?.isLeaderless !== true) await this.consumer(queue, state);
+      if (queue.state !== "ready" || state?.isLeaderless === true) return;
+      if (state === undefined && isVolatile(queue)) lost.push(queue);
+      else await this.#unlessSound(queue, state);
     });
+    return lost;
   }
 
-  /** Repairs the queue's consumer if needed. `listed` is its state, read without the queue's mutex. */
-  async consumer(queue: Queue, listed: ConsumerState | undefined): Promise<void> {
-    const { topology, jetstream, mutex } = this.#context;
+  /** Repairs the queue's consumer if needed. */
+  async consumer(queue: Queue): Promise<void> {
+    if (isVolatile(queue)) await this.#check(queue);
+    else await this.#unlessSound(queue, await this.stateOf(queue));
+  }
+
+  /** A consumer that a restarted server has created again counts as missing, because it has lost its position. */
+  async stateOf(queue: Queue): Promise<ConsumerState | undefined> {
+    const { server } = queue;
+    if (server !== undefined && this.#singleCopies.hasEnded(server)) return undefined;
+    const state = await findConsumer(this.#context.jetstream, queue);
+    return state && server !== undefined && (await this.#singleCopies.hasRestarted(server)) ? undefined : state;
+  }
+
+  /** `listed` is the consumer's state, read without the queue's mutex. */
+  async #unlessSound(queue: Queue, listed: ConsumerState | undefined): Promise<void> {
     if (queue.type === "stream") return;
     const isConfigured =
       listed !== undefined && listed.ackWaitMs === undefined && this.#lacking(queue, listed).length === 0;
-    if (isConfigured && (await this.#damageOf(queue, listed)) === undefined) return;
-    await mutex.run(queueLock(queue.name), async () => {
-      const present = topology.queue(queue.name);
-      if (present?.state !== "ready" || present.id !== queue.id) return;
-      await this.consumerLocked(present, await jetstream.consumerState(queue.name, present.server !== undefined));
+    if (!isConfigured || (await this.#damageOf(queue, listed)) !== undefined) await this.#check(queue);
+  }
+
+  async #check({ name, id }: Queue): Promise<void> {
+    const { topology, mutex } = this.#context;
+    await mutex.run(queueLock(name), async () => {
+      const present = topology.queue(name);
+      if (present?.state === "ready" && present.id === id)
+        await this.consumerLocked(present, await this.stateOf(present));
     });
   }
 
@@ -92,9 +119,9 @@ export class Repair {
       throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
     const damage =
       state === undefined
-        ? "was missing"
+        ? MISSING
         : ((await this.#damageOf(queue, state)) ?? (await this.#correctFilters(queue, state)));
-    if (damage !== undefined) await this.#restorer.restoreConsumer(queue, damage);
+    if (damage !== undefined) await this.#restorer.restore(queue, damage);
   }
 
   /**
@@ -116,7 +143,7 @@ export class Repair {
     await mutex.run(queueLock(state.queue), async () => {
       const queue = topology.queue(state.queue);
       if (queue?.state !== "ready" || queue.id !== state.queueId) return;
-      if (await this.#hasMessages(lacking)) await this.#restorer.restoreConsumer(queue, LOST_FILTER);
+      if (await this.#hasMessages(lacking)) await this.#restorer.restore(queue, LOST_FILTER);
     });
   }
 
@@ -142,8 +169,8 @@ export class Repair {
     const { queueId, delivered, deliveredSequence, startsAbove } = state;
     if (queueId !== queue.id) return "belonged to an earlier queue";
     // Earlier releases gave a single copy no start sequence.
-    if (queue.server !== undefined)
-      return startsAbove === undefined && replicas.areCurrent ? "had no start" : undefined;
+    if (queue.server !== undefined && startsAbove === undefined)
+      return replicas.areCurrent ? "had no start" : undefined;
     const { firstSequence, lastSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
     if (delivered > lastSequence && (await this.#isBeyondEnd(delivered))) return "was ahead of the stream";
     // Without its state file a consumer starts at the stream's end and reports no deliveries.

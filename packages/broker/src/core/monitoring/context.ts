@@ -12,6 +12,8 @@ export interface MonitoringContext {
   readonly replicas: Replicas;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
+  /** Has the leader rebuild the queue's consumer. */
+  readonly repair: (queue: string) => Promise<void>;
   readonly localQueues: { uses(): QueueUse[] };
   readonly streamQueues: { uses(): QueueUse[]; streamOf(queue: Queue): QueueStream };
 }

@@ -30,7 +30,7 @@ import type {
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import { readConsumerState } from "../storage/consumer-state.ts";
+import { findConsumer, readConsumerState } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients, OpenClient } from "./clients.ts";
@@ -224,7 +224,7 @@ export class ReplicaInspector implements Inspector {
     }
     const levels = this.#withLevels(declared);
     const [states, uses] = await Promise.all([
-      Promise.all(levels.map((level) => readConsumerState(this.#context, level.name))),
+      Promise.all(levels.map((level) => this.#readState(level))),
       this.#gather<QueueUse>("queues", word),
     ]);
     const queue = topology.queue(word);
@@ -242,7 +242,7 @@ export class ReplicaInspector implements Inspector {
       // Nobody waits for the oldest message of a stream queue.
       if (queue?.state !== "ready" || queue.type === "stream") return;
       const levels = this.#withLevels(queue);
-      const states = await Promise.all(levels.map((level) => this.#context.jetstream.consumerState(level.name)));
+      const states = await Promise.all(levels.map((level) => findConsumer(this.#context.jetstream, level)));
       const time = (await this.#oldestAmong(levels, states))?.time;
       if (time !== undefined) found.set(name, time);
     });
@@ -399,6 +399,7 @@ export class ReplicaInspector implements Inspector {
       startedAt: this.#startedAt,
       leads: this.#context.election.isLeader,
       streamHeldBy: this.streamHeldBy(),
+      usesCheckpoints: this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsSingleCopies,
       replicatedQueues: this.#context.replicatedQueues?.usage,
       memory: process.memoryUsage.rss(),
       ...processResources(),
@@ -473,11 +474,9 @@ export class ReplicaInspector implements Inspector {
     return retained;
   }
 
-  /** Waits for an election, or rejects. */
-  #readState({ name, server }: Queue): Promise<ConsumerState | undefined> {
-    return server === undefined
-      ? readConsumerState(this.#context, name)
-      : this.#context.jetstream.consumerState(name, true);
+  /** Waits for an election or a rebuild, or rejects. */
+  #readState({ name }: Queue): Promise<ConsumerState | undefined> {
+    return readConsumerState(this.#context, name, this.#context.repair);
   }
 
   #withLevels(queue: Queue): readonly Queue[] {

@@ -97,6 +97,8 @@ export interface ConsumerSpec {
   readonly queueId: number;
   /** Kept by one server only, in memory. */
   readonly isSingleCopy?: boolean | undefined;
+  /** Of a single copy: its queue is durable. */
+  readonly isDurable?: boolean | undefined;
   /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
   readonly deliversAll?: boolean | undefined;
   /** Starts above this sequence instead of the stream's end, also when a returning server creates the consumer again. */
@@ -107,6 +109,8 @@ export interface ConsumerSpec {
 
 /** The actual state of a queue's consumer. */
 export interface ConsumerState extends ConsumerSpec {
+  /** Tells it from a consumer that it has replaced. */
+  readonly created?: string | undefined;
   /** Matching messages that were not delivered yet. */
   readonly pending: number;
   /** Delivered (or nak'd) and not acknowledged. */
@@ -128,7 +132,6 @@ export interface ConsumerState extends ConsumerSpec {
 
 /** The placement and start of a consumer that was just created. */
 export interface CreatedConsumer {
-  /** It is no single copy where the stream allows none. */
   readonly made: ConsumerSpec;
   /** The server of a cluster that keeps a single copy. */
   readonly server?: string | undefined;
@@ -243,6 +246,8 @@ export interface QueueAcks {
 }
 
 export interface QueueConsumers {
+  /** Whether the loss of a consumer in memory would be noticed. */
+  readonly allowsSingleCopies: boolean;
   /**
    * Also succeeds if the very same consumer exists; fails if another one does. `leaseCheck`, here and in the operations
    * below: JetStream has no compare-and-set for consumers, so a change that was delayed must not undo what the next
@@ -261,8 +266,8 @@ export interface QueueConsumers {
   deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean>;
   /** `isSingleCopy`: it is not waited for as long as for an election, since its only server may be gone. */
   consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined>;
-  /** The consumers of all queues, known by their metadata; not those of native readers. */
-  queueConsumers(): Promise<readonly ConsumerState[]>;
+  /** The consumers of all queues, known by their metadata; not those of native readers. The `offline` ones are not asked. */
+  queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]>;
 }
 
 /** The stream as its leader has it. */
@@ -281,6 +286,8 @@ export interface StreamReader {
   messageAbove(filter: string, above: number): Promise<WholeMessage | undefined>;
   /** Undefined if the stream does not have it. */
   readMessage(sequence: number): Promise<WholeMessage | undefined>;
+  /** The last message on that subject. */
+  lastOn(subject: string): Promise<WholeMessage | undefined>;
   /**
    * The sequence of the first message above `above` on this filter, as the stream's leader has it now; undefined: none.
    */
@@ -383,6 +390,8 @@ export interface JetStream
   /** Whether all connections are up. */
   readonly isConnected: boolean;
   readonly sideStreams: SideStreams;
+  /** Stores a message of the broker's own, which may use the reserve of a full stream. `isSynced`: its answer waits for the disk. */
+  record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome>;
   /** Asks all servers of a cluster for their present run; `heard` is called for each that answers. */
   askServers(heard: (server: ServerRun) => void): void;
 }

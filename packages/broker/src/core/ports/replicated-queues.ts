@@ -1,10 +1,11 @@
 /**
- * Counts and limits the queues of a deployment that cost a Raft group in NATS: the durable queues of all virtual hosts, and Service
+ * Counts and limits the queues of a deployment that cost a Raft group in NATS: the durable queues without checkpoints of all virtual hosts, and Service
  * Bus queues and subscriptions. It reads only this gateway's caches, so gateways that create queues at the same moment can exceed the
  * limit by those.
  */
 import type { Bucket, Entry } from "@amqp/topology";
 import { deriveBucket } from "../../util/derive-bucket.ts";
+import { isReplicated } from "./specs.ts";
 
 const QUEUE_KEY = /^(o\.[^.]+\.)?q\.[^.]+$/;
 
@@ -47,22 +48,12 @@ export class ReplicatedQueues {
     const { count, limit = Number.POSITIVE_INFINITY } = this.usage;
     const added = keys.filter((key) => !this.#existing.has(key) && !this.#reserved.has(key));
     if (added.length > 0 && count + this.#reserved.size + added.length > limit)
-      return refuse(`AMQP_MAX_REPLICATED_QUEUES (${limit} durable queues and Service Bus entities)`);
+      return refuse(`AMQP_MAX_REPLICATED_QUEUES (${limit} replicated queues and Service Bus entities)`);
     for (const key of added) this.#reserved.add(key);
     return await create().finally(() => {
       for (const key of added) this.#reserved.delete(key);
     });
   }
-}
-
-export function isReplicated({
-  durable,
-  exclusive,
-}: {
-  readonly durable: boolean;
-  readonly exclusive: unknown;
-}): boolean {
-  return durable && !exclusive;
 }
 
 function isReplicatedRecord({ value }: Entry): boolean {

@@ -142,7 +142,9 @@ export interface GatewayReport {
   readonly leads: boolean;
   /** On the gateway that trims a stream: the consumer that needs the stream's first message. */
   readonly streamHeldBy?: string | undefined;
-  /** The durable queues and Service Bus entities of the whole deployment, if they are replicated or limited. */
+  /** Whether new durable classic queues get checkpoints, and so do not count among the {@link replicatedQueues}. */
+  readonly usesCheckpoints?: boolean;
+  /** The queues and Service Bus entities of the whole deployment that cost a Raft group, if they are replicated or limited. */
   readonly replicatedQueues?: { readonly count: number; readonly limit: number | undefined } | undefined;
   /** The process's memory use, in bytes. */
   readonly memory: number;

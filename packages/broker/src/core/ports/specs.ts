@@ -1,7 +1,6 @@
 /** Exchanges, queues and bindings as clients declare them, with the names that clients use. */
 import type { QueuePolicy, QueueRecord, RoutedPlace } from "@amqp/topology";
 import { type Refusal, refuse } from "../../refusals.ts";
-import { isReplicated } from "./replicated-queues.ts";
 
 /** An exchange as a client declares it. */
 export interface ExchangeSpec {
@@ -30,6 +29,11 @@ export interface QueueSpec {
   readonly arguments: string;
   /** The settings that the arguments ask for. */
   readonly policy?: QueuePolicy | undefined;
+}
+
+/** A declaration or a record, as far as it decides how the queue's consumer is stored. */
+export interface QueueKind extends Pick<QueueRecord, "type" | "durable" | "epoch" | "isConverting"> {
+  readonly exclusive: boolean | QueueRecord["exclusive"];
 }
 
 /** A binding as clients declare it; `arguments` in their canonical form. */
@@ -63,6 +67,20 @@ export function checkQuorum({ name, type, durable, exclusive, autoDelete }: Queu
 }
 
 /** Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no replicas. */
-export function isTransient(queue: Pick<QueueRecord, "durable" | "exclusive">): boolean {
-  return !isReplicated(queue);
+export function endsWithBroker({ durable, exclusive }: QueueKind): boolean {
+  return !durable || Boolean(exclusive);
+}
+
+/** Whether NATS may keep the queue's consumer in memory only, so that its loss is routine. */
+export function isVolatile(queue: QueueKind): boolean {
+  return endsWithBroker(queue) || queue.epoch !== undefined;
+}
+
+export function reliesOnCheckpoints({ epoch, isConverting }: QueueKind): boolean {
+  return epoch !== undefined && isConverting !== true;
+}
+
+/** Whether the queue costs files, and on a cluster a Raft group. */
+export function isReplicated(queue: QueueKind): boolean {
+  return !endsWithBroker(queue) && !reliesOnCheckpoints(queue);
 }

@@ -11,6 +11,7 @@ import { Session } from "./owner/gateways.ts";
 import { Owner } from "./owner/owner.ts";
 import type { GatewayEvent } from "./protocol.ts";
 import type { QueueContext } from "./queue-context.ts";
+import type { Progress } from "./state/progress.ts";
 import type { RecentAcks } from "./state/recent-acks.ts";
 
 /** The queue follows its consumers after so many ticks, so that a short-lived one does not move it. */
@@ -35,6 +36,8 @@ export class Claim {
   owner: Owner | undefined;
   /** The messages that earlier owners on this replica removed. */
   removedBefore: number = 0;
+  /** By level. */
+  readonly progress: Map<string, Progress> = new Map();
   readonly #context: ClaimContext;
   readonly #queue: Queue;
   readonly #acks: RecentAcks;
@@ -164,7 +167,8 @@ export class Claim {
     const stored = queue.exclusive === null ? (topology.fleet().handovers ?? []) : [];
     const handovers = [this.#handover ?? [], stored.filter(({ queueId }) => queueId === queue.id)].flat();
     const mayBeDamaged = this.#context.restartedLately();
-    this.owner = new Owner(this.#context, queue, { acks: this.#acks, handovers, flaggedUpTo, mayBeDamaged });
+    const inheritance = { acks: this.#acks, progress: this.progress, handovers, flaggedUpTo, mayBeDamaged };
+    this.owner = new Owner(this.#context, queue, inheritance);
     this.#unusedTicks = 0;
     this.#changed();
     return peers.self;

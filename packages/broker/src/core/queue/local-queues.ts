@@ -2,13 +2,15 @@
 import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../util/stalls.ts";
 import { needsWatching } from "../policies/effective.ts";
+import { settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
 import type { QueueUse } from "../ports/reports.ts";
-import type { QueueUses } from "../replicas/rpc.ts";
+import type { QueuePosition, QueueUses } from "../replicas/rpc.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
 import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts";
 import type { Owner } from "./owner/owner.ts";
+import type { OwnerOperations } from "./protocol.ts";
 import type { QueueContext } from "./queue-context.ts";
 
 const TICK_MS = 1_000;
@@ -94,10 +96,25 @@ export class LocalQueues {
   }
 
   /** The unsettled messages of a queue or priority level, from its owner. */
-  async held(name: string): Promise<Held | undefined> {
-    const { topology } = this.#context;
-    const queue = topology.queue(topology.queue(name)?.level?.queue ?? name);
-    return queue?.state === "ready" ? await this.of(queue).held(name) : undefined;
+  async held(level: string): Promise<Held | undefined> {
+    return await this.#ownerOf(level)?.request("held", { level });
+  }
+
+  /** See `OwnerOperations.checkpoint`. */
+  async checkpoint(level: string): ReturnType<OwnerOperations["checkpoint"]> {
+    const answer = await this.#ownerOf(level)?.request("checkpoint", { level });
+    return answer ?? { seenUpTo: 0, isCaughtUp: true };
+  }
+
+  /** What this replica knows for the rebuilding of that consumer. */
+  position(level: string): QueuePosition | undefined {
+    const record = this.#context.topology.queue(level);
+    const { claim, record: queue } = this.find(level) ?? {};
+    const progress = claim?.progress.get(level);
+    if (record === undefined || progress === undefined || progress.epoch !== record.epoch) return undefined;
+    if (queue?.id !== (record.level?.queueId ?? record.id)) return undefined;
+    claim?.owner?.checkpoint();
+    return { queueId: record.id, settledUpTo: settledUpTo(progress.checkpoint) };
   }
 
   /** A new owner asks for this gateway's deliveries. False if there is nothing to report. */
@@ -177,8 +194,9 @@ export class LocalQueues {
     const { peers, jetstream, log } = this.#context;
     const stopped = await Promise.all(all.map(({ claim }) => claim.close()));
     const handovers = stopped.filter((handover) => handover !== undefined);
-    if (jetstream.isConnected && peers.holdsLease)
-      await peers.bequeath(handovers).catch((err: unknown) => log.warn({ err }, "the queues' handover was not stored"));
+    const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
+    if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
+    if (all.some(({ claim }) => claim.owner?.lacksCheckpoint)) await peers.recordCrash().catch(failed);
     for (const { claim } of all) claim.dismiss();
     for (const localQueue of all) this.#delete(localQueue);
   }
@@ -195,6 +213,12 @@ export class LocalQueues {
     // The gateway joins again, by when this replica knows a new queue.
     if (frame.number === 0) void topology.sync().catch(() => undefined);
     peers.send(frame.from, encodeFrame({ ...frame, kind: GONE, from: peers.self }));
+  }
+
+  #ownerOf(level: string): LocalQueue["owner"] | undefined {
+    const { topology } = this.#context;
+    const queue = topology.queue(topology.queue(level)?.level?.queue ?? level);
+    return queue?.state === "ready" ? this.of(queue).owner : undefined;
   }
 
   *#owners(): Iterable<Owner> {

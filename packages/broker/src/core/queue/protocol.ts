@@ -80,8 +80,6 @@ export interface JoinEvent {
   readonly settled: readonly SettleEvent[];
   /** By level: the highest sequence that a client received. */
   readonly highest: readonly (readonly [level: string, sequence: number])[];
-  /** If the gateway has owned this transient queue: see `RecentAcks.checkpoint`. */
-  readonly checkpoint?: Held | undefined;
 }
 
 /** A ready message that the owner has in memory: whether a client has seen it, and its amended properties in base64. */
@@ -93,7 +91,7 @@ export interface OwnerOperations {
   ping(request: null): Promise<null>;
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
-  /** Also proves that JetStream has processed the acknowledgements. */
+  /** Also proves that JetStream has processed the acknowledgements, and waits for their checkpoint. */
   count(request: null): Promise<{ readonly messages: number; readonly consumers: number }>;
   /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
@@ -114,6 +112,8 @@ export interface OwnerOperations {
   }): Promise<{ readonly position: number; readonly first: number; readonly ready: readonly ReadyReport[] }>;
   /** For the trim. */
   held(request: { readonly level: string }): Promise<Held>;
+  /** For a conversion: stores an exact checkpoint. `isCaughtUp`: the level's consumer knows all of its settlements. */
+  checkpoint(request: { readonly level: string }): Promise<{ readonly seenUpTo: number; readonly isCaughtUp: boolean }>;
   /** For the detection of stalls: null if nothing is ready, otherwise a number that changes when a message leaves. */
   progress(request: null): Promise<number | null>;
 }

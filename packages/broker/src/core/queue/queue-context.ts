@@ -7,6 +7,7 @@ import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
 import type { Grant, Ownership } from "../replicas/rpc.ts";
+import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
 import type { RecoveryBudget } from "./recovery-budget.ts";
@@ -18,6 +19,8 @@ export interface QueueContext {
   readonly clock: Clock;
   /** Shared by all virtual hosts of the gateway. */
   readonly recoveries: RecoveryBudget;
+  /** Likewise. */
+  readonly checkpoints: CheckpointPace;
   readonly log: Log;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
@@ -58,6 +61,10 @@ export interface Peers {
   disown(reported: (replica: string) => boolean): Promise<boolean>;
   /** Stores these for the queues' next owners. */
   bequeath(handovers: readonly Handover[]): Promise<void>;
+  /** A replica that crashed may have delivered the messages up to this sequence. */
+  suspectUpTo(): Promise<number>;
+  /** This replica stops without having stored all checkpoints, which counts as a crash. */
+  recordCrash(): Promise<void>;
   /** Has the leader rebuild the consumer if it is damaged. */
   repair(queue: string): Promise<void>;
   /** See `LeaderOperations.redeliver`. False if no leader has done it. */

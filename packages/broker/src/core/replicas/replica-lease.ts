@@ -35,8 +35,11 @@ export type LeaseNames = NameRule | typeof PROFILE_NAMES;
  * rebuilt consumers in memory, redelivery by the leader, and purges above held messages.
  */
 export const QUEUE_PROTOCOL = 2;
-/** Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. */
-const LEASE_PER_REPLICATED_QUEUE_MS = 8;
+/**
+ * Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. With
+ * thousands of other queues, a lease should outlast an election, since each queue needs a takeover after a lapse.
+ */
+export const LEASE_PER_QUEUE_MS = { replicated: 8, inMemory: 1.5 } as const;
 /** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
 const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
@@ -84,8 +87,7 @@ export interface Leases {
 }
 
 /** Leases that are renewed one by one. */
-export function renewedLeases(bucket: Bucket, replicatedQueues: () => number = () => 0): Leases {
-  const neededTtl = (): number => replicatedQueues() * LEASE_PER_REPLICATED_QUEUE_MS;
+export function renewedLeases(bucket: Bucket, neededTtl: () => number = () => 0): Leases {
   return {
     take: (key, value, lapsed) =>
       Lease.take(bucket, key, value, { ttl: LEASE_TTL_MS, maxTtl: MAX_LEASE_TTL_MS, neededTtl, lapsed }),
@@ -120,9 +122,18 @@ export class ReplicaLease {
   readonly #former: Set<string> = new Set<string>();
 
   readonly #visits: boolean;
+  readonly #wantsCheckpoints: boolean;
 
-  /** `visits`: see {@link isVisitor}. */
-  constructor(leases: Leases, topology: Topology, names: LeaseNames, log: Log, visits: boolean) {
+  /** `visits`: see {@link isVisitor}. `wantsCheckpoints`: for durable classic queues. */
+  constructor(
+    leases: Leases,
+    topology: Topology,
+    names: LeaseNames,
+    log: Log,
+    visits: boolean,
+    wantsCheckpoints: boolean = false,
+  ) {
+    this.#wantsCheckpoints = wantsCheckpoints;
     this.#visits = visits;
     this.#leases = leases;
     this.#topology = topology;
@@ -187,6 +198,7 @@ export class ReplicaLease {
       format: STREAM_FORMAT,
       names: this.#names + WITH_OWNERS,
       queues: QUEUE_PROTOCOL,
+      checkpoints: this.#wantsCheckpoints,
       pid: process.pid,
       former: [...this.#former].slice(-MAX_FORMER_IDS),
       ...(this.#visits ? { visits: true } : {}),

@@ -3,7 +3,7 @@
  */
 
 import { atMostUntil } from "@amqp/jetstream/util";
-import type { Owner, Topology } from "@amqp/topology";
+import type { Owner, ReplicaRecord, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
@@ -34,6 +34,8 @@ function isUnknownQuestion(error: unknown): boolean {
 export class Replicas {
   /** Rises when any replica has moved to another NATS server, which may have lost calls and answers. */
   reconnects: number = 0;
+  /** In a tenant: the leases of all gateways, which may open it at any time. */
+  gatewayLeases: (() => Iterable<ReplicaRecord>) | undefined;
   readonly #topology: Topology;
   readonly #rpc: ReplicaRpc;
   readonly #self: () => string;
@@ -83,6 +85,18 @@ export class Replicas {
   /** Whether all replicas speak this version of the queues' protocol. */
   get areCurrent(): boolean {
     return [...this.#topology.replicas().values()].every(({ value }) => Number(value.queues) >= QUEUE_PROTOCOL);
+  }
+
+  /** Whether all gateways want checkpoints for durable classic queues; undefined while one is of a release without them. */
+  get wantCheckpoints(): boolean | undefined {
+    const own = this.#topology.replicas();
+    const gateways = [...own.values(), ...(this.gatewayLeases?.() ?? [])].filter((lease) => !isVisitor(lease));
+    const wishes = (gateways.length > 0 ? gateways : [own.get(this.#self())]).map((lease) => lease?.value.checkpoints);
+    return wishes.includes(undefined) ? undefined : wishes.every((wish) => wish === true);
+  }
+
+  get isVisiting(): boolean {
+    return isVisitor(this.#topology.replicas().get(this.#self()));
   }
 
   get lastExpiry(): number {

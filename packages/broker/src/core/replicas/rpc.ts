@@ -152,8 +152,6 @@ export interface QueuePosition {
   readonly queueId: number;
   /** Every message of the queue up to this sequence is settled. */
   readonly settledUpTo: number;
-  /** From the queue's owner: no client receives a message above this sequence before the consumer is rebuilt. */
-  readonly seenUpTo?: number | undefined;
 }
 
 export interface Grant {

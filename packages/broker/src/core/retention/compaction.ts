@@ -8,11 +8,13 @@
 import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
+import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { isCheaperSingly } from "./purges.ts";
 import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
+import { removeSuperseded } from "./superseded.ts";
 import type { RetentionView } from "./view.ts";
 
 /** Growth since the last compaction that makes the next one urgent. */
@@ -104,9 +106,16 @@ export class Compaction {
     }
     const wants = await this.#wants(read, wanted);
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
+    const subjects = await this.#subjects(read);
+    const checkpoints = await this.#checkpointFilters();
     const plan = removable(
-      await this.#subjects(read),
-      [...wants, ...headsWanted(states, wants, floor), ...recordsWanted(this.#context.topology.root, states, marker)],
+      subjects,
+      [
+        ...wants,
+        ...headsWanted(states, wants, floor),
+        ...(await recordsWanted(this.#context.topology.root, view, subjects, marker)),
+        ...checkpoints.map((filter) => ({ filter, first: floor + 1, by: undefined })),
+      ],
       read.lastSequence,
       old,
     );
@@ -118,6 +127,8 @@ export class Compaction {
       purgedAt = performance.now();
       const scattered = wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
+      const superseded = await removeSuperseded(this.#stream, view, checkpoints);
+      if (superseded > 0) removed.set("checkpoints", superseded);
     } finally {
       this.#scheduleNext((purgedAt ?? performance.now()) - began, removed.size > 0);
     }
@@ -143,6 +154,15 @@ export class Compaction {
     return [...outside, ...wants];
   }
 
+  /** One for each virtual host that has checkpoints in the stream. */
+  async #checkpointFilters(): Promise<readonly string[]> {
+    const { jetstream, topology } = this.#context;
+    const filters = [topology.root, `${topology.root}.*`].map((root) => checkpointSubject(root, "*"));
+    const subjects = (await Promise.all(filters.map((filter) => jetstream.subjectsOn(filter)))).flat();
+    return [...new Set(subjects.filter(isCheckpointSubject).map((subject) => subject.replace(/[^.]+$/, "*")))];
+  }
+
+  /** Without those of checkpoints. */
   async #subjects({ subjects, messages }: StreamState): Promise<ReadonlyMap<string, number>> {
     if (subjects > MAX_LISTED_SUBJECTS) {
       const { topology } = this.#context;
@@ -184,6 +204,7 @@ export class Compaction {
       return false;
     const fenced = { consumers: atHead.map(({ queue }) => queue), purges: worth, newest: view.stream.newest ?? 0 };
     return await this.#context.purgeFence.around(fenced, mayBeExtended, async () => {
+      if (await view.mayBeRebuilt(atHead)) return false;
       for (const { filter, below } of worth) {
         // A leader of an earlier release ignores the fence.
         if (mayBeExtended()) return false;
@@ -249,6 +270,7 @@ export class Compaction {
 function mergeRecords(subjects: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   const merged = new Map<string, number>();
   for (const [subject, messages] of subjects) {
+    if (isCheckpointSubject(subject)) continue;
     const branch = recordsLike(subject) ?? subject;
     merged.set(branch, (merged.get(branch) ?? 0) + messages);
   }
@@ -267,14 +289,18 @@ function headsWanted(states: readonly ConsumerState[], wants: readonly FirstWant
 }
 
 /** A queue needs the records above its ack floor: they say which of its messages are acknowledged. */
-function recordsWanted(
+async function recordsWanted(
   root: string,
-  states: readonly ConsumerState[],
+  view: RetentionView,
+  subjects: ReadonlyMap<string, number>,
   marker: number = Number.POSITIVE_INFINITY,
-): FirstWanted[] {
-  return states.map((state) => ({
-    filter: recordFilter(root, state.queue),
-    first: Math.min(settledTo(state) + 1, marker),
-    by: marker <= settledTo(state) ? undefined : state.queue,
-  }));
+): Promise<FirstWanted[]> {
+  const hasAny = subjects.has(`${root}.$txn.>`);
+  const wants: FirstWanted[] = [];
+  await forEachConcurrently(view.consumers, SEARCH_CONCURRENCY, async (state) => {
+    const filter = recordFilter(root, state.queue);
+    const settled = hasAny || subjects.has(filter) ? await view.safelySettledTo(state) : settledTo(state);
+    wants.push({ filter, first: Math.min(settled + 1, marker), by: marker <= settled ? undefined : state.queue });
+  });
+  return wants;
 }

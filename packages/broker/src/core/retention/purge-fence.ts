@@ -5,6 +5,9 @@
  * The two sides may run on different gateways, so each writes to the bucket before it looks for the other's write. A leader sets
  * `extendedAt` in the queue's record, and then looks for the fence. The compaction writes the fence, checks the records, and adds its
  * purges to the fence. Anybody may lift the fence after repeating those purges: the originals then remove nothing, however late.
+ *
+ * The rebuild of a consumer in memory writes no record. The old consumer is gone before it looks for the fence, so the compaction reads
+ * such consumers again behind the fence.
  */
 
 import { atMostUntil } from "@amqp/jetstream/util";

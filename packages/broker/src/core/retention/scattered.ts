@@ -7,6 +7,7 @@
  */
 
 import type { TrimmedStream } from "../ports/jetstream.ts";
+import { isCheckpointSubject } from "../storage/checkpoints.ts";
 import { recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { neededBy } from "./settled.ts";
@@ -72,7 +73,8 @@ export class ScatteredMessages {
       const messages = await this.#stream.list([">"], this.#readTo, BATCH_MESSAGES);
       const unneeded = messages
         .filter(({ sequence, subject }) => sequence <= lastSequence && subject.startsWith(prefix))
-        .filter((message) => recordsLike(message.subject) === undefined && !isNeeded(message));
+        .filter(({ subject }) => recordsLike(subject) === undefined && !isCheckpointSubject(subject))
+        .filter((message) => !isNeeded(message));
       await view.remove(unneeded.map(({ sequence }) => sequence));
       for (const { subject } of unneeded) subjects.add(subject);
       removed += unneeded.length;

@@ -224,13 +224,13 @@ export class Trim {
     const view = await RetentionView.read(this.#context, this.#stream, this.#consumers, stream);
     if (view.consumers.some(({ queue }) => queue === LEGACY_KEEPER_CONSUMER))
       await jetstream.deleteConsumer(LEGACY_KEEPER_CONSUMER, election.leaseCheck);
-    const { missing } = view;
-    if (missing.length > 0 && `${missing}` !== this.#missing)
+    const { missing, damaged } = view;
+    if (damaged.length > 0 && `${damaged}` !== this.#missing)
       log.warn(
-        { consumers: missing },
+        { consumers: damaged },
         "queues have lost their consumers; their messages are kept until they are rebuilt",
       );
-    this.#missing = `${missing}`;
+    this.#missing = `${damaged}`;
     // The leader of each virtual host rebuilds them.
     this.#stream.announceMissing([...missing, ...view.lackingFilters]);
     return view;

@@ -4,12 +4,16 @@
  * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
  * docs/contributors/design-notes.md, "The trim".
  */
+import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
+import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
+import { isVolatile } from "../ports/specs.ts";
+import { checkpointSubject, readCheckpoint } from "../storage/checkpoints.ts";
 import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
-import { outsideOf, type WantedInterval, wantedBy } from "./removable.ts";
+import { outsideOf, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
 export class IncompleteView extends Error {
@@ -21,13 +25,14 @@ interface RecordedQueue {
   readonly namespace: QueueBindings;
 }
 
+const READ_CONCURRENCY = 16;
 /** The position of a consumer that has settled nothing. */
 const AT_START = { pending: 0, ackPending: 0, ackFloor: 0, delivered: 0, deliveredSequence: 0 } as const;
 
 export class RetentionView {
   /** The stream before anything else was read. No message above its last sequence is deleted. */
   readonly stream: StreamState;
-  /** Every durable consumer. A queue that has lost its consumer is listed as one that has settled nothing. */
+  /** Every durable consumer. A queue that has lost its consumer is listed at its checkpoint, or as one that has settled nothing. */
   readonly consumers: readonly ConsumerState[];
   /** The consumer names of those queues. */
   readonly missing: readonly string[];
@@ -52,16 +57,20 @@ export class RetentionView {
     // Most unlisted queues were deleted while the consumers were read.
     if (unlisted.size > 0) await topology.sync();
     const missing: string[] = [];
-    for (const [name, queueId] of unlisted) {
+    await forEachConcurrently(unlisted, READ_CONCURRENCY, async ([name, queueId]) => {
       const recorded = findQueue(topology, name, queueId);
-      if (recorded?.queue.state !== "ready") continue;
-      const state = await jetstream.durableConsumer(name);
+      if (recorded?.queue.state !== "ready") return;
+      const { queue, namespace } = recorded;
+      // A consumer in memory may be rebuilt at any moment.
+      const state = isVolatile(queue) ? undefined : await jetstream.durableConsumer(name);
       if (state?.queueId === queueId || state?.isLeaderless === true)
         throw new IncompleteView(`JetStream's list of consumers lacks ${name}`);
       missing.push(name);
-      const filters = recorded.namespace.filters(recorded.queue.name);
-      consumers.push({ ...AT_START, queue: name, queueId, revision: 0, filters });
-    }
+      const startsAbove = await storedPosition(context, recorded);
+      const position = { ...AT_START, startsAbove, delivered: startsAbove };
+      consumers.push({ ...position, queue: name, queueId, revision: 0, filters: namespace.filters(queue.name) });
+    });
+    missing.sort();
     return new RetentionView(context, jetstream, { stream, consumers, missing });
   }
 
@@ -97,6 +106,42 @@ export class RetentionView {
       state.deliveredSequence === 0 && state.startsAbove === undefined ? { ...state, ...AT_START } : state;
     const wanted = wantedBy(position, recorded.namespace, recorded.queue);
     return [...wanted, ...outsideOf(position, wanted, recorded.queue)];
+  }
+
+  /** Those of {@link missing} that NATS should have kept. */
+  get damaged(): readonly string[] {
+    const { topology } = this.#context;
+    const missing = new Set(this.missing);
+    return this.consumers
+      .flatMap(({ queue: name, queueId }) => {
+        const recorded = missing.has(name) ? findQueue(topology, name, queueId) : undefined;
+        return recorded === undefined || isVolatile(recorded.queue) ? [] : name;
+      })
+      .sort();
+  }
+
+  /** The subject of a consumer's checkpoints. */
+  checkpointSubject(consumer: string): string {
+    const { root } = this.#context.topology;
+    const { queue, tenant } = splitConsumerName(consumer);
+    return checkpointSubject(tenant === undefined ? root : `${root}.@${tenant}`, queue);
+  }
+
+  /** The sequence up to which the consumer has settled everything, and would have after a rebuild. */
+  async safelySettledTo(state: ConsumerState): Promise<number> {
+    const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
+    if (recorded?.queue.epoch === undefined) return settledTo(state);
+    return Math.min(settledTo(state), await storedPosition(this.#context, recorded));
+  }
+
+  /** Whether one of these consumers in memory was lost since it was read. See `purge-fence.ts`. */
+  async mayBeRebuilt(states: readonly ConsumerState[]): Promise<boolean> {
+    const checks = states.map(async ({ queue, isSingleCopy, created, deliveredSequence }) => {
+      if (isSingleCopy !== true) return false;
+      const present = await this.#jetstream.durableConsumer(queue);
+      return present === undefined || present.created !== created || present.deliveredSequence < deliveredSequence;
+    });
+    return (await Promise.all(checks)).includes(true);
   }
 
   /** The consumers that lack a filter of their queue's bindings, and so may have skipped messages. */
@@ -145,6 +190,10 @@ export class RetentionView {
     if (present.created !== created || present.lastSequence < lastSequence)
       throw new IncompleteView("the stream was replaced while its consumers were read");
   }
+}
+
+async function storedPosition({ jetstream }: RetentionContext, { queue, namespace }: RecordedQueue): Promise<number> {
+  return settledUpTo((await readCheckpoint(jetstream, namespace.root, queue)) ?? NO_CHECKPOINT);
 }
 
 /** Consumer name → queue id, for all namespaces on this stream. */

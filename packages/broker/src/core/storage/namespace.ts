@@ -72,8 +72,11 @@ export function rpcScope({ org }: Namespace): string {
 }
 
 /** The consumers that are queues of this virtual host: one without a namespace ignores those of namespaces. */
-export async function ownConsumers(jetstream: JetStream): Promise<readonly ConsumerState[]> {
-  return (await jetstream.queueConsumers()).filter(({ queue }) => isWord("queue", queue));
+export async function ownConsumers(
+  jetstream: JetStream,
+  offline?: readonly string[],
+): Promise<readonly ConsumerState[]> {
+  return (await jetstream.queueConsumers(offline)).filter(({ queue }) => isWord("queue", queue));
 }
 
 /** JetStream as a namespace sees it. Filters and subjects already have the namespace's root. */
@@ -108,6 +111,18 @@ export class NamespacedJetStream implements JetStream {
 
   get isClustered(): boolean {
     return this.#jetstream.isClustered;
+  }
+
+  get allowsSingleCopies(): boolean {
+    return this.#jetstream.allowsSingleCopies;
+  }
+
+  record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome> {
+    return this.#jetstream.record(subject, payload, isSynced);
+  }
+
+  lastOn(subject: string): Promise<WholeMessage | undefined> {
+    return this.#jetstream.lastOn(subject);
   }
 
   encodedSize(propertiesLength: number): number {
@@ -206,9 +221,10 @@ export class NamespacedJetStream implements JetStream {
     return state === undefined ? undefined : { ...state, queue };
   }
 
-  async queueConsumers(): Promise<readonly ConsumerState[]> {
+  async queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]> {
     const prefix = this.#prefix;
-    const own = (await this.#jetstream.queueConsumers()).filter(({ queue }) => queue.startsWith(prefix));
+    const all = await this.#jetstream.queueConsumers(offline?.map((queue) => prefix + queue));
+    const own = all.filter(({ queue }) => queue.startsWith(prefix));
     return own.map((state) => ({ ...state, queue: state.queue.slice(prefix.length) }));
   }
 

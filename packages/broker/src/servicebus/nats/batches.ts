@@ -7,7 +7,7 @@ import {
   conflictOf,
   DEPOSED_LEADER_MS,
   encodeHeaders,
-  isBatchTransient,
+  isBatchTemporary,
   isReplicated,
   JetStreamError,
   readBatchLimit,
@@ -223,7 +223,7 @@ export class Batches {
       this.#maxUnits = units.length >> 1;
     } catch (error) {
       const { code, timeout, message } = error as JetStreamError;
-      if (!timeout && isBatchTransient(code, message)) {
+      if (!timeout && isBatchTemporary(code, message)) {
         again = this.#rejectOverdue(units, error);
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       } else if (timeout || units.length === 1) {

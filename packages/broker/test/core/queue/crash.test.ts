@@ -39,7 +39,7 @@ describe("a takeover", () => {
     const next = stage.site.cursorOn(stage.name, miscounting(1));
     const got = [await next.get(), await next.get(), await next.get()];
     expect(got.map((delivery) => delivery && numberOf(delivery))).toEqual(numbers(3));
-    await expect(next.queue.held(stage.name)).rejects.toThrow("not known");
+    await expect(next.queues.held(stage.name)).rejects.toThrow("not known");
     await next.close();
   });
 
@@ -76,7 +76,7 @@ describe("a takeover", () => {
     const next = stage.site.cursorOn(stage.name, miscounting(-1));
     const held = await next.get();
     stage.site.abandon(stage.cursor);
-    expect((await next.queue.held(stage.name)).sequences).toHaveLength(2);
+    expect((await next.queues.held(stage.name))?.sequences).toHaveLength(2);
     held?.settle("requeue");
     const got = [await next.get(), await next.get()];
     expect(got.map((delivery) => delivery && numberOf(delivery))).toEqual(numbers(2));

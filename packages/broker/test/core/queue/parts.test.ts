@@ -23,7 +23,7 @@ describe("Ledger", () => {
     const consumers = new Consumers({ isSingleActive: false, isRanked: false }, nothing);
     const ledger = new Ledger(consumers, new RecentAcks(), { settle: nothing, deadLetter: nothing });
     ledger.share(shared);
-    const level = new Level("q", 0, false);
+    const level = new Level("q", 0);
     const entries = Array.from({ length: 40 }, (_, sequence) => {
       const entry = new Entry(level, sequence);
       ledger.add(entry);
@@ -118,7 +118,7 @@ describe("Turns", () => {
 it("ready messages stay sorted, whichever leave and return", () => {
   const step = fc.tuple(fc.constantFrom("append", "append", "take", "return", "remove"), fc.nat(600));
   const property = fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-    const level = new Level("q", 0, false);
+    const level = new Level("q", 0);
     const out: Entry[] = [];
     let model: Entry[] = [];
     let last = 0;

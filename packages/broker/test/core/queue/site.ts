@@ -11,6 +11,7 @@ import { until } from "../../../../../e2e/harness/patience.ts";
 import { OwnerRegistry } from "../../../src/core/leader/owners.ts";
 import type { JetStream, PublishSink } from "../../../src/core/ports/jetstream.ts";
 import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
+import { CheckpointPace } from "../../../src/core/queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
@@ -229,6 +230,8 @@ export class Cursor {
       bequeath: async (handovers) => {
         while ((await site.topology.writeFleet({ handovers })) === "conflict");
       },
+      recordCrash: async () => undefined,
+      suspectUpTo: async () => 0,
       repair: async () => undefined,
       redeliver: async () => false,
       skip: async () => 0,
@@ -242,6 +245,7 @@ export class Cursor {
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
+      checkpoints: new CheckpointPace(SYSTEM_CLOCK),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
       deadLetters: { send: async () => true },

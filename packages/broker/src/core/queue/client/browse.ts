@@ -110,10 +110,10 @@ export class QueueBrowser implements Browser {
   async #open(): Promise<Reading | undefined> {
     if (this.#source.isDeleted() || this.#isClosed) return undefined;
     if (this.#reading !== undefined) return this.#reading;
-    const { jetstream } = this.#context;
+    const { jetstream, peers } = this.#context;
     this.#isStale = false;
     const view = this.#last === undefined ? await this.#source.view(0, 0) : { first: this.#last + 1 };
-    const state = view && (await readConsumerState(this.#context, this.#name));
+    const state = view && (await readConsumerState(this.#context, this.#name, (name) => peers.repair(name)));
     if (view === undefined || state === undefined) return undefined;
     this.#last ??= view.first - 1;
     const { filters } = state;

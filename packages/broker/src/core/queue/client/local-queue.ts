@@ -6,10 +6,8 @@
 import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../../util/stalls.ts";
 import { dropHeadLimit } from "../../policies/effective.ts";
-import type { Held } from "../../ports/jetstream.ts";
 import type { ConsumerActivity } from "../../ports/reports.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
-import type { QueuePosition } from "../../replicas/rpc.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
 import type { DeliverEvent, JoinEvent, Size } from "../protocol.ts";
@@ -46,7 +44,6 @@ export class LocalQueue implements OwnerListener {
   readonly deliveries: Deliveries;
   readonly receiver: Receiver;
   readonly #context: ClaimContext;
-  readonly #acks: RecentAcks;
   readonly #subscriptions: Map<number, LocalSubscription> = new Map();
   /** The subscriptions whose credit may have changed. */
   readonly #changed: Set<LocalSubscription> = new Set();
@@ -58,7 +55,6 @@ export class LocalQueue implements OwnerListener {
   constructor(context: ClaimContext, queue: Queue) {
     const acks = new RecentAcks();
     this.record = queue;
-    this.#acks = acks;
     this.#context = context;
     this.claim = new Claim(context, queue, acks, () => this.owner.claimChanged());
     this.owner = new OwnerClient(context, queue, this.claim, this);
@@ -173,16 +169,6 @@ export class LocalQueue implements OwnerListener {
     });
   }
 
-  /** What this replica knows for the rebuilding of a transient queue's consumer. */
-  position(): QueuePosition {
-    const seenUpTo = this.claim.owner?.checkpoint();
-    return { queueId: this.record.id, settledUpTo: this.#acks.settledUpTo, seenUpTo };
-  }
-
-  held(level: string): Promise<Held> {
-    return this.owner.request("held", { level });
-  }
-
   browse(): Browser {
     const { topology } = this.#context;
     const open = (level: string): Browser => {
@@ -209,7 +195,9 @@ export class LocalQueue implements OwnerListener {
   tick(): void {
     this.deliveries.resume();
     // A credit that shrinks wakes nobody.
-    for (const subscription of this.#subscriptions.values()) this.#touch(subscription);
+    const mayReceive = !this.deliveries.unacked.memory.isExhausted;
+    for (const subscription of this.#subscriptions.values())
+      if (subscription.hasChanged(mayReceive)) this.#touch(subscription);
     if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS) this.#release(false);
     this.owner.tick();
     this.claim.tick();
@@ -217,10 +205,11 @@ export class LocalQueue implements OwnerListener {
 
   /** The lease has lapsed, and with it any claim. */
   leaseLost(): void {
-    // JetStream may lack the owner's latest acknowledgements, which the next one learns of by a join.
-    const hasRemoved = (this.claim.owner?.state.ledger.removed ?? 0) > 0;
+    // JetStream may lack the owner's latest deliveries and acknowledgements, which the next one learns of by a join.
+    const { delivered = 0, ledger } = this.claim.owner?.state ?? {};
+    const wasUsed = delivered + (ledger?.removed ?? 0) > 0;
     this.claim.abort();
-    this.owner.rejoin(hasRemoved);
+    this.owner.rejoin(wasUsed);
   }
 
   /** See {@link Deliveries.leaseRegained}. */
@@ -255,12 +244,10 @@ export class LocalQueue implements OwnerListener {
       this.#changed.add(subscription);
       return { ...subscription.spec, wasActive: subscription.isActive };
     });
-    const { checkpoint } = this.#acks;
     return {
       type: "join",
       origin: this.#context.peers.origin,
       consumers,
-      checkpoint,
       ...this.deliveries.unacked.report(),
     };
   }

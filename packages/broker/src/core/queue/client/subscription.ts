@@ -16,6 +16,9 @@ export class LocalSubscription implements CreditWaiter {
   readonly #credits: readonly Credit[];
   readonly #woken: (subscription: LocalSubscription) => void;
   #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number } = NOTHING_REPORTED;
+  /** As of the latest {@link hasChanged}. */
+  #capacity = 0;
+  #isPaced: boolean = false;
 
   /** `woken` is called whenever one of its credits is granted. */
   constructor(
@@ -64,19 +67,27 @@ export class LocalSubscription implements CreditWaiter {
     this.#reported = NOTHING_REPORTED;
   }
 
-  /** Undefined if the owner knows the present credit. */
-  report(mayReceive: boolean, at: number): CreditEvent | undefined {
-    let [capacity, ofClient] = [mayReceive ? MAX_CREDIT : 0, Number.POSITIVE_INFINITY];
+  /** Whether the owner does not know the present credit. */
+  hasChanged(mayReceive: boolean): boolean {
+    let capacity = mayReceive ? MAX_CREDIT : 0;
+    let ofClient = Number.POSITIVE_INFINITY;
     for (const credit of this.#credits) {
       capacity = Math.max(0, Math.min(capacity, credit.wanted));
       if (!credit.isWindow) ofClient = Math.min(ofClient, credit.left);
     }
-    const isPaced = mayReceive && ofClient > capacity && this.isOpen;
+    this.#capacity = capacity;
+    this.#isPaced = mayReceive && ofClient > capacity && this.isOpen;
+    const { allowed, isPaced, generation } = this.#reported;
+    return this.received + capacity !== allowed || this.#isPaced !== isPaced || this.generation !== generation;
+  }
+
+  /** Undefined if the owner knows the present credit. */
+  report(mayReceive: boolean, at: number): CreditEvent | undefined {
+    if (!this.hasChanged(mayReceive)) return undefined;
     const { generation, received } = this;
-    const allowed = received + capacity;
-    const last = this.#reported;
-    if (allowed === last.allowed && isPaced === last.isPaced && generation === last.generation) return undefined;
-    this.#reported = { generation, allowed, isPaced };
+    const capacity = this.#capacity;
+    const isPaced = this.#isPaced;
+    this.#reported = { generation, allowed: received + capacity, isPaced };
     return { type: "credit", consumer: this.spec.id, generation, received, capacity, isPaced, at };
   }
 }

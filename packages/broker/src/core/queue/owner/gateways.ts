@@ -76,6 +76,8 @@ export class Gateways {
   readonly #evicted: (gateway: Gateway, held: number) => void;
   /** Replicas that have joined, or have said that they have nothing to report. */
   readonly #reported: Set<string> = new Set();
+  /** Another process has joined at some time. Most owners serve only their own. */
+  hasRemote: boolean = false;
   #census: Promise<void> | undefined;
   #isEvicting: boolean = false;
 
@@ -97,6 +99,7 @@ export class Gateways {
     if (before !== undefined) before.isOpen = false;
     gateway.congestionChanged(false);
     session.gateway = gateway;
+    this.hasRemote ||= session.isRemote;
     this.sessions.set(gateway, session);
     this.#reported.add(session.replica);
     return gateway;
@@ -116,7 +119,7 @@ export class Gateways {
 
   /** Requeues the deliveries of the gateways that have no lease. To be repeated at each tick. */
   evictDead(): void {
-    if (this.#isEvicting || this.#dead().length === 0) return;
+    if (!this.hasRemote || this.#isEvicting || this.#dead().length === 0) return;
     this.#isEvicting = true;
     void this.#evict()
       .then(

@@ -10,7 +10,7 @@ import { toBase64 } from "../protocol.ts";
 import type { Mark } from "../state/queue-state.ts";
 import type { Level, StateView } from "../state/view.ts";
 
-/** `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has processed all acknowledgements. */
+/** `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has all acknowledgements and checkpoints. */
 export function toHandover(
   { name: queue, id: queueId }: { readonly name: string; readonly id: number },
   state: StateView,
@@ -19,10 +19,7 @@ export function toHandover(
 ): Handover {
   const marks = new Map<number, Mark>(state.levels.every(({ isSynced }) => isSynced) ? [] : state.marks);
   const seenUpTo = new Map(
-    state.levels.map((level) => [
-      level,
-      Math.max(level.flaggedUpTo, isExact && !level.isTransient ? 0 : level.highestDelivered),
-    ]),
+    state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
   );
   for (const { level, sequence, time, failures, properties, isSeen, isReady } of state.ledger.entries.values()) {
     if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
@@ -41,6 +38,8 @@ export function inherit(level: Level, state: ConsumerState, handovers: readonly 
   const knowsCounts = own.some(([, stoppedAt]) => stoppedAt === state.deliveredSequence);
   const unknownUpTo = knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
   // A stream that has lost its end uses those sequences again. A rebuilt consumer is merely behind.
-  const seenUpTo = own.map(([, , sequence]) => (level.isTransient ? sequence : Math.min(sequence, state.delivered)));
+  const seenUpTo = own.map(([, , sequence]) =>
+    level.progress.isVolatile ? sequence : Math.min(sequence, state.delivered),
+  );
   level.inherited(knowsCounts, Math.max(unknownUpTo, ...seenUpTo));
 }

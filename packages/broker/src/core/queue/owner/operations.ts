@@ -1,4 +1,5 @@
 /** Answers the requests of one gateway's session. */
+import { lastSettled } from "../../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
@@ -36,7 +37,16 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     if (reader === undefined) throw new JetStreamUnavailable(`the owner does not know the priority level ${name} yet`);
     return reader;
   };
-  const settled = (): Promise<unknown> => Promise.all(parts.readers().map((reader) => reader.settled()));
+  const verified = async (name: string): Promise<Reader> => {
+    const reader = await readerOf(name);
+    reader.resync();
+    await parts.serving();
+    if (!reader.level.isSynced || reader.level.undeliverable > 0)
+      throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
+    return reader;
+  };
+  const settled = (): Promise<unknown> =>
+    Promise.all(parts.readers().flatMap((reader) => [reader.settled(), reader.checkpoints.settled()]));
   return {
     ping: async () => null,
     prepare: async () => {
@@ -98,14 +108,20 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports };
     },
     held: async ({ level: name }) => {
-      const reader = await readerOf(name);
-      const { level } = reader;
       // All other messages are about to be deleted, so JetStream has to agree on the number of these.
-      reader.resync();
-      await parts.serving();
-      if (!level.isSynced || level.undeliverable > 0)
-        throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
+      const { level } = await verified(name);
       return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
+    },
+    checkpoint: async ({ level: name }) => {
+      const reader = await verified(name);
+      const { level } = reader;
+      await reader.settled();
+      if (level.progress.epoch === undefined || !(await reader.checkpoints.write(true)))
+        throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(name)} was not stored`);
+      const { checkpoint } = level.progress;
+      const { position } = level;
+      const isCaughtUp = !(await reader.membership.hasAbove(position, lastSettled(checkpoint)));
+      return { seenUpTo: checkpoint.seenUpTo, isCaughtUp };
     },
     progress: async () => {
       const progress = state.delivered + state.ledger.removed;

@@ -12,13 +12,14 @@ import { serves } from "../../ports/behaviours.ts";
 import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
-import { isTransient } from "../../ports/specs.ts";
+import { isVolatile } from "../../ports/specs.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { Conditions, within } from "../clock.ts";
 import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
 import type { SharedCache } from "../state/ledger.ts";
+import { Progress } from "../state/progress.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import type { Consumer, Entry, Gateway, Level, StateView } from "../state/view.ts";
@@ -44,6 +45,8 @@ const PROCESS_CACHE: SharedCache = { bytes: 0 };
 
 export interface Inheritance {
   readonly acks: RecentAcks;
+  /** By level. The owner adds those that are missing. */
+  readonly progress: Map<string, Progress>;
   readonly handovers: readonly Handover[];
   /** Messages up to this sequence may have been delivered before a crash. */
   readonly flaggedUpTo: number;
@@ -53,6 +56,8 @@ export interface Inheritance {
 
 export class Owner {
   readonly state: StateView;
+  /** It has stopped without storing its last checkpoints. */
+  lacksCheckpoint: boolean = false;
   readonly #queue: Queue;
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
@@ -75,8 +80,6 @@ export class Owner {
       isRanked: serves(profile, "ranked-active-consumer") && queue.type === "quorum",
     };
     this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
-    for (const { checkpoint } of inheritance.handovers)
-      if (checkpoint !== undefined) inheritance.acks.reach(checkpoint);
     this.state.began(
       inheritance.handovers.flatMap(({ marks }) => marks),
       PROCESS_CACHE,
@@ -106,6 +109,7 @@ export class Owner {
 
   /** The replica to which the queue should move: it has consumers, and this one has none. */
   get successor(): string | undefined {
+    if (!this.#gateways.hasRemote) return undefined;
     const consuming = [...this.#gateways.sessions].filter(([{ consumers }]) => consumers.size > 0);
     if (!this.#isServing || consuming.some(([{ isRemote }]) => !isRemote)) return undefined;
     return consuming.find(([, { isOpen }]) => isOpen)?.[1].replica;
@@ -121,6 +125,10 @@ export class Owner {
     if (record.state !== "ready") return;
     if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
+    if (level.progress.epoch !== record.epoch) {
+      this.#readers.get(level)?.resync();
+      level.progress.begin(record.epoch, isVolatile(record));
+    }
     level.flagUpTo(record.suspect ?? 0);
     const excluded = record.purged?.gaps?.flatMap(([above, until]) => (until === above + 1 ? until : []));
     if (excluded !== undefined) this.state.excluded(level, excluded);
@@ -187,27 +195,28 @@ export class Owner {
       if (state !== undefined && state.deliveredSequence !== reader.deliverySequence) cutOff.add(level);
     };
     await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(finish)));
+    // Another gateway's client may have rejected a message meanwhile.
+    if (this.state.ledger.dying > 0) await letters.sent(STOP_TIMEOUT_MS / 4);
     this.#step();
-    this.checkpoint();
     this.#end();
     if (!this.#hasInherited) return undefined;
-    const isExact = stoppedAt.size === this.#ordered.length;
+    const unstored = new Set(this.#ordered);
+    const store = async (reader: Reader): Promise<void> => {
+      if (!reader.hasInherited || (await reader.checkpoints.close())) unstored.delete(reader);
+    };
+    await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(store)));
+    this.lacksCheckpoint = unstored.size > 0;
+    const isExact = stoppedAt.size === this.#ordered.length && !this.lacksCheckpoint;
     const handover = toHandover(this.#queue, this.state, stoppedAt, isExact);
     // A level without unsettled messages has nothing to hand over.
     const unsettled = [...cutOff, ...[...this.state.ledger.entries.values()].map(({ level }) => level)];
     const names = new Set(unsettled.map(({ name }) => name));
-    const checkpoint = this.#queue.exclusive === null ? this.#parts.acks.checkpoint : undefined;
-    const levels = handover.levels.filter(([name]) => !isExact || names.has(name) || checkpoint !== undefined);
-    return { ...handover, levels, ...(checkpoint && { checkpoint }) };
+    return { ...handover, levels: handover.levels.filter(([name]) => !isExact || names.has(name)) };
   }
 
-  /** Of a transient queue: remembers the settled messages, and returns the highest sequence that a client can have seen, if known. */
-  checkpoint(): number | undefined {
-    const reader = this.#ordered.find(({ level }) => level.isTransient);
-    if (reader?.deliverySequence === undefined) return undefined;
-    const { level } = reader;
-    this.state.checkpoint(level);
-    return Math.max(level.position, level.highestDelivered, level.flaggedUpTo);
+  /** Brings the checkpoints in memory up to date. */
+  checkpoint(): void {
+    for (const level of this.state.levels) this.state.checkpoint(level);
   }
 
   /** The lease has lapsed, or the queue was deleted. */
@@ -230,12 +239,14 @@ export class Owner {
 
   #addLevel(record: Queue): Level {
     const { flaggedUpTo, handovers, mayBeDamaged } = this.#inheritance;
-    const level = this.state.addLevel(record.name, ownPriority(record), isTransient(record));
+    const progress = this.#inheritance.progress.get(record.name) ?? new Progress(record.epoch, isVolatile(record));
+    this.#inheritance.progress.set(record.name, progress);
+    const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.flagUpTo(flaggedUpTo);
     const reader = new Reader(this.#parts, level, {
       // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
       census: (isRequeueing) =>
-        this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || level.isTransient),
+        this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile),
       inherit: (own, state) => inherit(own, state, handovers),
     });
     this.#readers.set(level, reader);
@@ -254,7 +265,9 @@ export class Owner {
     const isKnown = gateway.held + event.held.length + event.settled.length === 0;
     this.#parts.limits.release(gateway);
     this.state.sessions.join(gateway, event);
-    if (!isKnown) this.resync();
+    // A rebuilt consumer would count the messages that this gateway's clients have acknowledged.
+    if (!isKnown || this.state.levels.some((level) => level.isSynced && level.highestDelivered > level.position))
+      this.resync();
   }
 
   #apply(session: Session, gateway: Gateway, event: Exclude<GatewayEvent, JoinEvent>): void {
@@ -372,6 +385,7 @@ export class Owner {
     if (this.#isServing) this.#advance();
     this.#isScheduled = false;
     for (const session of this.#gateways.sessions.values()) session.flush();
+    for (const reader of this.#ordered) reader.checkpoints.changed();
     this.#parts.conditions.changed();
   }
 

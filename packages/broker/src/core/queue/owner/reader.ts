@@ -5,6 +5,7 @@
 import { TaskStatus } from "@amqp/jetstream/util";
 import {
   type ConsumerState,
+  isUnanswered,
   JetStreamUnavailable,
   type Pull,
   type PulledMessage,
@@ -14,9 +15,11 @@ import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { pause } from "../clock.ts";
 import type { Entry, Level } from "../state/view.ts";
+import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { Membership } from "./membership.ts";
 import type { OwnerParts } from "./parts.ts";
 import { PendingCount } from "./pending-count.ts";
+import { Replay } from "./replay.ts";
 import { sendDeferred, Takeover } from "./takeover.ts";
 
 const RETRY_DELAY_MS = 250;
@@ -44,6 +47,7 @@ export class Reader {
   readonly level: Level;
   readonly pendingCount: PendingCount;
   readonly membership: Membership;
+  readonly checkpoints: CheckpointWriter;
   /** The consumer sequence of the latest delivery; undefined before the first takeover. */
   deliverySequence: number | undefined;
   /** Rises with each reason for a takeover. */
@@ -57,6 +61,7 @@ export class Reader {
   missingSince: number | undefined;
   readonly #parts: OwnerParts;
   readonly #steps: ReaderSteps;
+  readonly #replay: Replay;
   readonly #status: TaskStatus;
   #pull: Pull | undefined;
   #outstanding = 0;
@@ -65,6 +70,8 @@ export class Reader {
   #isLoading: boolean = false;
   #isAuditDue: boolean = false;
   #quietTicks = 0;
+  /** The quiet tick of the latest audit, or of the next one once it has a turn. */
+  #auditAt = 0;
   /** The settlements that were sent, and up to which of them JetStream has processed them. */
   #sent = 0;
   #proved = 0;
@@ -75,6 +82,8 @@ export class Reader {
     this.#steps = steps;
     this.pendingCount = new PendingCount(level.name, parts.jetstream, parts.topology);
     this.membership = new Membership(parts, level);
+    this.checkpoints = new CheckpointWriter(parts, level);
+    this.#replay = new Replay(parts, level, this.checkpoints);
     const fields = { queue: shownName(level.name) };
     this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   }
@@ -83,7 +92,8 @@ export class Reader {
   resync(mayBeDamaged: boolean = false): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
-    this.#needsRepair ||= mayBeDamaged;
+    // The leader watches the server of a single copy itself.
+    this.#needsRepair ||= mayBeDamaged && this.#parts.topology.queue(this.level.name)?.server === undefined;
     if (!this.#isSyncing) void this.#sync();
   }
 
@@ -169,7 +179,11 @@ export class Reader {
     // After a lease that seemed lapsed and was not.
     if (!this.level.isSynced && !this.#isSyncing) void this.#sync();
     if (this.#pull === undefined) return;
-    if (this.#quietTicks++ % AUDIT_INTERVAL_TICKS === FIRST_AUDIT_TICKS && !this.#isAuditDue) {
+    const ticks = this.#quietTicks++;
+    if (ticks === FIRST_AUDIT_TICKS) this.#auditAt = ticks;
+    else if (ticks === this.#auditAt + AUDIT_INTERVAL_TICKS)
+      this.#auditAt = ticks + this.#parts.recoveries.routineDelay();
+    if (ticks >= FIRST_AUDIT_TICKS && ticks === this.#auditAt && !this.#isAuditDue) {
       this.#isAuditDue = true;
       void this.#parts.recoveries.runWhenIdle(async () => {
         this.#isAuditDue = false;
@@ -243,16 +257,25 @@ export class Reader {
     // A reconnect calls `resync` again.
     while (!level.isSynced && this.#parts.isActive()) {
       let { faults } = this;
+      let isRepaired = false;
       try {
-        await this.#parts.recoveries.run(() => {
+        if (level.progress.isVolatile && this.#needsRepair)
+          isRepaired = await this.#parts.recoveries.runRebuild(() => this.#repair());
+        await this.#parts.recoveries.run(async () => {
+          if (!level.progress.isVolatile) await this.#repair();
           // One takeover covers all reasons that arose while it waited.
           ({ faults } = this);
-          return this.#takeOver(faults);
+          await this.#takeOver(faults, isRepaired);
         });
         this.#status.succeeded();
       } catch (error) {
         if (faults !== this.faults || !this.#parts.isActive()) continue;
-        if (error instanceof ConsumerMissing) {
+        if (error instanceof ConsumerMissing && level.progress.isVolatile && !isRepaired) {
+          // The loss of a consumer in memory is no failure.
+          this.#needsRepair = true;
+          continue;
+        }
+        if (error instanceof ConsumerMissing || (this.#needsRepair && !isUnanswered(error))) {
           this.missingSince ??= this.#parts.clock.elapsed();
           this.#needsRepair = true;
         }
@@ -264,21 +287,33 @@ export class Reader {
     this.#isSyncing = false;
   }
 
-  async #takeOver(faults: number): Promise<void> {
+  /** Resolves to whether the leader has checked the consumer. */
+  async #repair(): Promise<boolean> {
+    if (!this.#needsRepair || !this.#parts.isActive()) return false;
+    this.#needsRepair = false;
+    await this.#parts.peers.repair(this.level.name).catch((error: unknown) => {
+      this.#needsRepair = true;
+      throw error;
+    });
+    return true;
+  }
+
+  async #takeOver(faults: number, isRepaired: boolean): Promise<void> {
     const { level } = this;
     const check = (): void => {
       if (faults !== this.faults || !this.#parts.isActive())
         throw new JetStreamUnavailable("a takeover was interrupted");
     };
     check();
-    if (this.#needsRepair) await this.#parts.peers.repair(level.name);
-    check();
-    this.#needsRepair = false;
+    // A server has restarted while this takeover waited for its turn.
+    if (this.#needsRepair && level.progress.isVolatile) return;
     const isFirst = this.deliverySequence === undefined;
     if (isFirst) await this.#steps.census(false);
+    const prepareReplay = this.#replay.begin(isRepaired, check);
     const takeover = new Takeover(this.#parts, level, {
       check,
-      began: (first) => {
+      began: async (first) => {
+        await prepareReplay(first);
         this.missingSince = undefined;
         if (!this.hasInherited) this.#steps.inherit(level, first);
         this.hasInherited = true;

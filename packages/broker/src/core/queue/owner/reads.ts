@@ -3,7 +3,7 @@
  * each of them first makes sure of the stream up to its end at that time.
  */
 import { isClosing } from "@amqp/topology";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { type ConsumerState, ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
@@ -211,7 +211,9 @@ export class Reads {
       const mayBeEmpty = level.pending === 0 && !pendingCount.hadMessages && !isQuick;
       // The stream's leader says that all messages have arrived: no counting consumer is needed, as for most counts.
       const isRead = mayBeEmpty && !(await membership.hasUnread(await end.read()));
-      const confirming = isRead ? undefined : reader.confirm(() => readConsumerState(this.#parts, level.name));
+      const read = (): Promise<ConsumerState | undefined> =>
+        readConsumerState(this.#parts, level.name, (name) => this.#parts.peers.repair(name));
+      const confirming = isRead ? undefined : reader.confirm(read);
       const [state] = await Promise.all([confirming, isQuick ? undefined : end.read()]);
       await conditions.until(() => !membership.isDeciding, ELECTION_TIMEOUT_MS);
       await this.#parts.serving();

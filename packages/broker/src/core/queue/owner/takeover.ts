@@ -1,3 +1,4 @@
+import { lastSettled } from "../../ports/checkpoint.ts";
 import { type ConsumerState, Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing, readConsumerState } from "../../storage/consumer-state.ts";
@@ -19,7 +20,7 @@ export interface TakeoverSteps {
   /** Throws if the takeover has to begin again. */
   check(): void;
   /** Gets the first state, before any message has been pulled. */
-  began(state: ConsumerState): void;
+  began(state: ConsumerState): Promise<void>;
   /** Resolves when the messages that no gateway has reported may be requeued. */
   mayRequeue(): Promise<void>;
   arrived(message: PulledMessage): void;
@@ -45,9 +46,7 @@ export class Takeover {
     const { clock, state: queue } = this.#parts;
     const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
-    this.#steps.began(state);
-    // Such a consumer replaces one that may have skipped messages.
-    if (state.deliversAll === true) this.#parts.acks.forgetCheckpoint();
+    await this.#steps.began(state);
     for (let before = NO_PROGRESS; ; state = await this.#readState()) {
       if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
       const observed = await this.#observe(state, maxEntries);
@@ -65,8 +64,8 @@ export class Takeover {
   }
 
   get #highest(): number {
-    const { position, highestDelivered, isTransient } = this.#level;
-    return Math.max(position, highestDelivered, isTransient ? (this.#parts.acks.checkpoint?.upTo ?? 0) : 0);
+    const { position, highestDelivered, progress } = this.#level;
+    return Math.max(position, highestDelivered, lastSettled(progress.checkpoint));
   }
 
   async #observe(state: ConsumerState, maxEntries: number): Promise<Observed> {

@@ -3,6 +3,7 @@ import { Fifo } from "@amqp/jetstream/util";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import type { ConsumerSpec, Message } from "../protocol.ts";
 import { Backlog } from "./backlog.ts";
+import { Progress } from "./progress.ts";
 import { ReadyList } from "./ready-list.ts";
 import type { Member } from "./turns.ts";
 
@@ -10,6 +11,8 @@ import type { Member } from "./turns.ts";
 export class Entry {
   readonly level: Level;
   readonly sequence: number;
+  /** The sequence of the level's previous message; undefined if it arrived in a takeover. */
+  follows: number | undefined;
   /** Undefined until it has arrived: a gateway may report a delivery of the previous owner first. */
   ackSubject: string | undefined;
   /** Undefined before it has arrived, and above the memory budget. */
@@ -60,8 +63,7 @@ export class Entry {
 export class Level {
   readonly name: string;
   readonly priority: number;
-  /** NATS may keep its consumer in memory only. */
-  readonly isTransient: boolean;
+  readonly progress: Progress;
   readonly ready: ReadyList<Entry> = new ReadyList();
   readonly backlog: Backlog = new Backlog();
   /** Every unsettled message up to {@link position} has an entry. Nothing is delivered or acknowledged otherwise. */
@@ -72,6 +74,8 @@ export class Level {
   deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
   /** The highest sequence that JetStream has delivered. */
   position: number = 0;
+  /** A rebuilt consumer delivers settled messages up to this sequence again. */
+  replaysUpTo: number = 0;
   /** The stream may have a message above the position, so lower levels wait. */
   hasMore: boolean = true;
   /** JetStream's count of the messages behind the latest arrival. */
@@ -94,8 +98,8 @@ export class Level {
   /** Removed without a delivery since the last pull. More are likely to follow. */
   dropped: number = 0;
 
-  constructor(name: string, priority: number, isTransient: boolean) {
-    this.isTransient = isTransient;
+  constructor(name: string, priority: number, progress: Progress = new Progress()) {
+    this.progress = progress;
     this.name = name;
     this.priority = priority;
   }
@@ -108,6 +112,10 @@ export class Level {
   inherited(knowsCounts: boolean, seenUpTo: number): void {
     this.knowsCounts = knowsCounts;
     this.flagUpTo(seenUpTo);
+  }
+
+  replays(upTo: number): void {
+    this.replaysUpTo = Math.max(this.replaysUpTo, upTo);
   }
 
   /** JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed. */

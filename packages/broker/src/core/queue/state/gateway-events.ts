@@ -31,11 +31,10 @@ export class GatewayEvents {
   }
 
   /** The gateway's report replaces what was known of it. */
-  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest, checkpoint }: JoinEvent): void {
+  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): void {
     const { ledger, acks } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
     for (const spec of consumers) this.subscribe(gateway, spec);
-    if (checkpoint !== undefined) acks.reach(checkpoint);
     const seenUpTo = new Map(highest);
     for (const [name, sequence] of highest) {
       const level = this.#parts.level(name);
@@ -101,7 +100,7 @@ export class GatewayEvents {
       else ledger.kill(entry, outcome === "discard" ? "rejected" : "delivery_limit");
       return;
     }
-    if (outcome === "requeue") entry.failures = Math.max(entry.failures, failures + 1);
+    if (outcome === "requeue") failed(entry, failures + 1);
     if (outcome === "release") entry.releases++;
     ledger.restore(entry);
     if (outcome === "unseen") return;
@@ -114,7 +113,7 @@ export class GatewayEvents {
   evict(gateway: Gateway): void {
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
     for (const entry of this.#heldBy(gateway)) {
-      entry.failures++;
+      failed(entry, entry.failures + 1);
       entry.isSeen = true;
       this.#parts.ledger.restore(entry);
     }
@@ -160,4 +159,9 @@ export class GatewayEvents {
     for (let entry = inFlight.shift(); entry !== undefined; entry = inFlight.shift())
       if (entry.consumer === consumer) this.#parts.ledger.restore(entry);
   }
+}
+
+function failed(entry: Entry, failures: number): void {
+  entry.failures = Math.max(entry.failures, failures);
+  entry.level.progress.changes++;
 }

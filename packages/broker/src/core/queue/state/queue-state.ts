@@ -7,6 +7,7 @@
  */
 import type { Handover, QueuePolicy } from "@amqp/topology";
 import { dropHeadLimit, needsWatching } from "../../policies/effective.ts";
+import { isSettled } from "../../ports/checkpoint.ts";
 import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
 import type { DeathReason } from "../../ports/message.ts";
 import { type CreditEvent, fromBase64, type Message, type Size } from "../protocol.ts";
@@ -14,6 +15,7 @@ import { type ConsumerRules, Consumers } from "./consumers.ts";
 import { type Consumer, Entry, type Gateway, Level } from "./entities.ts";
 import { GatewayEvents } from "./gateway-events.ts";
 import { Ledger, type SharedCache, type StorageEffects } from "./ledger.ts";
+import type { Progress } from "./progress.ts";
 import { LOOK_AHEAD, PullPolicy } from "./pull-policy.ts";
 import type { RecentAcks } from "./recent-acks.ts";
 
@@ -102,11 +104,22 @@ export class QueueState {
     this.policy = policy;
   }
 
-  /** Remembers which messages of a level are settled, if NATS may lose its consumer and the entries are complete now. */
+  /** Brings the level's checkpoint up to date, if NATS may lose its consumer. */
   checkpoint(level: Level): void {
-    if (!level.isTransient || !level.isSynced || level.undeliverable > 0) return;
-    const sequences = this.ledger.entriesOf(level).map(({ sequence }) => sequence);
-    this.#acks.reach({ upTo: level.position, sequences });
+    const { progress } = level;
+    if (!progress.isVolatile) return;
+    const { position, flaggedUpTo, highestDelivered } = level;
+    if (!level.isSynced || level.undeliverable > 0) {
+      progress.learn({ seenUpTo: Math.max(flaggedUpTo, highestDelivered) });
+      return;
+    }
+    // The highest deliveries may have come back before they reached a client.
+    let seenUpTo = highestDelivered;
+    for (let entry = this.ledger.entries.get(seenUpTo); entry?.isReady === true && !entry.isSeen; ) {
+      seenUpTo = entry.follows ?? seenUpTo - 1;
+      entry = this.ledger.entries.get(seenUpTo);
+    }
+    progress.reach(position, this.ledger.entriesOf(level), Math.max(flaggedUpTo, seenUpTo));
   }
 
   /** JetStream may have delivered a message that did not arrive, or may have lost acknowledgements. */
@@ -158,8 +171,8 @@ export class QueueState {
     level.backlog.add(sequence, bodyBytes);
   }
 
-  addLevel(name: string, priority: number, isTransient: boolean): Level {
-    const level = new Level(name, priority, isTransient);
+  addLevel(name: string, priority: number, progress?: Progress): Level {
+    const level = new Level(name, priority, progress);
     this.levels = [...this.levels, level].sort((a, b) => b.priority - a.priority);
     return level;
   }
@@ -213,15 +226,19 @@ export class QueueState {
   arrived(level: Level, message: PulledMessage, isInside: boolean): Entry | undefined {
     const { sequence } = message;
     const known = this.ledger.entries.get(sequence);
-    if (sequence > level.position) level.position = sequence;
+    const { position, progress } = level;
+    if (sequence > position) level.position = sequence;
     if (level.backlog.length > 0) level.backlog.removeUpTo(sequence);
     const entry = known ?? new Entry(level, sequence);
     const isFirst = entry.ackSubject === undefined;
     entry.ackSubject = message.ackSubject;
-    // Only a rebuilt consumer makes a first delivery below the checkpoint.
-    const isReplayed = level.isTransient && message.attempts === 1 && this.#acks.isBehindCheckpoint(sequence);
+    if (level.isSynced && sequence > position) entry.follows = position;
+    // From any other consumer, a repeated delivery proves that the checkpoint is wrong: a takeover has missed the message.
+    const isRebuilt = message.attempts === 1 || sequence <= level.replaysUpTo;
+    const isReplayed = progress.isVolatile && isRebuilt && isSettled(progress.checkpoint, sequence);
     if (known === undefined && (isReplayed || this.#acks.has(sequence))) {
       if (isReplayed) this.#acks.add(sequence, this.ledger.entries.size);
+      else progress.settled(sequence, level.isSynced);
       this.#effects.settle(entry, "ack");
       return undefined;
     }
@@ -241,7 +258,10 @@ export class QueueState {
       return entry;
     }
     if (entry.isReady) level.ready.bytes += entry.bodyBytes;
-    if (entry.death !== undefined) this.#effects.deadLetter(entry, entry.death);
+    if (entry.death === undefined) return undefined;
+    // A gateway repeats a rejection until an owner confirms it, so the previous owner may have stored the dead letter.
+    if (isReplayed) this.ledger.remove(entry, "ack");
+    else this.#effects.deadLetter(entry, entry.death);
     return undefined;
   }
 
@@ -454,7 +474,8 @@ export class QueueState {
     // A count of unknown origin must not bring a message closer to its delivery limit.
     const isKnown = wasReported || level.knowsCounts || this.policy?.deliveryLimit !== undefined;
     const stored = (routed?.failures ?? 0) + (isKnown || !isFlagged ? 0 : attempts - 1);
-    entry.failures = Math.max(entry.failures, markedTime === time ? marked : stored);
+    const checkpointed = level.progress.checkpoint.failures.get(sequence) ?? 0;
+    entry.failures = Math.max(entry.failures, checkpointed, markedTime === time ? marked : stored);
   }
 
   #withGroup(entry: Entry): Entry {

@@ -2,10 +2,14 @@
 import type { Handover, Queue, Topology } from "@amqp/topology";
 import type { Random } from "../../../../../../e2e/random/torture/random.ts";
 import { OwnerRegistry } from "../../../../src/core/leader/owners.ts";
+import { settledUpTo } from "../../../../src/core/ports/checkpoint.ts";
 import type { JetStream, Pull, PullSink } from "../../../../src/core/ports/jetstream.ts";
+import { isVolatile } from "../../../../src/core/ports/specs.ts";
+import { CheckpointPace } from "../../../../src/core/queue/checkpoint-pace.ts";
 import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
+import { checkpointSubject, decodeCheckpoint } from "../../../../src/core/storage/checkpoints.ts";
 import { silentCodec } from "../../codec.ts";
 import { Pipe, VirtualTime } from "./clock.ts";
 import { ModelConsumer, ModelStream } from "./jetstream.ts";
@@ -35,6 +39,10 @@ export class Cluster {
   /** Until then, acknowledgements are dropped. */
   leaderlessUntil = 0;
   flaggedUpTo = 0;
+  /** See `Fleet.suspect`. */
+  suspectUpTo = 0;
+  /** Until then, the stream refuses checkpoints, or stores them late. */
+  checkpointFault = { until: 0, delayMs: undefined as number | undefined };
   /** A consumer was rebuilt while no owner knew its deliveries. */
   hasLostDeliveries = false;
   lastId = 0;
@@ -55,8 +63,9 @@ export class Cluster {
     return gateway;
   }
 
-  expire(id: string): void {
+  expire(id: string, isReleased = false): void {
     if (!this.leases.delete(id)) return;
+    if (!isReleased) this.suspectUpTo = this.stream.messages.length;
     for (const gateway of this.gateways) gateway.hear(() => gateway.queues.replicaExpired(id));
   }
 
@@ -88,29 +97,35 @@ export class Cluster {
     });
   }
 
-  /** As the leader restores the lost consumer of a transient queue. */
-  restoreConsumer(): void {
-    const [record] = this.records;
-    if (this.stream.consumers.has(record.name)) return;
-    const positions = this.gateways.flatMap(
-      ({ isServing, queues }) => (isServing && queues.find(record.name)?.position()) || [],
+  /** As the leader rebuilds a consumer that was in memory. */
+  restoreConsumer(name: string): void {
+    const record = this.records.find((each) => each.name === name) as Queue;
+    if (this.stream.consumers.has(name)) return;
+    const starts = this.gateways.flatMap(
+      ({ isServing, queues }) => (isServing && queues.position(name)?.settledUpTo) || [],
     );
-    const seenUpTo = Math.min(this.stream.messages.length, ...positions.flatMap((position) => position.seenUpTo ?? []));
-    Object.assign(record, { suspect: Math.max(record.suspect ?? 0, seenUpTo) });
-    this.hasLostDeliveries ||= positions.every((position) => position.seenUpTo === undefined);
-    for (const gateway of this.gateways)
-      gateway.run(() => gateway.queues.find(record.name)?.claim.owner?.recordChanged(record));
-    const consumer = new ModelConsumer(this.stream, record.name, subjectOf(record));
-    consumer.position.delivered = Math.max(0, ...positions.map(({ settledUpTo }) => settledUpTo));
-    this.stream.consumers.set(record.name, consumer);
-    for (const gateway of this.gateways) gateway.hear(() => gateway.queues.consumerChanged(record.name));
+    const stored = this.stream.lastOn(checkpointSubject("amqp", name));
+    if (record.epoch === undefined) {
+      Object.assign(record, { suspect: this.stream.messages.length });
+      this.hasLostDeliveries ||= !this.gateways.some(
+        (each) => each.isServing && each.queue.claim.owner?.state.levels[0]?.isSynced,
+      );
+      for (const gateway of this.gateways)
+        gateway.run(() => gateway.queues.find(name)?.claim.owner?.recordChanged(record));
+    } else if (stored !== undefined) starts.push(settledUpTo(decodeCheckpoint(stored, record.epoch)));
+    const consumer = new ModelConsumer(this.stream, name, subjectOf(record));
+    consumer.position.delivered = Math.max(0, ...starts);
+    this.stream.consumers.set(name, consumer);
+    for (const gateway of this.gateways) gateway.hear(() => gateway.queues.consumerChanged(name));
   }
 
-  /** The server of a consumer in memory stops. */
-  loseConsumer(): void {
-    if (this.records[0].durable) return;
-    this.stream.consumers.delete(this.records[0].name);
-    this.time.after(this.random.pick([1, 20, 300]), () => this.restoreConsumer());
+  /** A server stops, with all or some of the consumers in memory. */
+  loseConsumers(): void {
+    const volatile = this.records.filter(isVolatile);
+    for (const { name } of volatile.length > 1 && this.random.chance(0.5) ? [this.random.pick(volatile)] : volatile) {
+      this.stream.consumers.delete(name);
+      this.time.after(this.random.pick([1, 20, 300]), () => this.restoreConsumer(name));
+    }
   }
 
   /** The leader has everything flagged when it finds a replica and the server lost together. */
@@ -122,7 +137,7 @@ export class Cluster {
     this.#wasKilled = true;
     if (this.gateways.some((gateway) => !gateway.isServing)) this.replicaLost();
     this.stream.interrupt(true);
-    this.loseConsumer();
+    this.loseConsumers();
     for (const gateway of this.gateways) gateway.disconnect(true);
   }
 }
@@ -171,6 +186,7 @@ export class Gateway {
       peers: this.#peers(),
       clock,
       recoveries: new RecoveryBudget(clock),
+      checkpoints: new CheckpointPace(clock),
       log: { debug() {}, info() {}, warn() {}, error: failed },
       codec: { ...silentCodec, expirationOf: () => undefined },
       deadLetters,
@@ -205,7 +221,7 @@ export class Gateway {
   async stop(): Promise<void> {
     this.state = "stopping";
     await this.queues.close();
-    await this.#call(() => this.cluster.expire(this.self));
+    await this.#call(() => this.cluster.expire(this.self, true));
     this.state = "dead";
   }
 
@@ -331,6 +347,16 @@ export class Gateway {
         return isConnected();
       },
       isClustered: false,
+      maxPayload: MAX_PAYLOAD,
+      lastOn: (subject) => this.#call(() => stream.lastOn(subject)),
+      record: (subject, payload) =>
+        this.#call(async () => {
+          const { until, delayMs } = cluster.checkpointFault;
+          if (time.now < until && delayMs === undefined) return "full";
+          if (time.now < until) await time.sleep(delayMs ?? 0);
+          stream.store(subject, payload);
+          return "stored";
+        }),
       openPull: (name, sink) => this.#openPull(name, sink),
       forgetQueue: () => undefined,
       settle: (subject, how) => settle(subject.split(" ")[0] ?? "", Number(subject.split(" ")[1]), how),
@@ -423,7 +449,12 @@ export class Gateway {
         this.#call(() => {
           if (handovers.length > 0) cluster.handovers = JSON.parse(JSON.stringify(handovers));
         }),
-      repair: () => this.#call(() => cluster.restoreConsumer()),
+      recordCrash: () =>
+        this.#call(() => {
+          cluster.suspectUpTo = cluster.stream.messages.length;
+        }),
+      suspectUpTo: async () => cluster.suspectUpTo,
+      repair: (queue) => this.#call(() => cluster.restoreConsumer(queue)),
       redeliver: (queue) => lead(() => cluster.stream.consumers.get(queue)?.expire()).then(() => true),
       skip: async () => 0,
     };

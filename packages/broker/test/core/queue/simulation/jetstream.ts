@@ -26,8 +26,10 @@ export class ModelConsumer {
   readonly name: string;
   readonly subject: string;
   readonly #stream: ModelStream;
+  readonly #created: string;
 
   constructor(stream: ModelStream, name: string, subject: string) {
+    this.#created = `${stream.time.now}`;
     this.#stream = stream;
     this.name = name;
     this.subject = subject;
@@ -39,6 +41,7 @@ export class ModelConsumer {
       queue: this.name,
       filters: [this.subject],
       revision: 1,
+      created: this.#created,
       queueId: 1,
       pending: this.#stream.above(this.subject, delivered).length,
       ackPending: pending.size,
@@ -125,6 +128,10 @@ export class ModelStream {
     const sequence = this.messages.push({ ...content, sequence: this.messages.length + 1, time: this.time.epoch });
     for (const consumer of this.consumers.values()) consumer.serve();
     return sequence;
+  }
+
+  lastOn(subject: string) {
+    return this.messages.findLast((message) => message.subject === subject);
   }
 
   /** Messages of other queues. */

@@ -22,6 +22,10 @@ export class Laws {
   /** Gateways whose deliveries became void. */
   readonly #voided: Set<Gateway> = new Set();
 
+  get count(): number {
+    return this.#fates.size;
+  }
+
   require(holds: boolean, text: string): void {
     if (!holds) this.violations.push(text);
   }

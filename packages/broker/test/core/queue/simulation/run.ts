@@ -28,8 +28,12 @@ interface Consumer {
   cancel(): void;
 }
 
-export async function simulate(seed: number): Promise<{ violations: readonly string[]; trace: readonly string[] }> {
-  const run = new Run(seed);
+/** `isReplicated`: the queue has no checkpoints, as a quorum queue, or one beside a gateway of an earlier release. */
+export async function simulate(
+  seed: number,
+  isReplicated = seed % 3 === 0,
+): Promise<{ violations: readonly string[]; trace: readonly string[] }> {
+  const run = new Run(seed, isReplicated);
   const hasEnded = await run.cluster.time
     .run(run.play(), TIMEOUT_MS)
     .catch((error) => run.laws.violations.push(`${error}`));
@@ -50,7 +54,7 @@ class Run {
   #disturbedUntil = 0;
   readonly #publishing: Map<Gateway, Promise<unknown>> = new Map();
 
-  constructor(seed: number) {
+  constructor(seed: number, isReplicated: boolean) {
     const random = randomOf(seed, "queue");
     this.#kind = random.pick(Object.keys(POLICIES));
     this.#isGentle = random.chance(0.4);
@@ -60,6 +64,7 @@ class Run {
       durable: true,
       exclusive: null,
       from: 0,
+      epoch: isReplicated ? undefined : "epoch",
       policy: POLICIES[this.#kind],
     };
     const queue = { ...base, name: "q", id: 1, durable: random.chance(0.6) } as Queue;
@@ -143,6 +148,10 @@ class Run {
     const { random } = cluster;
     const gentle = ["lose frames", "lose deliveries", "purge", "new leader", "stop", "start", "pause", "lose consumer"];
     const hard = ["crash", "freeze", "kill server", "election", "disconnect"];
+    if (cluster.records[0].epoch !== undefined) {
+      gentle.push("lose consumer", "stop");
+      hard.push("checkpoints");
+    }
     const fault = random.pick(this.#isGentle ? gentle : [...gentle, ...hard, ...hard]);
     this.#note(`${fault} ${gateway.self}`);
     this.laws.hasLostMemory ||= hard.includes(fault);
@@ -156,7 +165,7 @@ class Run {
       });
       this.#disturbedUntil = cluster.time.now + 6_000;
     } else if (fault === "purge") cluster.stream.purge();
-    else if (fault === "lose consumer") cluster.loseConsumer();
+    else if (fault === "lose consumer") cluster.loseConsumers();
     else if (fault === "new leader") cluster.changeLeader();
     else if (fault === "start") this.#start();
     else if (fault === "stop") this.#stop(gateway);
@@ -164,6 +173,8 @@ class Run {
     else if (fault === "pause") gateway.freeze(300);
     else if (fault === "freeze") this.#lose(() => gateway.freeze(random.pick([3_100, 5_000])));
     else if (fault === "kill server") cluster.killServer();
+    else if (fault === "checkpoints")
+      cluster.checkpointFault = { until: cluster.time.now + 1_500, delayMs: random.pick([undefined, 300, 6_000]) };
     else if (fault === "election") cluster.elect();
     else gateway.disconnect(false);
   }
@@ -201,7 +212,7 @@ class Run {
         await stored;
       });
       if (room.messages >= 1) stored = this.cluster.time.sleep(this.cluster.delay()).then(store);
-      else this.laws.require(stream.messages.length >= LIMIT, "a message was rejected below the limit");
+      else this.laws.require(this.laws.count >= LIMIT, "a message was rejected below the limit");
       await stored;
     };
     const publishing = (this.#publishing.get(gateway) ?? Promise.resolve()).then(admit).catch(() => undefined);

@@ -2,9 +2,11 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Claim } from "../../../../src/core/queue/claim.ts";
 import { Link } from "../../../../src/core/queue/link.ts";
+import { CheckpointWriter } from "../../../../src/core/queue/owner/checkpoint-writer.ts";
 import { Gateways } from "../../../../src/core/queue/owner/gateways.ts";
 import { Owner } from "../../../../src/core/queue/owner/owner.ts";
 import { Reader } from "../../../../src/core/queue/owner/reader.ts";
+import { Progress } from "../../../../src/core/queue/state/progress.ts";
 import { RecentAcks } from "../../../../src/core/queue/state/recent-acks.ts";
 import { simulate } from "./run.ts";
 
@@ -28,7 +30,11 @@ it.for([
   ["a lost session releases its reservation", [4923]],
   ["an owner that stops during its takeover hands the delivery counts over", [6052, 8525]],
 ] as const)("%s", async ([, seeds]) => {
-  for (const seed of seeds) expect((await simulate(seed)).violations, `seed ${seed}`).toEqual([]);
+  for (const seed of seeds) expect((await simulate(seed, true)).violations, `seed ${seed}`).toEqual([]);
+});
+
+it("a rejection that two owners receive around a lost consumer makes one dead letter", async () => {
+  expect((await simulate(6089)).violations).toEqual([]);
 });
 
 it("replays a seed exactly", async () => {
@@ -61,6 +67,21 @@ it.for([
         }
         return [];
       }),
+  ],
+  [
+    "a stop without a checkpoint",
+    /came again/,
+    () => vi.spyOn(CheckpointWriter.prototype, "close").mockResolvedValue(true),
+  ],
+  [
+    "a checkpoint that settles too much",
+    /lost|stalled/,
+    () => {
+      const { reach } = Progress.prototype;
+      return vi.spyOn(Progress.prototype, "reach").mockImplementation(function (this: Progress, position, held, seen) {
+        reach.call(this, position, held.slice(1), seen);
+      });
+    },
   ],
   ["forgotten acknowledgements", /came again after/, () => vi.spyOn(RecentAcks.prototype, "add").mockReturnValue()],
   [

@@ -1,0 +1,134 @@
+/** Replaces the consumer of an existing queue. The caller holds the queue's mutex. */
+import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
+import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
+import { type ConsumerSpec, type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
+import { isVolatile } from "../ports/specs.ts";
+import type { QueuePosition } from "../replicas/rpc.ts";
+import { readCheckpoint } from "../storage/checkpoints.ts";
+import type { ConsumerFilters } from "./consumer-filters.ts";
+import { changeQueue, type LeaderContext } from "./context.ts";
+import { MAX_PLACEMENTS, type SingleCopyQueues } from "./single-copy.ts";
+
+const POSITION_TIMEOUT_MS = 300;
+export const MISSING = "was missing";
+/** The damage after which checkpoints are wrong too, since they have passed messages that nobody saw. */
+export const LOST_FILTER = "had lost a filter";
+
+type ConsumerStart = Pick<ConsumerSpec, "isSingleCopy" | "deliversAll" | "startsAbove">;
+
+export async function flagRedelivered(context: LeaderContext, queue: Queue, upTo: number): Promise<void> {
+  await changeQueue(context, queue, ({ suspect = 0 }) => (suspect < upTo ? { suspect: upTo } : {}));
+}
+
+export class ConsumerRestorer {
+  readonly #context: LeaderContext;
+  readonly #filters: ConsumerFilters;
+  readonly #singleCopies: SingleCopyQueues;
+
+  constructor(context: LeaderContext, filters: ConsumerFilters, singleCopies: SingleCopyQueues) {
+    this.#context = context;
+    this.#filters = filters;
+    this.#singleCopies = singleCopies;
+  }
+
+  /** Without checkpoints, only the old consumer knew the acknowledged messages. So all stored ones are delivered, and flagged. */
+  async restore(queue: Queue, damage: string): Promise<void> {
+    const context = this.#context;
+    if (isVolatile(queue) && damage !== LOST_FILTER) {
+      // It may not have had its first checkpoint.
+      if (queue.isConverting === true) await flagRedelivered(context, queue, await context.jetstream.lastSequence());
+      return await this.rebuild(queue, damage === MISSING && queue.server === undefined);
+    }
+    const suspect = await context.jetstream.lastSequence();
+    await changeQueue(context, queue, () => ({ suspect, epoch: undefined, isConverting: undefined }));
+    await this.replace(queue);
+    await changeQueue(context, queue, () => ({ server: undefined }));
+    context.log.error(
+      { queue: shownName(queue) },
+      `a queue's consumer ${damage} and was rebuilt; acknowledged messages may be delivered again`,
+    );
+  }
+
+  /** The new consumer starts at the beginning of the stream. */
+  async replace(queue: Queue): Promise<void> {
+    const { jetstream, election } = this.#context;
+    await this.#filters.announceExtension(queue);
+    this.#filters.forget(queue.name);
+    await jetstream.deleteConsumer(queue.name, election.leaseCheck, queue.server !== undefined);
+    await this.#create(queue, { deliversAll: true });
+  }
+
+  /**
+   * The new consumer starts at the first message that no checkpoint calls settled, and the queue's owner discards the settled ones above
+   * it. The loss of a consumer in memory is routine, so the record is written only if the consumer's server changes.
+   */
+  async rebuild(queue: Queue, isDeleted: boolean = false): Promise<void> {
+    const { jetstream, topology, replicas, localQueues, log } = this.#context;
+    const [positions, stored = NO_CHECKPOINT, end] = await Promise.all([
+      this.#askPositions(queue),
+      readCheckpoint(jetstream, topology.root, queue),
+      jetstream.lastSequence(),
+    ]);
+    const startsAbove = Math.min(end, Math.max(queue.from, settledUpTo(stored), ...positions.values()));
+    // Only its connection's gateway has ever delivered from an exclusive queue.
+    if (queue.exclusive === null && (queue.epoch === undefined || replicas.wantCheckpoints === undefined))
+      await flagRedelivered(this.#context, queue, end);
+    const { made, server } = await this.#place(queue, startsAbove, isDeleted);
+    const isConverting = (queue.epoch !== undefined && made.isSingleCopy !== true) || undefined;
+    await changeQueue(this.#context, queue, (): Partial<QueueRecord> => ({ server, isConverting }));
+    // An owner that is not pulling would not notice the new consumer.
+    if (server?.id === queue.server?.id) {
+      localQueues.consumerChanged(queue.name);
+      for (const replica of positions.keys())
+        if (replica !== replicas.self)
+          void replicas.ask(replica, "rebuilt", { queue: queue.name }, POSITION_TIMEOUT_MS).catch(() => undefined);
+    }
+    // Until an owner discards the settled messages, they count as ready and are not trimmed.
+    if (stored.settled.some(([above]) => above > startsAbove))
+      localQueues.wake(topology.queue(queue.level?.queue ?? queue.name) ?? queue);
+    log.debug({ queue: shownName(queue), startsAbove }, "rebuilt a queue's consumer");
+  }
+
+  /** By replica. One that does not answer costs only time: its owner discards the messages that it has settled. */
+  async #askPositions({ name, id, exclusive }: Queue): Promise<ReadonlyMap<string, number>> {
+    const { replicas, localQueues } = this.#context;
+    const asked = replicas.others.filter(
+      (replica) => exclusive === null || replicas.presentId(exclusive.replica) === replica,
+    );
+    const details = { queue: name };
+    const { answers } = await replicas.callAll<QueuePosition | null>("position", details, POSITION_TIMEOUT_MS, asked);
+    const all = [...answers, [replicas.self, localQueues.position(name)] as const];
+    return new Map(all.flatMap(([replica, each]) => (each?.queueId === id ? [[replica, each.settledUpTo]] : [])));
+  }
+
+  /** Resolves to the new consumer, with its server if it is a single copy on a cluster. */
+  async #place(
+    queue: Queue,
+    startsAbove: number,
+    isDeleted: boolean,
+  ): Promise<{ readonly made: ConsumerSpec; readonly server?: ServerRun | undefined }> {
+    const { jetstream, topology, election, replicas, purgeFence } = this.#context;
+    this.#filters.forget(queue.name);
+    for (let tries = 1; ; tries++) {
+      const isSingleCopy = this.#singleCopies.takes(queue);
+      try {
+        if (tries > 1 || !isDeleted)
+          await jetstream.deleteConsumer(queue.name, election.leaseCheck, tries > 1 || queue.server !== undefined);
+        await topology.sync();
+        await purgeFence.passed(queue.name, topology.revision);
+        // A leader of an earlier release could not update a consumer with a start sequence.
+        const start = replicas.areCurrent ? { isSingleCopy, startsAbove } : { deliversAll: true };
+        const { made, server: name } = await this.#create(queue, start);
+        const server = name === undefined ? undefined : await this.#singleCopies.run(name, queue.server !== undefined);
+        if (name === undefined || server !== undefined) return { made, server };
+      } catch (error) {
+        if (!isSingleCopy || !isUnanswered(error) || tries >= MAX_PLACEMENTS) throw error;
+      }
+    }
+  }
+
+  #create(queue: Queue, start: ConsumerStart): Promise<CreatedConsumer> {
+    return this.#filters.create(queue, { ...start, filters: this.#context.topology.filters(queue.name) });
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Checks consumers that NATS may have lost, a few at a time: first those of queues that are in use. The others can wait, because a queue
+ * without a consumer keeps its messages, and a request for it moves it ahead.
+ */
+import { TaskStatus } from "@amqp/jetstream/util";
+import type { Queue } from "@amqp/topology";
+import { NotLeading } from "../replicas/leader-election.ts";
+import { type LeaderContext, leaderTask } from "./context.ts";
+
+/** More would only delay the clients' own requests. */
+const CONCURRENCY = 16;
+/** On a cluster, most of them wait for the dead server. With more, the live ones would not answer in time. */
+const CLUSTER_CONCURRENCY = 192;
+const RETRY_DELAY_MS = 1_000;
+
+export class Rebuilds {
+  readonly #context: LeaderContext;
+  readonly #check: (name: string) => Promise<void>;
+  readonly #isUsed: (queue: Queue) => boolean;
+  readonly #status: TaskStatus;
+  /** The checks that wait or run. */
+  readonly #checks: Map<string, PromiseWithResolvers<void>> = new Map();
+  readonly #used: Set<string> = new Set();
+  readonly #idle: Set<string> = new Set();
+  #running = 0;
+  #isClosed: boolean = false;
+
+  constructor(context: LeaderContext, check: (name: string) => Promise<void>, isUsed: (queue: Queue) => boolean) {
+    this.#context = context;
+    this.#check = check;
+    this.#isUsed = isUsed;
+    this.#status = new TaskStatus(leaderTask(context, "repair", "rebuilding a queue's consumer failed"));
+  }
+
+  /** Checks them in the background, and again after a failure. */
+  add(queues: Iterable<Queue>): void {
+    for (const queue of queues) {
+      const { name } = queue;
+      if (this.#checks.has(name)) continue;
+      this.#enqueue(name, this.#isUsed(queue) ? this.#used : this.#idle).then(
+        () => this.#status.succeeded(),
+        (error: unknown) => {
+          if (this.#hasEnded) return;
+          this.#status.failed(error);
+          setTimeout(() => this.add([this.#context.topology.queue(name) ?? []].flat()), RETRY_DELAY_MS).unref();
+        },
+      );
+    }
+    this.#start();
+  }
+
+  /** For a client that waits. */
+  request(name: string): Promise<void> {
+    if (this.#idle.delete(name)) this.#used.add(name);
+    const checked = this.#checks.get(name)?.promise ?? this.#enqueue(name, this.#used);
+    this.#start();
+    return checked;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** The next leader finds the remaining work when it reconciles. */
+  get #hasEnded(): boolean {
+    return this.#isClosed || !this.#context.election.mayWrite;
+  }
+
+  #enqueue(name: string, line: Set<string>): Promise<void> {
+    const check = Promise.withResolvers<void>();
+    this.#checks.set(name, check);
+    line.add(name);
+    return check.promise;
+  }
+
+  #start(): void {
+    const limit = this.#context.jetstream.isClustered ? CLUSTER_CONCURRENCY : CONCURRENCY;
+    for (const line of [this.#used, this.#idle])
+      for (const name of line) {
+        if (this.#running >= limit) return;
+        line.delete(name);
+        this.#running++;
+        const checking = this.#hasEnded ? Promise.reject(new NotLeading("another replica leads")) : this.#check(name);
+        this.#checks.get(name)?.resolve(
+          checking.finally(() => {
+            this.#checks.delete(name);
+            this.#running--;
+            this.#start();
+          }),
+        );
+      }
+  }
+}

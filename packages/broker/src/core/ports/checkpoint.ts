@@ -1,0 +1,50 @@
+/**
+ * A checkpoint names the settled messages of one consumer, so that a consumer which NATS has lost can be rebuilt without repeats.
+ * A settled message stays settled, so a checkpoint that is old, late or missing loses nothing.
+ */
+
+/** The sequences above the first number, up to the second. */
+export type Range = readonly [above: number, until: number];
+
+export interface Checkpoint {
+  /** Ascending, and apart from each other. */
+  readonly settled: readonly Range[];
+  /** Clients may have received the messages up to this sequence. */
+  readonly seenUpTo: number;
+  /** The failed deliveries of unsettled messages, by sequence. */
+  readonly failures: ReadonlyMap<number, number>;
+}
+
+export const NO_CHECKPOINT: Checkpoint = { settled: [], seenUpTo: 0, failures: new Map() };
+
+/** Every message up to this sequence is settled. */
+export function settledUpTo({ settled: [first] }: Checkpoint): number {
+  return first?.[0] === 0 ? first[1] : 0;
+}
+
+export function lastSettled({ settled }: Checkpoint): number {
+  return settled.at(-1)?.[1] ?? 0;
+}
+
+export function isSettled({ settled }: Checkpoint, sequence: number): boolean {
+  let [low, high] = [0, settled.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((settled[middle] as Range)[1] < sequence) low = middle + 1;
+    else high = middle;
+  }
+  return (settled[low]?.[0] ?? sequence) < sequence;
+}
+
+/** All that either knows. Their ranges may be in any order. */
+export function merged(one: Checkpoint, other: Checkpoint): Checkpoint {
+  const settled: [number, number][] = [];
+  for (const [above, until] of [...one.settled, ...other.settled].sort((a, b) => a[0] - b[0])) {
+    const last = settled.at(-1);
+    if (last === undefined || above > last[1]) settled.push([above, until]);
+    else last[1] = Math.max(last[1], until);
+  }
+  const failures = new Map(one.failures);
+  for (const [sequence, count] of other.failures) failures.set(sequence, Math.max(count, failures.get(sequence) ?? 0));
+  return { settled, seenUpTo: Math.max(one.seenUpTo, other.seenUpTo), failures };
+}

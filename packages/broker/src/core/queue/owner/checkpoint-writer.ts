@@ -1,0 +1,95 @@
+/** Keeps the stored checkpoint of one level up to date. A refused checkpoint never stops the queue: it can only cause repeats. */
+import { TaskStatus } from "@amqp/jetstream/util";
+import { settledUpTo } from "../../ports/checkpoint.ts";
+import { shownName } from "../../ports/shown-name.ts";
+import { checkpointSubject, encodeCheckpoint } from "../../storage/checkpoints.ts";
+import { pause } from "../clock.ts";
+import type { Level } from "../state/view.ts";
+import type { OwnerParts } from "./parts.ts";
+
+const RETRY_DELAY_MS = 1_000;
+/** So many unsettled messages, or bytes, cost as much as one small checkpoint. */
+const COST_UNIT = 1_000;
+
+export class CheckpointWriter {
+  readonly #parts: OwnerParts;
+  readonly #level: Level;
+  #status: TaskStatus | undefined;
+  /** The latest write, until it is stored or its retry is due. */
+  #latest: { readonly changes: number; readonly isStored: Promise<boolean> } | undefined;
+  #bytes = 0;
+  #isDue: boolean = false;
+
+  constructor(parts: OwnerParts, level: Level) {
+    this.#parts = parts;
+    this.#level = level;
+  }
+
+  /** To be called after each step of the state. */
+  changed(): void {
+    const { epoch, changes, stored } = this.#level.progress;
+    if (this.#isDue || this.#latest !== undefined || changes === stored.changes || epoch === undefined) return;
+    this.#isDue = true;
+    this.#parts.checkpoints.add(() => {
+      this.#isDue = false;
+      if (!this.#parts.isActive() || !this.#level.isSynced) return 0;
+      void this.settled();
+      return 1 + (this.#parts.state.ledger.entries.size + this.#bytes) / COST_UNIT;
+    });
+  }
+
+  /** Resolves to whether the stream has the settlements until now. */
+  async settled(): Promise<boolean> {
+    const { changes, stored } = this.#level.progress;
+    if (changes === stored.changes) return true;
+    return await (this.#latest?.changes === changes ? this.#latest.isStored : this.write(false));
+  }
+
+  /** Precedes the first pull from a consumer that has forgotten deliveries, after which the next owner could not tell that. */
+  async flagged(delivered: number): Promise<void> {
+    const { flaggedUpTo, highestDelivered, progress } = this.#level;
+    if (Math.max(flaggedUpTo, highestDelivered) > Math.max(delivered, progress.stored.seenUpTo))
+      await this.write(false);
+  }
+
+  /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
+  async close(): Promise<boolean> {
+    const { checkpoint, changes, stored } = this.#level.progress;
+    const hasFlags = checkpoint.seenUpTo > Math.max(stored.seenUpTo, settledUpTo(checkpoint));
+    return this.#bytes > 0 || hasFlags || changes > stored.changes ? await this.write(true) : true;
+  }
+
+  /** `isSynced`: it waits for the disk, where the gateway syncs the store. */
+  write(isSynced: boolean): Promise<boolean> {
+    const { jetstream, topology, state, clock, peers } = this.#parts;
+    const { name, progress } = this.#level;
+    const { epoch, changes } = progress;
+    if (epoch === undefined) return Promise.resolve(true);
+    if (!jetstream.isConnected || !peers.holdsLease) return Promise.resolve(false);
+    state.checkpoint(this.#level);
+    const { seenUpTo } = progress.checkpoint;
+    const payload = encodeCheckpoint(progress.checkpoint, epoch, clock.now(), jetstream.maxPayload);
+    this.#bytes = payload.length;
+    const isStored = jetstream.record(checkpointSubject(topology.root, name), payload, isSynced).then((outcome) => {
+      if (outcome === "stored" && epoch === progress.epoch) progress.wasStored(changes, seenUpTo);
+      void this.#ended(isStored, outcome);
+      return outcome === "stored";
+    });
+    this.#latest = { changes, isStored };
+    return isStored;
+  }
+
+  async #ended(write: Promise<boolean>, outcome: string): Promise<void> {
+    if (outcome === "stored") this.#status?.succeeded();
+    else {
+      const failure = "a queue's checkpoint was not stored, so a restart of NATS may repeat its messages";
+      const fields = { queue: shownName(this.#level.name) };
+      this.#status ??= new TaskStatus({ name: "checkpoint", failure, fields, log: this.#parts.log });
+      this.#status.failed(`the stream's answer was '${outcome}'`);
+      await pause(this.#parts.clock, RETRY_DELAY_MS);
+    }
+    if (this.#latest?.isStored !== write) return;
+    this.#latest = undefined;
+    this.changed();
+  }
+}

@@ -1,0 +1,82 @@
+/** Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have rebuilt. */
+import { type Checkpoint, lastSettled, settledUpTo } from "../../ports/checkpoint.ts";
+import type { ConsumerState } from "../../ports/jetstream.ts";
+import { readCheckpoint } from "../../storage/checkpoints.ts";
+import { ConsumerMissing } from "../../storage/consumer-state.ts";
+import type { Level } from "../state/view.ts";
+import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { OwnerParts } from "./parts.ts";
+
+export class Replay {
+  readonly #parts: OwnerParts;
+  readonly #level: Level;
+  readonly #writer: CheckpointWriter;
+  /** The epoch whose stored checkpoint this owner knows. */
+  #knownEpoch: string | undefined;
+  #isFirst: boolean = true;
+  #created: string | undefined;
+
+  constructor(parts: OwnerParts, level: Level, writer: CheckpointWriter) {
+    this.#parts = parts;
+    this.#level = level;
+    this.#writer = writer;
+  }
+
+  /**
+   * Reads the stored checkpoint beside the consumer's state, and returns the step that gets that state.
+   * @param isRepaired the leader has just checked the consumer
+   * @param check throws if the takeover has to begin again
+   */
+  begin(isRepaired: boolean, check: () => void): (state: ConsumerState) => Promise<void> {
+    const { jetstream, topology } = this.#parts;
+    const { name, progress } = this.#level;
+    const { epoch } = progress;
+    const reading = epoch === this.#knownEpoch ? undefined : readCheckpoint(jetstream, topology.root, { name, epoch });
+    reading?.catch(() => undefined);
+    return async (state) => {
+      if (!progress.isVolatile) return;
+      const stored = await reading;
+      check();
+      // Such a consumer replaces one that may have skipped messages.
+      if (state.deliversAll !== true) this.#learn(stored, epoch);
+      else if (epoch === undefined) progress.begin(undefined, true);
+      if (!isRepaired) this.#requireKnownStart(state);
+      await this.#inherit(state);
+      check();
+    };
+  }
+
+  #learn(stored: Checkpoint | undefined, epoch: string | undefined): void {
+    const level = this.#level;
+    if (!this.#isFirst && this.#knownEpoch === epoch) return;
+    this.#knownEpoch = epoch;
+    if (stored !== undefined) {
+      level.progress.learn(stored);
+      level.progress.wasStored(0, stored.seenUpTo);
+    }
+    level.flagUpTo(level.progress.checkpoint.seenUpTo);
+  }
+
+  /** A returning server creates its consumers again with their old starts, which are wrong if the stream has lost its tail since. */
+  #requireKnownStart({ deliveredSequence, delivered }: ConsumerState): void {
+    const { name, progress } = this.#level;
+    const { server, from = 0 } = this.#parts.topology.queue(name) ?? {};
+    if (server !== undefined && deliveredSequence === 0 && delivered > Math.max(from, settledUpTo(progress.checkpoint)))
+      throw new ConsumerMissing("the leader has to check where a consumer starts");
+  }
+
+  async #inherit({ deliveredSequence, delivered, created }: ConsumerState): Promise<void> {
+    const level = this.#level;
+    const { progress } = level;
+    const isBehind = delivered < lastSettled(progress.checkpoint);
+    if (isBehind || (!this.#isFirst && created !== this.#created)) level.replays(lastSettled(progress.checkpoint));
+    this.#created = created;
+    if (this.#isFirst && progress.epoch !== undefined) {
+      if (isBehind || deliveredSequence === 0) level.flagUpTo(await this.#parts.peers.suspectUpTo());
+      // The consumer may know settlements that a crashed owner has not stored.
+      else progress.changes++;
+    }
+    this.#isFirst = false;
+    await this.#writer.flagged(delivered);
+  }
+}

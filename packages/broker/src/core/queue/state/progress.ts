@@ -1,0 +1,74 @@
+/** What a replica knows of the settled messages of one priority level. It outlives the replica's owners of the queue. */
+import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../../ports/checkpoint.ts";
+
+export interface Unsettled {
+  readonly sequence: number;
+  /** The level's previous message, if it is known. */
+  readonly follows: number | undefined;
+  readonly failures: number;
+}
+
+export class Progress {
+  /** NATS may lose the level's consumer. Otherwise no checkpoint is made. */
+  isVolatile: boolean;
+  /** See `QueueRecord.epoch`. Without one, the checkpoint stays in memory. */
+  epoch: string | undefined;
+  checkpoint: Checkpoint = NO_CHECKPOINT;
+  /** Counts settlements and failed deliveries. */
+  changes: number = 0;
+  /** How much of this the stream has. */
+  stored: { readonly changes: number; readonly seenUpTo: number } = { changes: 0, seenUpTo: 0 };
+  /** Settled while the level's entries were incomplete. */
+  #settledSingly: Range[] = [];
+
+  constructor(epoch?: string, isVolatile: boolean = false) {
+    this.epoch = epoch;
+    this.isVolatile = isVolatile;
+  }
+
+  /** Begins again, because the checkpoint may have passed messages that nobody saw. */
+  begin(epoch: string | undefined, isVolatile: boolean): void {
+    this.epoch = epoch;
+    this.isVolatile = isVolatile;
+    this.checkpoint = NO_CHECKPOINT;
+    this.stored = { changes: this.changes, seenUpTo: 0 };
+    this.#settledSingly = [];
+  }
+
+  /** `isComplete`: the next call of {@link reach} will show it. */
+  settled(sequence: number, isComplete: boolean): void {
+    this.changes++;
+    if (!isComplete && this.isVolatile) this.#settledSingly.push([sequence - 1, sequence]);
+  }
+
+  wasStored(changes: number, seenUpTo: number): void {
+    const { stored } = this;
+    this.stored = { changes: Math.max(stored.changes, changes), seenUpTo: Math.max(stored.seenUpTo, seenUpTo) };
+  }
+
+  learn(known: Partial<Checkpoint>): void {
+    const settled = [...(known.settled ?? []), ...this.#settledSingly.splice(0)];
+    this.checkpoint = merged(this.checkpoint, { ...NO_CHECKPOINT, ...known, settled });
+  }
+
+  /** Up to `position`, exactly these messages are unsettled. Above it, the checkpoint stays as it was. */
+  reach(position: number, unsettled: Unsettled[], seenUpTo: number): void {
+    this.learn({});
+    const before = this.checkpoint;
+    const settled: Range[] = [];
+    const failures = new Map([...before.failures].filter(([sequence]) => sequence > position));
+    let above = 0;
+    for (const { sequence, follows, failures: count } of unsettled.sort((a, b) => a.sequence - b.sequence)) {
+      if (count > 0) failures.set(sequence, count);
+      if (sequence > position) continue;
+      // Between two neighbours there are only other queues' messages, which need no range.
+      if (sequence - 1 > above && (above === 0 || follows !== above)) settled.push([above, sequence - 1]);
+      above = sequence;
+    }
+    if (position > above) settled.push([above, position]);
+    const later = before.settled.flatMap(([from, until]): Range[] =>
+      until > position ? [[Math.max(from, position), until]] : [],
+    );
+    this.checkpoint = merged({ settled, seenUpTo, failures }, { ...NO_CHECKPOINT, settled: later });
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Records in `Fleet.suspect` the stream's end at the latest crash of a replica. Its last deliveries are in no checkpoint, and the
+ * consumers in memory that know them may be lost at any later time. Every replica writes it, because the leader may be the one that crashed.
+ */
+import { untilDone } from "@amqp/jetstream/util";
+import type { Topology } from "@amqp/topology";
+import type { Log } from "../../logger.ts";
+import type { StreamReader } from "../ports/jetstream.ts";
+import type { Replicas } from "./replicas.ts";
+
+const RETRY_DELAY_MS = 1_000;
+
+interface CrashContext {
+  readonly jetstream: StreamReader;
+  readonly topology: Topology;
+  readonly replicas: Replicas;
+  readonly log: Log;
+}
+
+export class Crashes {
+  readonly #context: CrashContext;
+  readonly #unrecorded: Set<string> = new Set();
+  readonly #closed: AbortController = new AbortController();
+
+  constructor(context: CrashContext) {
+    this.#context = context;
+  }
+
+  /** A lease has ended without being released. */
+  async expired(id: string): Promise<void> {
+    const { topology, replicas, log } = this.#context;
+    if (![...topology.queues()].some(({ epoch }) => epoch !== undefined)) return;
+    this.#unrecorded.add(id);
+    const task = { name: "recovery", failure: "recording a replica's crash failed", log, signal: this.#closed.signal };
+    await untilDone({ ...task, delayMs: RETRY_DELAY_MS }, async () => {
+      await replicas.untilReturned();
+      if (!replicas.owns(id)) await this.record();
+    });
+    this.#unrecorded.delete(id);
+  }
+
+  async record(): Promise<void> {
+    const { jetstream, topology } = this.#context;
+    const suspect = await jetstream.lastSequence();
+    while ((topology.fleet().suspect ?? 0) < suspect) await topology.writeFleet({ suspect });
+  }
+
+  /** A replica that crashed may have delivered the messages up to this sequence. */
+  async suspectUpTo(): Promise<number> {
+    const { jetstream, topology, replicas } = this.#context;
+    if (this.#unrecorded.size > 0) await replicas.untilReturned();
+    const isRecorded = [...this.#unrecorded].every((id) => replicas.owns(id));
+    return isRecorded ? (topology.fleet().suspect ?? 0) : await jetstream.lastSequence();
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+}

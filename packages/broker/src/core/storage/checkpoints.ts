@@ -1,0 +1,94 @@
+/**
+ * Stores a checkpoint as a message on `<root>.$pos.<queue>`, behind the messages that it describes. A stream that loses its tail
+ * therefore loses the checkpoint first. It must be stored nowhere else.
+ *
+ * The message is signed with the epoch in the queue's record, because NATS users who may publish to every exchange can write to its subject.
+ */
+import { createHmac, randomBytes } from "node:crypto";
+import type { Queue } from "@amqp/topology";
+import { ROOT } from "@amqp/translator";
+import { type Checkpoint, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
+import type { StreamReader, WholeMessage } from "../ports/jetstream.ts";
+import { OWN_STREAM_ROOT } from "./namespace.ts";
+
+/** No exchange has this name, since none contains a `$`. */
+const TOKEN = "$pos";
+const SUBJECT = new RegExp(`^(${ROOT}(\\.@[^.]+)?|${OWN_STREAM_ROOT}\\.[^.]+)\\.\\${TOKEN}\\.[^.]+$`);
+const SIGNATURE_LENGTH = 22;
+const MAX_BYTES: number = 1024 * 1024;
+/** A checkpoint that took longer to be stored may have replaced a later owner's. */
+const MAX_TRANSIT_MS = 2_000;
+
+interface Content {
+  /** When it was sent, by NATS's clock. */
+  readonly at: number;
+  readonly seenUpTo: number;
+  /** The bounds of the ranges, each as its distance from the one before. */
+  readonly settled: readonly number[];
+  readonly failures: readonly (readonly [sequence: number, count: number])[];
+}
+
+export function newEpoch(): string {
+  return randomBytes(12).toString("base64url");
+}
+
+/** The wildcard `*` stands for all queues. */
+export function checkpointSubject(root: string, queue: string): string {
+  return `${root}.${TOKEN}.${queue}`;
+}
+
+export function isCheckpointSubject(subject: string): boolean {
+  return SUBJECT.test(subject);
+}
+
+/** A checkpoint that is too large leaves out its highest ranges and counts. */
+export function encodeCheckpoint(checkpoint: Checkpoint, epoch: string, at: number, maxBytes: number): Uint8Array {
+  const bounds = checkpoint.settled.flat();
+  let settled = bounds.map((bound, index) => bound - (bounds[index - 1] ?? 0));
+  let failures = [...checkpoint.failures];
+  for (;;) {
+    const text = JSON.stringify({ at, seenUpTo: checkpoint.seenUpTo, settled, failures } satisfies Content);
+    const fits = SIGNATURE_LENGTH + text.length <= Math.min(maxBytes, MAX_BYTES);
+    if (fits || settled.length + failures.length === 0) return Buffer.from(sign(text, epoch) + text);
+    if (failures.length * 2 >= settled.length) failures = failures.slice(0, failures.length >> 1);
+    else settled = settled.slice(0, (settled.length >> 2) * 2);
+  }
+}
+
+/** A message that is no valid checkpoint may hide one, so every message before it counts as seen. */
+export function decodeCheckpoint(
+  { body, sequence, time }: Pick<WholeMessage, "body" | "sequence" | "time">,
+  epoch: string,
+): Checkpoint {
+  const whole = Buffer.from(body).toString("latin1");
+  const text = whole.slice(SIGNATURE_LENGTH);
+  const invalid = { ...NO_CHECKPOINT, seenUpTo: sequence };
+  if (!whole.startsWith(sign(text, epoch))) return invalid;
+  const content = JSON.parse(text) as Content;
+  const settled: Range[] = [];
+  let until = 0;
+  for (let index = 0; index < content.settled.length; index += 2) {
+    const above = until + (content.settled[index] as number);
+    until = above + (content.settled[index + 1] as number);
+    settled.push([above, until]);
+  }
+  // It speaks of messages that the stream had lost before it stored this one.
+  if (until >= sequence) return invalid;
+  const seenUpTo = time - content.at > MAX_TRANSIT_MS ? sequence : content.seenUpTo;
+  return { settled, seenUpTo, failures: new Map(content.failures) };
+}
+
+/** The queue's last checkpoint; undefined if the stream has none. */
+export async function readCheckpoint(
+  stream: Pick<StreamReader, "lastOn">,
+  root: string,
+  { name, epoch }: Pick<Queue, "name" | "epoch">,
+): Promise<Checkpoint | undefined> {
+  if (epoch === undefined) return undefined;
+  const message = await stream.lastOn(checkpointSubject(root, name));
+  return message && decodeCheckpoint(message, epoch);
+}
+
+function sign(text: string, epoch: string): string {
+  return createHmac("sha256", epoch).update(text).digest("base64url").slice(0, SIGNATURE_LENGTH);
+}
