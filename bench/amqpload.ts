@@ -23,6 +23,8 @@ export interface Sample {
   readonly microsOf: readonly number[];
   /** Until a publish was confirmed, microseconds; undefined where none was. */
   readonly confirmP50: number | undefined;
+  /** Until a message was delivered, microseconds. */
+  readonly delivery?: { readonly p50: number; readonly p99: number } | undefined;
   /** Resident memory of the first process that came with the run, KiB. */
   readonly grownKib: number;
 }
@@ -54,7 +56,8 @@ export class Amqpload {
       const args = [...call.replace("{other}", `${otherPort}`).split(" "), "-p", `${port}`];
       line = await start(program, [...args, "-i", target.pids().slice(0, MOST_PIDS).join(","), "-L", `${limit}`]);
     }
-    const said = JSON.parse(line) as Record<string, number> & { confirm_us?: { p50: number } };
+    const said = JSON.parse(line) as Record<string, number> &
+      Partial<Record<"confirm_us" | "deliver_us", Sample["delivery"]>>;
     const processes = Object.keys(said).filter((key) => /^pid\d$/.test(key));
     const parts = processes.map((key) => said[key] as unknown as { cpu: number; rss0_kb: number; rss_kb: number });
     return {
@@ -62,6 +65,7 @@ export class Amqpload {
       micros: said.us_per_op ?? 0,
       microsOf: parts.map(({ cpu }) => (cpu * 1e6) / (said.n ?? 1)),
       confirmP50: said.confirm_us?.p50,
+      delivery: said.deliver_us,
       grownKib: (parts[0]?.rss_kb ?? 0) - (parts[0]?.rss0_kb ?? 0),
     };
   }

@@ -30,6 +30,7 @@ import { SERVICE_BUS_DUE } from "./own/service-bus-due.ts";
 import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
 import { SERVICE_BUS_RESET } from "./own/service-bus-reset.ts";
 import { syncRow } from "./own/sync.ts";
+import { TEN_THOUSAND_QUEUES } from "./own/ten-thousand-queues.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
 import { UNROUTABLE } from "./own/unroutable.ts";
 import { WORKERS_ROW } from "./own/workers.ts";
@@ -38,6 +39,7 @@ import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CALM } from "./rows/calm.ts";
 import { CONSUME } from "./rows/consume.ts";
 import { LARGE } from "./rows/large.ts";
+import { MANY_QUEUES, MANY_QUEUES_ON_THREE } from "./rows/many-queues.ts";
 import { PROFILE, UNUSED_PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
 import { STREAM_QUEUES, WAITING_DELAYS } from "./rows/streams.ts";
@@ -57,7 +59,7 @@ const PARTS: readonly Part[] = [
   },
   {
     title: "The RabbitMQ profile",
-    rows: [...PROFILE, ...STREAM_QUEUES],
+    rows: [...PROFILE, ...STREAM_QUEUES, ...MANY_QUEUES],
     ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq" } }),
     reference: startReference,
   },
@@ -80,6 +82,12 @@ const PARTS: readonly Part[] = [
     ours: () => startOurCluster("sync_interval: always"),
     reference: startReferenceCluster,
   },
+  {
+    title: "Three servers each, under the profile: our classic queues and RabbitMQ's quorum queues",
+    rows: MANY_QUEUES_ON_THREE,
+    ours: () => startOurCluster("", { AMQP_PROFILE: "rabbitmq" }),
+    reference: startReferenceCluster,
+  },
 ];
 const OWN: readonly OwnRow[] = [
   BINDS_ROW,
@@ -88,6 +96,7 @@ const OWN: readonly OwnRow[] = [
   OVERLOAD,
   UNROUTABLE,
   ...IDLE_QUEUES,
+  ...TEN_THOUSAND_QUEUES,
   DELETION,
   WORKERS_ROW,
   SERVICE_BUS,

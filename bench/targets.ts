@@ -45,9 +45,9 @@ export async function startOurs(options: GatewayOptions = {}): Promise<Ours & { 
 }
 
 /** Three nats-servers with three copies of everything, and two gateways. `settings`: of JetStream, beside its store. */
-export async function startOurCluster(settings: string): Promise<Ours> {
+export async function startOurCluster(settings: string, more: GatewayOptions["env"] = {}): Promise<Ours> {
   const cluster = await NatsCluster.start({ jetstream: settings });
-  const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", LOG_LEVEL: "info" };
+  const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", LOG_LEVEL: "info", ...more };
   // One after the other: the first one creates the stream.
   const gateways = [await startGateway({ env }), await startGateway({ env })] as const;
   const servers = cluster.servers.map(({ pid }) => pid);

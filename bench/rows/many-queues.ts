@@ -1,0 +1,112 @@
+// Many classic queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on every node.
+import { randomUUID } from "node:crypto";
+import { type Channel, connect, type Options } from "amqplib";
+import type { Sample } from "../amqpload.ts";
+import { cpuSeconds } from "../processes.ts";
+import type { Row } from "../row.ts";
+import type { Target } from "../targets.ts";
+
+const QUEUES = 1_000;
+const BODY = Buffer.alloc(512);
+
+interface Shape {
+  readonly messages: number;
+  /** So many publishes share one wait for confirms. */
+  readonly window: number;
+  readonly isBroadcast?: boolean;
+  readonly isExclusive?: boolean;
+}
+
+async function measureShape({ port, pids }: Target, shape: Shape, scale: number): Promise<Sample> {
+  const { window, isBroadcast = false, isExclusive = false } = shape;
+  const open = () => connect(`amqp://127.0.0.1:${port}`, { noDelay: true });
+  const [sending, receiving] = [await open(), await open()];
+  const [publisher, consumer] = [await sending.createConfirmChannel(), await receiving.createChannel()];
+  const exchange = randomUUID();
+  const queues = Array.from({ length: QUEUES }, (_, index) => `${exchange}-${index}`);
+  const messages = Math.ceil(shape.messages * scale);
+  const deliveries = messages * (isBroadcast ? QUEUES : 1);
+  const received = Promise.withResolvers<void>();
+  let left = deliveries;
+  try {
+    await publisher.assertExchange(exchange, "fanout");
+    await consumer.prefetch(50);
+    for (const queue of queues) {
+      await consumer.assertQueue(queue, { exclusive: isExclusive });
+      if (isBroadcast) await consumer.bindQueue(queue, exchange, "");
+      const receive: Parameters<Channel["consume"]>[1] = (message) => {
+        if (message !== null && !isExclusive) consumer.ack(message);
+        if (--left === 0) received.resolve();
+      };
+      await consumer.consume(queue, receive, { noAck: isExclusive });
+    }
+    const processes = pids();
+    const [began, before] = [performance.now(), processes.map((pid) => cpuSeconds([pid]))];
+    const options: Options.Publish = { persistent: !isExclusive };
+    for (let sent = 1; sent <= messages; sent++) {
+      if (isBroadcast) publisher.publish(exchange, "", BODY, options);
+      else publisher.sendToQueue(queues[(sent * 7_919) % QUEUES] ?? "", BODY, options);
+      if (sent % window === 0) await publisher.waitForConfirms();
+    }
+    await received.promise;
+    const perSecond = (deliveries * 1_000) / (performance.now() - began);
+    const microsOf = processes.map((pid, index) => ((cpuSeconds([pid]) - (before[index] ?? 0)) * 1e6) / deliveries);
+    return {
+      perSecond,
+      micros: microsOf.reduce((sum, each) => sum + each),
+      microsOf,
+      confirmP50: undefined,
+      grownKib: 0,
+    };
+  } finally {
+    await receiving.close();
+    for (const queue of isExclusive ? [] : queues) await publisher.deleteQueue(queue);
+    await publisher.deleteExchange(exchange);
+    await sending.close();
+  }
+}
+
+function shapeRow(name: string, throughput: number, shape: Shape): Row {
+  const must = { throughput };
+  return {
+    name: `many queues: ${name}`,
+    must,
+    aim: must,
+    measure: (_, target, scale) => measureShape(target, shape, scale),
+  };
+}
+
+export const MANY_QUEUES: readonly Row[] = [
+  shapeRow("1,000 busy ones", 1.2, { messages: 30_000, window: 500 }),
+  shapeRow("a broadcast to 1,000 durable ones", 1.3, { messages: 100, window: 1, isBroadcast: true }),
+  shapeRow("a broadcast to 1,000 exclusive ones, no-ack", 0.7, {
+    messages: 100,
+    window: 1,
+    isBroadcast: true,
+    isExclusive: true,
+  }),
+];
+
+/** `percentile`: the row's rate is the inverse of that delivery time, so that a ratio above 1 is in our favour here too. */
+function clusterRow(name: string, throughput: number, call: string, count: number, percentile?: "p50" | "p99"): Row {
+  const must = { throughput };
+  return {
+    name: `many queues, three servers: ${name}`,
+    must,
+    aim: must,
+    measure: async (load, target, scale) => {
+      const type = target.name === "rabbitmq" ? "quorum" : "classic";
+      const sample = await load.run(`${call} -y ${type} -d -n ${Math.ceil(count * scale)}`, target);
+      return percentile === undefined ? sample : { ...sample, perSecond: 1e6 / (sample.delivery?.[percentile] ?? 0) };
+    },
+  };
+}
+
+const CALM = "-m rate -r 300 -Q 100 -w 1000 -f 100 -s 1024";
+
+export const MANY_QUEUES_ON_THREE: readonly Row[] = [
+  clusterRow("100 busy ones, window 10", 4, "-m flow -Q 100 -w 10 -f 100 -s 1024", 5_000),
+  clusterRow("declare and delete", 3, "-m queues", 200),
+  clusterRow("300 a second, 1 / median delivery time", 1, CALM, 1_500, "p50"),
+  clusterRow("300 a second, 1 / 99th percentile", 0.8, CALM, 1_500, "p99"),
+];
