@@ -25,6 +25,7 @@ describe("cursors", () => {
     const state = await js.consumerState("state");
     expect(state).toEqual({
       ...spec,
+      created: expect.stringMatching(/^\d{4}-/),
       pending: 7,
       ackPending: 0,
       ackFloor: state?.ackFloor,
