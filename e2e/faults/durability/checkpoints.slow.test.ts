@@ -272,7 +272,7 @@ it("a command counts a queue after a restart of NATS, although no gateway runs",
   await first.stop();
   await site.restartNats();
   const { out } = await start(["queue", "list", "--json"], { NATS_URL: site.nats.url }).end;
-  expect(JSON.parse(out)).toMatchObject([{ name: "q", ready: 2 }]);
+  expect(JSON.parse(out)).toMatchObject([{ name: "q", messages_ready: 2 }]);
 });
 
 it("the backlog of a queue whose record was lost stays while NATS has its consumer", async () => {
