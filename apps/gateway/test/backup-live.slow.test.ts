@@ -73,17 +73,25 @@ it("keeps a message that moves to the other stream before each read", async () =
   expect((await target.streams.getMessage(side, { last_by_subj: "side" }))?.string()).toBe("moving");
 });
 
-it.each([true, false])("agrees with a topology that changes, with allow_direct %s", async (isDirect) => {
+it.each([
+  ["quorum", true],
+  ["quorum", false],
+  ["classic", true],
+  ["classic", false],
+])("agrees with a topology that changes, with a %s queue and allow_direct %s", async (type, isDirect) => {
   const source = await createSite();
   const { channel } = await source.start();
-  await channel.assertQueue("work", { deadLetterExchange: "", deadLetterRoutingKey: "dead" });
-  await channel.assertQueue("deleted");
+  const typed = { arguments: { "x-queue-type": type } };
+  await channel.assertQueue("work", { ...typed, deadLetterExchange: "", deadLetterRoutingKey: "dead" });
+  await channel.assertQueue("deleted", typed);
   for (const body of ["acknowledged", "rejected", "held", "ready"]) channel.sendToQueue("work", Buffer.from(body));
   channel.sendToQueue("deleted", Buffer.from("deleted"));
   await channel.waitForConfirms();
   const take = () => until(() => channel.get("work"));
   const [acknowledged, rejected] = [await take(), await take(), await take()];
   channel.ack(acknowledged);
+  const checkpoint = () => source.streams.getMessage("AMQP", { last_by_subj: "amqp.$pos.work" });
+  if (type === "classic") await until(checkpoint);
   const odd = headers();
   for (const value of ["a", "b"]) odd.append("Nats-Stream", value);
   await source.connection.request("amqp.amq.topic.ü", "native", { headers: odd, timeout: PATIENCE });
@@ -108,7 +116,7 @@ it.each([true, false])("agrees with a topology that changes, with allow_direct %
   const { streams } = await backUp(source.job);
   expect(readdirSync(source.job.folder)).toHaveLength(streams.length + 1);
   expect(streams.map(({ state, consumers }) => [state.messages, consumers])).toEqual([
-    [expect.any(Number), ["work"]],
+    [expect.any(Number), type === "classic" ? [] : ["work"]],
     [expect.any(Number), []],
     [1, []],
   ]);
