@@ -63,7 +63,9 @@ it.skipIf(withoutTools)(
     await second.crash();
 
     const channel = await channelOf(await login(gateway.port, { user: "admin", password: "secret", vhost: "shop" }));
-    await channel.assertQueue("backlog");
+    // With the entity, these are the five replicated queues.
+    for (const queue of ["backlog", "q1", "q2", "q3"])
+      await channel.assertQueue(queue, { arguments: { "x-queue-type": "quorum" } });
     await channel.assertQueue("work", { messageTtl: 0, deadLetterExchange: "amq.fanout" });
     await channel.assertQueue("retry", { messageTtl: 3_600_000, deadLetterExchange: "", deadLetterRoutingKey: "work" });
     await channel.assertQueue("dead");
