@@ -138,7 +138,8 @@ describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (
     ["absent", "vhost absent not found"],
   ])("tells a token without scopes why it cannot enter %s", async (vhost, text) => {
     const socket = AmqpSocket.connect({ host: "127.0.0.1", port });
-    await socket.login({ response: `\0\0${token({})}` });
+    // With a preferred claim configured, RabbitMQ 4.2.5 does not fall back to `sub`, and calls the user 'unknown'.
+    await socket.login({ response: `\0\0${token(broker === "RabbitMQ" ? { user_name: "ada" } : {})}` });
     socket.tune();
     socket.send(0, "connection.open", { virtualHost: vhost });
     const { replyCode, replyText } = await socket.expect("connection.close").finally(() => socket.destroy());
