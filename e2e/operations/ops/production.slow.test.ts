@@ -111,7 +111,7 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
 
 it("takes a message of 16 MiB, and counts its replicated queues", async () => {
   const channel = await channelOf(1, "app");
-  await channel.assertQueue("app.large");
+  await channel.assertQueue("app.large", { arguments: { "x-queue-type": "quorum" } });
   channel.sendToQueue("app.large", Buffer.alloc(2 ** 24));
   await channel.waitForConfirms();
   expect((await until(() => channel.get("app.large", { noAck: true }))).content.length).toBe(2 ** 24);
