@@ -122,6 +122,36 @@ it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind
   },
 );
 
+it.for([{ durable: true }, { durable: false }, { exclusive: true }])(
+  "an idle owner does not take a message that a late update has skipped for a settled one: %o",
+  async (options) => {
+    const nats = await startNats();
+    const gateway = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
+    const natsClient = await openNats(nats.url);
+    const channel = await openChannel(gateway.url);
+    await channel.assertQueue("work", options);
+    const config = await natsClient.consumer("work");
+    await channel.bindQueue("work", "amq.direct", "new");
+    const update = JSON.stringify({ stream_name: "AMQP", config, action: "update" });
+    await natsClient.nats.request("$JS.API.CONSUMER.CREATE.AMQP.work", update, { timeout: 10_000 });
+    await publish(channel, "amq.direct", "new", ["bound"]);
+    await publish(channel, "", "work", ["direct"]);
+    const received = await drain(channel, "work");
+
+    await channel.bindQueue("work", "amq.direct", "newer");
+    await new Promise<void>((resolve) => {
+      void channel.consume("work", (message) => {
+        received.push(`${message?.content}`);
+        if (received.includes("last")) resolve();
+      });
+      void publish(channel, "", "work", ["last"]);
+    });
+    expect(received).toContain("bound");
+    await natsClient.close();
+    await gateway.stop();
+  },
+);
+
 it.for(["%2F", "shop"])(
   "a dead leader's update between the next one's read and update loses no message: %s",
   async (vhost) => {

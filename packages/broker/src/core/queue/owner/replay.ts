@@ -1,6 +1,6 @@
 /** Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have rebuilt. */
-import { type Checkpoint, lastSettled, settledUpTo } from "../../ports/checkpoint.ts";
-import type { ConsumerState } from "../../ports/jetstream.ts";
+import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../ports/checkpoint.ts";
+import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
 import { readCheckpoint } from "../../storage/checkpoints.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import type { Level } from "../state/view.ts";
@@ -36,6 +36,8 @@ export class Replay {
     return async (state) => {
       if (!progress.isVolatile) return;
       const stored = await reading;
+      // The leader removes the epoch before it creates such a consumer.
+      if (state.deliversAll === true && state.created !== this.#created) await topology.sync();
       check();
       // Such a consumer replaces one that may have skipped messages.
       if (state.deliversAll !== true) this.#learn(stored, epoch);
@@ -44,6 +46,19 @@ export class Replay {
       await this.#inherit(state);
       check();
     };
+  }
+
+  /**
+   * Whether a pulled message has to wait for a takeover, which brings it again. It comes from a new consumer, and the checkpoint would
+   * discard it. Only a takeover can tell whether the old consumer had skipped it.
+   */
+  defers({ sequence, attempts }: PulledMessage): boolean {
+    const level = this.#level;
+    if (attempts > 1 || (level.isSynced && sequence > level.position)) return false;
+    this.#parts.state.checkpoint(level);
+    if (!level.progress.isVolatile || !isSettled(level.progress.checkpoint, sequence)) return false;
+    level.replays(sequence);
+    return true;
   }
 
   #learn(stored: Checkpoint | undefined, epoch: string | undefined): void {
