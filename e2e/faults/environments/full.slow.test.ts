@@ -15,7 +15,7 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
-import { until } from "../../harness/patience.ts";
+import { PATIENCE, until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
@@ -268,14 +268,16 @@ const FULL_STORES: Readonly<Record<string, (context: TestContext) => Promise<Boo
 
 it.for(sample(Object.entries(FULL_STORES), 1))(
   "expires Service Bus messages in a full %s",
-  async ([, boot], context) => {
+  async ([store, boot], context) => {
     const booted = await boot(context);
     const administration = new ServiceBusAdministrationClient(connectionString(booted.port));
     const queue = await administration.createQueue("unread", { deadLetteringOnMessageExpiration: true });
     const dropping = await administration.createQueue("dropping");
     const client = connect(connectionString(booted.port));
     const sender = client.createSender("unread");
-    for (let sent = 0; sent < 5; sent++) await client.createSender("dropping").sendMessages(MESSAGE);
+    // A disk also holds the bucket, and deleted messages in blocks that are still half full.
+    const dropped = store === "disk" ? 30 : 5;
+    for (let sent = 0; sent < dropped; sent++) await client.createSender("dropping").sendMessages(MESSAGE);
     const stored = await fill(sender);
     await administration.updateQueue(Object.assign(queue, { defaultMessageTimeToLive: "PT1S" }));
     await expect
@@ -283,7 +285,8 @@ it.for(sample(Object.entries(FULL_STORES), 1))(
       .toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: stored });
     expect(logOf(booted)).not.toContain("expired messages were not removed");
     await administration.updateQueue(Object.assign(dropping, { defaultMessageTimeToLive: "PT1S" }));
-    await expect.poll(() => fill(sender)).toBeGreaterThan(0);
+    // nats-server frees the disk when it next compacts its blocks, which it does every two minutes.
+    await expect.poll(() => fill(sender), { timeout: 120_000 + PATIENCE }).toBeGreaterThan(0);
     await client.close();
   },
 );
