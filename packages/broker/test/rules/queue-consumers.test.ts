@@ -272,6 +272,21 @@ describe("takeovers", () => {
     expect(queue.arrive([{ attempts: 3 }]).entry(1)).toMatchObject(entry);
   });
 
+  it.for(["requeue", "release", "discard"] as const)(
+    "ignores a reported %s that a checkpoint has settled",
+    (outcome) => {
+      const queue = new TestQueue(DEAD_LETTER);
+      const progress = new Progress("epoch", true);
+      progress.learn({ settled: [[0, 1]] });
+      const level = queue.level(1, progress);
+      queue.state.takeoverNeeded(level);
+      queue.join({ settled: [{ ...settlement(1, outcome), level: level.name }] });
+      expect(queue.state.ledger.entries.size).toBe(1);
+      queue.arrive([{ priority: 1 }]);
+      expect([queue.state.ledger.entries.size, queue.dead]).toEqual([0, []]);
+    },
+  );
+
   it("discards the settled messages that the rebuilt consumer replays", () => {
     const first = new TestQueue();
     const progress = new Progress("epoch", true);

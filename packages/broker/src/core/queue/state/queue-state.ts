@@ -258,10 +258,11 @@ export class QueueState {
       return entry;
     }
     if (entry.isReady) level.ready.bytes += entry.bodyBytes;
-    if (entry.death === undefined) return undefined;
-    // A gateway repeats a rejection until an owner confirms it, so the previous owner may have stored the dead letter.
-    if (isReplayed) this.ledger.remove(entry, "ack");
-    else this.#effects.deadLetter(entry, entry.death);
+    // Gateways report their recent requeues and rejections to a new owner, although the message may have been settled since.
+    if (isReplayed && (entry.isReady || entry.death !== undefined)) {
+      this.ledger.withdraw(entry);
+      this.ledger.remove(entry, "ack");
+    } else if (entry.death !== undefined) this.#effects.deadLetter(entry, entry.death);
     return undefined;
   }
 
