@@ -196,7 +196,7 @@ export class LocalQueues {
     const handovers = stopped.filter((handover) => handover !== undefined);
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
     if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
-    if (all.some(({ claim }) => claim.owner?.lacksCheckpoint)) await peers.recordCrash().catch(failed);
+    if (all.some(({ claim }) => claim.lacksCheckpoint)) await peers.recordCrash().catch(failed);
     for (const { claim } of all) claim.dismiss();
     for (const localQueue of all) this.#delete(localQueue);
   }

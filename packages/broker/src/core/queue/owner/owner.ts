@@ -56,8 +56,8 @@ export interface Inheritance {
 
 export class Owner {
   readonly state: StateView;
-  /** It has stopped without storing its last checkpoints. */
-  lacksCheckpoint: boolean = false;
+  /** Whether it has ended without storing its last checkpoints. Undefined if it has not taken the queue over, or still runs. */
+  lacksCheckpoint: boolean | undefined;
   readonly #queue: Queue;
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
@@ -223,6 +223,7 @@ export class Owner {
   abort(): Handover | undefined {
     this.#end();
     if (!this.#hasInherited) return undefined;
+    this.lacksCheckpoint = this.state.levels.some(({ progress }) => progress.epoch !== undefined);
     const stoppedAt = new Map(this.#ordered.map(({ level, deliverySequence }) => [level, deliverySequence]));
     return toHandover(this.#queue, this.state, stoppedAt, false);
   }
