@@ -11,6 +11,7 @@ import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
 import { start } from "../../operations/cli/run.ts";
 
 type Env = Record<string, string>;
@@ -132,6 +133,21 @@ it("messages that a crashed gateway delivered after its last checkpoint are flag
   await site.restartNats();
   expect(await remaining(await (await site.gateway()).channel(), "q")).toBe("seen! new");
 });
+
+it.for([1_000, 3_000])(
+  "a gateway that stops while NATS is away for %i ms leaves its deliveries flagged",
+  async (ms) => {
+    const site = await startSite();
+    const [second, first] = [await site.gateway(), await site.gateway()];
+    const channel = await first.channel();
+    await channel.assertQueue("q");
+    await publish(channel, "q", "seen");
+    await channel.get("q");
+    await site.nats.kill("SIGKILL");
+    await Promise.all([first.kill("SIGTERM"), site.nats.restart(ms)]);
+    expect(await remaining(await until(() => second.channel().catch(() => undefined)), "q")).toBe("seen!");
+  },
+);
 
 it("a message keeps its failures when the gateway and NATS are killed together", async () => {
   const site = await startSite();
