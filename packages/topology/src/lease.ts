@@ -115,6 +115,12 @@ export class Lease {
     if (ours !== undefined) await this.#bucket.remove(this.#key, ours);
   }
 
+  /** Stops renewing the key, which then expires like that of a crashed holder. */
+  abandon(): void {
+    if (this.#state === "held") this.#state = "released";
+    clearTimeout(this.#timer);
+  }
+
   #wait(milliseconds: number = (this.#options.ttl ?? DEFAULT_TTL_MS) / 3): void {
     clearTimeout(this.#timer);
     const left = Math.max(0, this.#deadline - performance.now());

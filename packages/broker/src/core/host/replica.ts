@@ -401,7 +401,7 @@ export class Replica {
     const { replicas, topology, jetstream } = this.context;
     await this.#end(async () => {
       // Unacknowledged messages could not be requeued, so this stop is not a clean one.
-      if (!jetstream.isConnected) return;
+      if (!jetstream.isConnected || this.context.localQueues.lacksCheckpoints) return;
       // Of several that stop at once, the last one to release its lease sees that it is the last.
       await topology.sync();
       if (!this.#visits && replicas.serving.length === 0) await this.#markFleet({ clean: true });
@@ -476,7 +476,7 @@ export class Replica {
       async () => this.context.streamQueues.close(),
       () => localQueues.close(),
       () => this.#election.close(),
-      () => this.#lease.release(),
+      () => this.#lease.release(localQueues.lacksCheckpoints),
       last,
       async () => this.#rpc.close(),
       () => topology.close(),

@@ -18,6 +18,8 @@ const TICK_MS = 1_000;
 const RESTART_DOUBT_MS = 30_000;
 
 export class LocalQueues {
+  /** {@link close} has stored neither the last checkpoints nor a record of their loss. */
+  lacksCheckpoints: boolean = false;
   readonly #context: ClaimContext;
   readonly #queues: Map<string, LocalQueue> = new Map();
   /** The exclusive queues of this replica's clients that need an owner even without a consumer. */
@@ -188,6 +190,9 @@ export class LocalQueues {
   /** Returns the deliveries to their owners, and hands the queues that this replica owns over. */
   async close(): Promise<void> {
     const all = [...this.#queues.values()];
+    this.lacksCheckpoints = all.some(({ claim }) =>
+      [...claim.progress.values()].some(({ epoch }) => epoch !== undefined),
+    );
     await Promise.all(all.map((localQueue) => localQueue.close()));
     this.#isClosed = true;
     this.#cancelTick?.();
@@ -196,7 +201,12 @@ export class LocalQueues {
     const handovers = stopped.filter((handover) => handover !== undefined);
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
     if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
-    if (all.some(({ claim }) => claim.lacksCheckpoint)) await peers.recordCrash().catch(failed);
+    try {
+      if (all.some(({ claim }) => claim.lacksCheckpoint)) await peers.recordCrash();
+      this.lacksCheckpoints = false;
+    } catch (err) {
+      failed(err);
+    }
     for (const { claim } of all) claim.dismiss();
     for (const localQueue of all) this.#delete(localQueue);
   }

@@ -76,7 +76,7 @@ export function namesOfLease({ value }: ReplicaRecord): string {
   return String(value.names ?? "strict").replace(WITH_OWNERS, "");
 }
 
-export type HeldLease = Pick<Lease, "revision" | "held" | "release">;
+export type HeldLease = Pick<Lease, "revision" | "held" | "release" | "abandon">;
 
 /** How the leases of a virtual host are taken. */
 export interface Leases {
@@ -184,11 +184,13 @@ export class ReplicaLease {
     this.#state = "held";
   }
 
-  async release(): Promise<void> {
+  /** `isCrash`: the lease is left to expire, which tells the other replicas that this one has not stored what it knew. */
+  async release(isCrash: boolean = false): Promise<void> {
     this.#state = "released";
     const lease = this.#lease;
     this.#lease = undefined;
-    await lease?.release();
+    if (isCrash) lease?.abandon();
+    else await lease?.release();
   }
 
   async #take(): Promise<void> {

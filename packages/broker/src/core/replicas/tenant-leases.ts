@@ -107,6 +107,10 @@ export class TenantLeases {
         },
         held: () => lease.held(),
         release: () => lease.release().finally(forget),
+        abandon: () => {
+          lease.abandon();
+          forget();
+        },
       };
     } finally {
       if (own.lease === undefined) forget();
