@@ -145,7 +145,7 @@ it.for([1_000, 3_000])(
     await channel.get("q");
     await site.nats.kill("SIGKILL");
     await Promise.all([first.kill("SIGTERM"), site.nats.restart(ms)]);
-    expect(await remaining(await until(() => second.channel().catch(() => undefined)), "q")).toBe("seen!");
+    expect(await remaining(await until(() => second.channel().catch(() => false as const)), "q")).toBe("seen!");
   },
 );
 

@@ -210,7 +210,10 @@ export class Reader {
     if (this.#outstanding > 0) this.#outstanding--;
     this.#quietTicks = 0;
     if (level.isSynced && message.deliverySequence !== (this.deliverySequence ?? 0) + 1) this.resync();
-    if (this.#replay.defers(message)) return this.resync();
+    if (this.#replay.defers(message)) {
+      this.resync();
+      return;
+    }
     if (level.isSynced) this.deliverySequence = message.deliverySequence;
     this.pendingCount.arrived(message);
     this.#arrived(message);
