@@ -71,6 +71,8 @@ export class Load {
   #killed = Number.NEGATIVE_INFINITY;
   #pinged: (() => void) | undefined;
   #own: Channel | undefined;
+  /** The command that the changer waits for. */
+  #step = "";
 
   private constructor(url: string, name: string) {
     this.#url = url;
@@ -250,7 +252,7 @@ export class Load {
       try {
         await this.#changeOnce(channel, exchange, round);
       } catch (error) {
-        this.seen.faults.push(`round ${round}: ${error instanceof Error ? error.message : error}`);
+        this.seen.faults.push(`round ${round}, ${this.#step}: ${error instanceof Error ? error.message : error}`);
         connection = await this.#connect();
         channel = await connection.createConfirmChannel();
         this.#watch(channel, "changer");
@@ -261,7 +263,8 @@ export class Load {
   async #changeOnce(channel: ConfirmChannel, exchange: string, round: number): Promise<void> {
     const queue = `change-${this.#name}-${round % 3}`;
     const key = String(round);
-    const step = async <T>(work: Promise<T>): Promise<T> => {
+    const step = async <T>(name: string, work: Promise<T>): Promise<T> => {
+      this.#step = name;
       const result = await work;
       this.#pulses.topology.beat();
       return result;
@@ -273,22 +276,22 @@ export class Load {
         );
       }
     };
-    await step(channel.assertQueue(queue, { durable: true }));
+    await step("assertQueue", channel.assertQueue(queue, { durable: true }));
     await put("before");
-    await step(channel.bindQueue(queue, exchange, key));
+    await step("bindQueue", channel.bindQueue(queue, exchange, key));
     await put("within");
-    const { messageCount } = await step(channel.checkQueue(queue));
+    const { messageCount } = await step("checkQueue", channel.checkQueue(queue));
     if (messageCount < 1) this.seen.faults.push(`round ${round}: counted nothing`);
-    await step(channel.unbindQueue(queue, exchange, key));
+    await step("unbindQueue", channel.unbindQueue(queue, exchange, key));
     await put("after");
     let within = 0;
-    for (let got = await step(channel.get(queue, { noAck: true })); got !== false; ) {
+    for (let got = await step("get", channel.get(queue, { noAck: true })); got !== false; ) {
       if (got.content.toString() === "within") within++;
       else this.seen.faults.push(`round ${round}: got ${got.content}`);
-      got = await step(channel.get(queue, { noAck: true }));
+      got = await step("get", channel.get(queue, { noAck: true }));
     }
     if (within < 1) this.seen.faults.push(`round ${round}: what was published within the interval did not come`);
-    await step(channel.deleteQueue(queue));
+    await step("deleteQueue", channel.deleteQueue(queue));
   }
 
   #watch(channel: Channel, who: string): void {

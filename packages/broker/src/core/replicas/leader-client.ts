@@ -50,7 +50,7 @@ export class LeaderClient {
   readonly #rpc: ReplicaRpc;
   readonly #operations: LeaderOperations;
   readonly #isAbandoned: () => boolean;
-  #search: Promise<void> | undefined;
+  #search: Promise<boolean> | undefined;
 
   /** @param isAbandoned true once no leader will answer this replica again */
   constructor(
@@ -78,39 +78,39 @@ export class LeaderClient {
     question: Question<V>,
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
-    // The time for a leader to be elected, and for JetStream to answer it.
+    // One failure can cause two elections in a row: that of the bucket or the cluster, and then that of a new consumer.
     let end = performance.now() + ELECTION_TIMEOUT_MS;
     const last = end + ELECTION_TIMEOUT_MS;
     for (;;) {
       if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
-      const answered = await this.#try(operation, question, performance.now() < end);
+      const answered = await this.#try(operation, question);
       if (typeof answered === "object") {
         await this.#topology.applied(answered.revision);
         // JSON has no undefined.
         return answered.value ?? (undefined as Answer<V>);
       }
-      // If the leader lost its lease during the call, the wait for a leader restarts: a second server of the cluster may have
-      // failed.
-      if (answered === "deposed") end = Math.min(performance.now() + ELECTION_TIMEOUT_MS, last);
-      if (performance.now() > end || !mayWait()) throw new NoLeader(this.#noLeaderReason());
+      if (!mayWait()) throw new NoLeader(this.#noLeaderReason(false));
       this.#search ??= this.#findLeader().finally(() => {
         this.#search = undefined;
       });
-      await this.#search;
+      const isLed = await this.#search;
+      if (isLed || answered === "deposed") end = Math.min(performance.now() + ELECTION_TIMEOUT_MS, last);
+      if (performance.now() > end) throw new NoLeader(this.#noLeaderReason(isLed));
     }
   }
 
-  /** Resolves when a leader answers, or after a while. All waiting calls share one search, since there may be one for each queue. */
-  async #findLeader(): Promise<void> {
+  /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */
+  async #findLeader(): Promise<boolean> {
     for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !this.#isAbandoned(); ) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       await this.#election.campaign();
       const leader = this.#topology.leader();
-      if (this.#election.isLeader) return;
+      if (this.#election.isLeader) return true;
       if (leader === undefined || leader === this.#replicas.self) continue;
       // Leaders of every version answer this, and no queue has an empty name.
-      if ((await this.#replicas.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return;
+      if ((await this.#replicas.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return true;
     }
+    return false;
   }
 
   /** A call from another replica. Throws {@link NotLeading} if this one does not lead. */
@@ -122,7 +122,8 @@ export class LeaderClient {
   }
 
   /** Why there is no answer, for the log and the operator. */
-  #noLeaderReason(): string {
+  #noLeaderReason(isLed: boolean): string {
+    if (isLed) return "JetStream does not answer the topology leader";
     const leader = this.#topology.leader();
     if (leader === undefined) return "no replica leads the topology";
     if (leader === this.#replicas.self) return "this replica could not take over the topology in time";
@@ -147,11 +148,7 @@ export class LeaderClient {
   }
 
   /** If there is no answer, the caller finds the leader and repeats the call. */
-  async #try<V extends Operation>(
-    operation: V,
-    question: Question<V>,
-    isPatient: boolean,
-  ): Promise<Answered<V> | "deposed" | "nobody"> {
+  async #try<V extends Operation>(operation: V, question: Question<V>): Promise<Answered<V> | "deposed" | "nobody"> {
     const led = this.#election.isLeader;
     try {
       if (led) return (await this.serve(operation, question)) as Answered<V>;
@@ -164,7 +161,7 @@ export class LeaderClient {
         return "deposed";
       if (error instanceof NoSuchReplica || error instanceof RpcTimeout) return "nobody";
       // The NATS servers may be electing a leader of their own.
-      if (isPatient && isUnanswered(error)) return led && !this.#election.isLeader ? "deposed" : "nobody";
+      if (isUnanswered(error)) return led && !this.#election.isLeader ? "deposed" : "nobody";
       if (error instanceof RemoteError && UNAVAILABLE_ERRORS.has(error.code))
         throw new NoLeader(error.message, { cause: error });
       throw error;

@@ -1,0 +1,60 @@
+// How long a command waits for the topology leader, on a simulated clock.
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { JetStreamUnavailable } from "../../../src/core/ports/jetstream.ts";
+import { LeaderClient } from "../../../src/core/replicas/leader-client.ts";
+import { RpcTimeout } from "../../../src/core/replicas/rpc.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const pause = (milliseconds: number) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+/** A leader exists from `ledFrom` seconds on, and JetStream answers it from `answersFrom` seconds on. */
+async function call(leader: string, ledFrom: number, answersFrom: number): Promise<[string, number]> {
+  const began = performance.now();
+  const seconds = () => (performance.now() - began) / 1_000;
+  const isLed = () => seconds() >= ledFrom;
+  const attempt = async (timeoutMs: number, error: Error) => {
+    await pause(Math.min(timeoutMs, (answersFrom - seconds()) * 1_000));
+    if (seconds() < answersFrom) throw error;
+    return { value: true, revision: 1 };
+  };
+  const client = new LeaderClient(
+    { leader: () => (isLed() ? leader : undefined), applied: async () => undefined } as never,
+    {
+      campaign: async () => undefined,
+      get isLeader() {
+        return isLed() && leader === "self";
+      },
+    } as never,
+    { self: "self", reconnects: 0, ask: async () => null } as never,
+    { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
+    { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
+    () => false,
+  );
+  const ended = client.call("ready", null).then(
+    (): [string, number] => ["done", seconds()],
+    ({ name }): [string, number] => [name, seconds()],
+  );
+  await vi.advanceTimersByTimeAsync(60_000);
+  return await ended;
+}
+
+describe.each(["self", "other"])("a call to the leader '%s'", (leader) => {
+  it.for([
+    ["the bucket's election, and then that of a new consumer", 13, 26],
+    ["the cluster's election, and then that of a new consumer", 0, 26],
+  ] as const)("outlasts %s", async ([, ledFrom, answersFrom]) => {
+    expect(await call(leader, ledFrom, answersFrom)).toEqual(["done", expect.closeTo(answersFrom, 0)]);
+  });
+
+  it.for([
+    ["nobody leads", Number.POSITIVE_INFINITY, 18, 19],
+    ["JetStream never answers the leader", 0, 36, 46],
+  ] as const)("ends if %s", async ([, ledFrom, earliest, latest]) => {
+    const [outcome, seconds] = await call(leader, ledFrom, Number.POSITIVE_INFINITY);
+    expect(outcome).toBe("NoLeader");
+    expect(seconds).toBeGreaterThanOrEqual(earliest);
+    expect(seconds).toBeLessThanOrEqual(latest);
+  });
+});
