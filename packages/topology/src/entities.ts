@@ -125,6 +125,8 @@ export interface QueueRecord {
   readonly server?: ServerRun | undefined;
   /** Present if the queue's owner stores checkpoints, which it signs with this key. Its consumer can then be kept in memory. */
   readonly epoch?: string | undefined;
+  /** The revision at which its consumer was last started from the beginning, which voids the positions that gateways remember. */
+  readonly restoredAt?: number;
   /** It has an epoch, and may still have a replicated consumer, or have one again. */
   readonly isConverting?: true | undefined;
   /** @deprecated Written by releases without queue owners, and ignored. */

@@ -76,6 +76,7 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...suspect,
     ...toPurged(raw.purged),
     ...(typeof raw.extendedAt === "number" ? { extendedAt: raw.extendedAt } : {}),
+    ...(typeof raw.restoredAt === "number" ? { restoredAt: raw.restoredAt } : {}),
     ...server,
     ...(typeof raw.epoch === "string" ? { epoch: raw.epoch } : {}),
     ...(raw.isConverting === true ? { isConverting: true as const } : {}),

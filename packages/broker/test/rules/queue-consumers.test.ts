@@ -276,7 +276,7 @@ describe("takeovers", () => {
     "ignores a reported %s that a checkpoint has settled",
     (outcome) => {
       const queue = new TestQueue(DEAD_LETTER);
-      const progress = new Progress("epoch", true);
+      const progress = new Progress({ epoch: "epoch" }, true);
       progress.learn({ settled: [[0, 1]] });
       const level = queue.level(1, progress);
       queue.state.takeoverNeeded(level);
@@ -289,7 +289,7 @@ describe("takeovers", () => {
 
   it("discards the settled messages that the rebuilt consumer replays", () => {
     const first = new TestQueue();
-    const progress = new Progress("epoch", true);
+    const progress = new Progress({ epoch: "epoch" }, true);
     first.level(1, progress);
     first
       .publish(Array(3).fill({ priority: 1 }))
@@ -300,6 +300,19 @@ describe("takeovers", () => {
     const next = new TestQueue();
     next.level(1, progress);
     expect(next.publish(Array(4).fill({ priority: 1 }))).toMatchObject({ ready: [1, 3, 4], settled: ["ack 2"] });
+  });
+
+  it("checkpoints all settlements beside a message that JetStream does not deliver", () => {
+    const queue = new TestQueue();
+    const progress = new Progress({ epoch: "epoch" }, true);
+    const level = queue.level(1, progress);
+    queue.state.takeoverNeeded(level);
+    queue.arrive([2, 3].map((sequence) => ({ priority: 1, sequence })));
+    queue.state.takeoverCompleted(level, { delivered: 4, pending: 0, undeliverable: 2, committed: undefined });
+    queue.publish([6, 8, 10].map((sequence) => ({ priority: 1, sequence }))).consume(1, 9);
+    queue.ack(2).ack(6).state.checkpoint(level);
+    queue.ack(10).state.checkpoint(level);
+    expect(JSON.stringify(progress.checkpoint.settled)).toBe("[[1,2],[4,7],[8,10]]");
   });
 
   it("keeps only the sequences of messages above 32 MiB, and reads them again when they are due", () => {

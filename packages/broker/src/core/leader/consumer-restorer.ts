@@ -41,7 +41,8 @@ export class ConsumerRestorer {
       return await this.rebuild(queue, damage === MISSING && queue.server === undefined);
     }
     const suspect = await context.jetstream.lastSequence();
-    await changeQueue(context, queue, () => ({ suspect, epoch: undefined, isConverting: undefined }));
+    const restoredAt = context.topology.revision;
+    await changeQueue(context, queue, () => ({ suspect, restoredAt, epoch: undefined, isConverting: undefined }));
     await this.replace(queue);
     await changeQueue(context, queue, () => ({ server: undefined }));
     context.log.error(

@@ -51,7 +51,6 @@ export class Claim {
   #leaving: Promise<unknown> | undefined;
   #handover: Handover | undefined;
   #unusedTicks = 0;
-  #lackedCheckpoint: boolean = false;
   #isClosed: boolean = false;
 
   /** `changed`: an owner has begun or ended here. */
@@ -113,11 +112,6 @@ export class Claim {
   replicaExpired(id: string): void {
     this.#served.delete(id);
     this.owner?.replicaExpired();
-  }
-
-  /** The stored checkpoints may not name all deliveries of this replica's latest owner. */
-  get lacksCheckpoint(): boolean {
-    return this.owner?.lacksCheckpoint ?? this.#lackedCheckpoint;
   }
 
   /** The lease has lapsed. */
@@ -193,7 +187,6 @@ export class Claim {
 
   #drop(handover: Handover | undefined): void {
     this.removedBefore += this.owner?.state.ledger.removed ?? 0;
-    this.#lackedCheckpoint = this.lacksCheckpoint;
     this.owner = undefined;
     this.#handover = handover ?? this.#handover;
     for (const [replica, { id }] of this.#served) this.#refuse(replica, id);

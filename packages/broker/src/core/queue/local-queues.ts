@@ -12,6 +12,7 @@ import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts"
 import type { Owner } from "./owner/owner.ts";
 import type { OwnerOperations } from "./protocol.ts";
 import type { QueueContext } from "./queue-context.ts";
+import type { Progress } from "./state/progress.ts";
 
 const TICK_MS = 1_000;
 /** How long after a restart of JetStream the leader may not have checked every consumer yet. */
@@ -113,7 +114,7 @@ export class LocalQueues {
     const record = this.#context.topology.queue(level);
     const { claim, record: queue } = this.find(level) ?? {};
     const progress = claim?.progress.get(level);
-    if (record === undefined || progress === undefined || progress.epoch !== record.epoch) return undefined;
+    if (record === undefined || progress?.holdsFor(record) !== true) return undefined;
     if (queue?.id !== (record.level?.queueId ?? record.id)) return undefined;
     claim?.owner?.checkpoint();
     return { queueId: record.id, settledUpTo: settledUpTo(progress.checkpoint) };
@@ -190,9 +191,8 @@ export class LocalQueues {
   /** Returns the deliveries to their owners, and hands the queues that this replica owns over. */
   async close(): Promise<void> {
     const all = [...this.#queues.values()];
-    this.lacksCheckpoints = all.some(({ claim }) =>
-      [...claim.progress.values()].some(({ epoch }) => epoch !== undefined),
-    );
+    const levels = (): Progress[] => all.flatMap(({ claim }) => [...claim.progress.values()]);
+    this.lacksCheckpoints = levels().some(({ epoch }) => epoch !== undefined);
     await Promise.all(all.map((localQueue) => localQueue.close()));
     this.#isClosed = true;
     this.#cancelTick?.();
@@ -202,7 +202,7 @@ export class LocalQueues {
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
     if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
     try {
-      if (all.some(({ claim }) => claim.lacksCheckpoint)) await peers.recordCrash();
+      if (levels().some(({ isUnstored }) => isUnstored)) await peers.recordCrash();
       this.lacksCheckpoints = false;
     } catch (err) {
       failed(err);

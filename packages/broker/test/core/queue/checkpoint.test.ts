@@ -10,7 +10,7 @@ import { decodeCheckpoint, encodeCheckpoint, isCheckpointSubject } from "../../.
 const streams = fc.array(fc.constantFrom("settled", "unsettled", "failed", "foreign"), { maxLength: 200, size: "max" });
 type Stream = readonly string[];
 
-function checkpointOf(stream: Stream, progress = new Progress("key", true)): Checkpoint {
+function checkpointOf(stream: Stream, progress = new Progress({ epoch: "key" }, true)): Checkpoint {
   const own = stream.flatMap((fate, index) => (fate === "foreign" ? [] : [{ fate, sequence: index + 1 }]));
   const unsettled = own
     .map(({ fate, sequence }, at) => ({
@@ -20,7 +20,7 @@ function checkpointOf(stream: Stream, progress = new Progress("key", true)): Che
       fate,
     }))
     .filter(({ fate }) => fate !== "settled");
-  progress.reach(stream.length, unsettled.toReversed(), stream.length);
+  progress.reach([0, stream.length], unsettled.toReversed(), stream.length);
   return progress.checkpoint;
 }
 
@@ -76,7 +76,7 @@ describe("a checkpoint", () => {
   it("keeps its ranges and failures above a rebuilt consumer that has not caught up", () =>
     check(
       fc.property(streams, fc.nat(200), (stream, position) => {
-        const progress = new Progress("key", true);
+        const progress = new Progress({ epoch: "key" }, true);
         checkpointOf(stream, progress);
         const later = checkpointOf(stream.slice(0, position), progress);
         expect(settledIn(stream, later)).toEqual(withFate(stream, "settled"));

@@ -1,6 +1,5 @@
 /** Keeps the stored checkpoint of one level up to date. A refused checkpoint never stops the queue: it can only cause repeats. */
 import { TaskStatus } from "@amqp/jetstream/util";
-import { settledUpTo } from "../../ports/checkpoint.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { checkpointSubject, encodeCheckpoint } from "../../storage/checkpoints.ts";
 import { pause } from "../clock.ts";
@@ -53,10 +52,8 @@ export class CheckpointWriter {
   }
 
   /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
-  async close(): Promise<boolean> {
-    const { checkpoint, changes, stored } = this.#level.progress;
-    const hasFlags = checkpoint.seenUpTo > Math.max(stored.seenUpTo, settledUpTo(checkpoint));
-    return this.#bytes > 0 || hasFlags || changes > stored.changes ? await this.write(true) : true;
+  async close(): Promise<void> {
+    if (this.#bytes > 0 || this.#level.progress.isUnstored) await this.write(true);
   }
 
   /** `isSynced`: it waits for the disk, where the gateway syncs the store. */

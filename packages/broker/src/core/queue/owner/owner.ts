@@ -56,8 +56,6 @@ export interface Inheritance {
 
 export class Owner {
   readonly state: StateView;
-  /** Whether it has ended without storing its last checkpoints. Undefined if it has not taken the queue over, or still runs. */
-  lacksCheckpoint: boolean | undefined;
   readonly #queue: Queue;
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
@@ -125,9 +123,9 @@ export class Owner {
     if (record.state !== "ready") return;
     if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
-    if (level.progress.epoch !== record.epoch) {
+    if (!level.progress.holdsFor(record)) {
       this.#readers.get(level)?.resync();
-      level.progress.begin(record.epoch, isVolatile(record));
+      level.progress.begin(record, isVolatile(record));
     }
     level.flagUpTo(record.suspect ?? 0);
     const excluded = record.purged?.gaps?.flatMap(([above, until]) => (until === above + 1 ? until : []));
@@ -200,13 +198,11 @@ export class Owner {
     this.#step();
     this.#end();
     if (!this.#hasInherited) return undefined;
-    const unstored = new Set(this.#ordered);
-    const store = async (reader: Reader): Promise<void> => {
-      if (!reader.hasInherited || (await reader.checkpoints.close())) unstored.delete(reader);
-    };
-    await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(store)));
-    this.lacksCheckpoint = unstored.size > 0;
-    const isExact = stoppedAt.size === this.#ordered.length && !this.lacksCheckpoint;
+    const storing = this.#ordered.map(({ hasInherited, checkpoints }) =>
+      hasInherited ? checkpoints.close() : undefined,
+    );
+    await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(storing));
+    const isExact = this.state.levels.every((level) => stoppedAt.has(level) && !level.progress.isUnstored);
     const handover = toHandover(this.#queue, this.state, stoppedAt, isExact);
     // A level without unsettled messages has nothing to hand over.
     const unsettled = [...cutOff, ...[...this.state.ledger.entries.values()].map(({ level }) => level)];
@@ -223,7 +219,6 @@ export class Owner {
   abort(): Handover | undefined {
     this.#end();
     if (!this.#hasInherited) return undefined;
-    this.lacksCheckpoint = this.state.levels.some(({ progress }) => progress.epoch !== undefined);
     const stoppedAt = new Map(this.#ordered.map(({ level, deliverySequence }) => [level, deliverySequence]));
     return toHandover(this.#queue, this.state, stoppedAt, false);
   }
@@ -240,7 +235,7 @@ export class Owner {
 
   #addLevel(record: Queue): Level {
     const { flaggedUpTo, handovers, mayBeDamaged } = this.#inheritance;
-    const progress = this.#inheritance.progress.get(record.name) ?? new Progress(record.epoch, isVolatile(record));
+    const progress = this.#inheritance.progress.get(record.name) ?? new Progress(record, isVolatile(record));
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.flagUpTo(flaggedUpTo);

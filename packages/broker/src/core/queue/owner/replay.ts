@@ -41,7 +41,7 @@ export class Replay {
       check();
       // Such a consumer replaces one that may have skipped messages.
       if (state.deliversAll !== true) this.#learn(stored, epoch);
-      else if (epoch === undefined) progress.begin(undefined, true);
+      else if (epoch === undefined) progress.forget();
       if (!isRepaired) this.#requireKnownStart(state);
       await this.#inherit(state);
       check();

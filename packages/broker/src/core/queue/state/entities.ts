@@ -70,6 +70,8 @@ export class Level {
   isSynced: boolean = false;
   /** How many messages JetStream counted as unacknowledged, and did not deliver to the latest takeover. */
   undeliverable: number = 0;
+  /** Those messages lie at or below this sequence, and have no entries. */
+  unknownUpTo: number = 0;
   /** Settled while it was not synced. */
   deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
   /** The highest sequence that JetStream has delivered. */
@@ -107,6 +109,11 @@ export class Level {
   /** Clients may have received the messages up to that sequence under an earlier owner. */
   flagUpTo(sequence: number): void {
     this.flaggedUpTo = Math.max(this.flaggedUpTo, sequence);
+  }
+
+  /** Records the settlement of a message that has no entry any more. */
+  settled(sequence: number): void {
+    this.progress.settled(sequence, this.isSynced && sequence > this.unknownUpTo);
   }
 
   inherited(knowsCounts: boolean, seenUpTo: number): void {

@@ -137,7 +137,7 @@ export class Ledger {
     this.forget(entry);
     this.removed++;
     this.#acks.add(entry.sequence, this.entries.size);
-    entry.level.progress.settled(entry.sequence, entry.level.isSynced);
+    entry.level.settled(entry.sequence);
     if (entry.level.isSynced) this.#effects.settle(entry, how);
     else entry.level.deferred.push({ entry, how });
   }

@@ -1,5 +1,9 @@
 /** What a replica knows of the settled messages of one priority level. It outlives the replica's owners of the queue. */
-import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../../ports/checkpoint.ts";
+import type { QueueRecord } from "@amqp/topology";
+import { type Checkpoint, merged, NO_CHECKPOINT, type Range, settledUpTo } from "../../ports/checkpoint.ts";
+
+/** A checkpoint is void once either of these has changed. */
+type History = Pick<QueueRecord, "epoch" | "restoredAt">;
 
 export interface Unsettled {
   readonly sequence: number;
@@ -10,7 +14,7 @@ export interface Unsettled {
 
 export class Progress {
   /** NATS may lose the level's consumer. Otherwise no checkpoint is made. */
-  isVolatile: boolean;
+  isVolatile: boolean = false;
   /** See `QueueRecord.epoch`. Without one, the checkpoint stays in memory. */
   epoch: string | undefined;
   checkpoint: Checkpoint = NO_CHECKPOINT;
@@ -20,16 +24,32 @@ export class Progress {
   stored: { readonly changes: number; readonly seenUpTo: number } = { changes: 0, seenUpTo: 0 };
   /** Settled while the level's entries were incomplete. */
   #settledSingly: Range[] = [];
+  #restoredAt: number | undefined;
 
-  constructor(epoch?: string, isVolatile: boolean = false) {
-    this.epoch = epoch;
-    this.isVolatile = isVolatile;
+  constructor(history: History = {}, isVolatile: boolean = false) {
+    this.begin(history, isVolatile);
   }
 
-  /** Begins again, because the checkpoint may have passed messages that nobody saw. */
-  begin(epoch: string | undefined, isVolatile: boolean): void {
+  /** The stream lacks settlements, or deliveries that must be flagged. */
+  get isUnstored(): boolean {
+    const { epoch, checkpoint, changes, stored } = this;
+    const hasFlags = checkpoint.seenUpTo > Math.max(stored.seenUpTo, settledUpTo(checkpoint));
+    return epoch !== undefined && (hasFlags || changes > stored.changes);
+  }
+
+  holdsFor({ epoch, restoredAt }: History): boolean {
+    return epoch === this.epoch && restoredAt === this.#restoredAt;
+  }
+
+  begin({ epoch, restoredAt }: History, isVolatile: boolean): void {
     this.epoch = epoch;
+    this.#restoredAt = restoredAt;
     this.isVolatile = isVolatile;
+    this.forget();
+  }
+
+  /** The checkpoint may have passed messages that nobody saw. */
+  forget(): void {
     this.checkpoint = NO_CHECKPOINT;
     this.stored = { changes: this.changes, seenUpTo: 0 };
     this.#settledSingly = [];
@@ -51,24 +71,25 @@ export class Progress {
     this.checkpoint = merged(this.checkpoint, { ...NO_CHECKPOINT, ...known, settled });
   }
 
-  /** Up to `position`, exactly these messages are unsettled. Above it, the checkpoint stays as it was. */
-  reach(position: number, unsettled: Unsettled[], seenUpTo: number): void {
+  /** In that range, exactly these messages are unsettled. Outside it, the checkpoint stays as it was. */
+  reach([start, position]: Range, unsettled: Unsettled[], seenUpTo: number): void {
     this.learn({});
     const before = this.checkpoint;
     const settled: Range[] = [];
     const failures = new Map([...before.failures].filter(([sequence]) => sequence > position));
-    let above = 0;
+    let above = start;
     for (const { sequence, follows, failures: count } of unsettled.sort((a, b) => a.sequence - b.sequence)) {
       if (count > 0) failures.set(sequence, count);
-      if (sequence > position) continue;
+      if (sequence <= start || sequence > position) continue;
       // Between two neighbours there are only other queues' messages, which need no range.
       if (sequence - 1 > above && (above === 0 || follows !== above)) settled.push([above, sequence - 1]);
       above = sequence;
     }
     if (position > above) settled.push([above, position]);
-    const later = before.settled.flatMap(([from, until]): Range[] =>
-      until > position ? [[Math.max(from, position), until]] : [],
-    );
-    this.checkpoint = merged({ settled, seenUpTo, failures }, { ...NO_CHECKPOINT, settled: later });
+    for (const [from, until] of before.settled) {
+      if (from < start) settled.push([from, Math.min(until, start)]);
+      if (until > position) settled.push([Math.max(from, position), until]);
+    }
+    this.checkpoint = merged({ settled, seenUpTo, failures }, NO_CHECKPOINT);
   }
 }

@@ -109,7 +109,7 @@ export class QueueState {
     const { progress } = level;
     if (!progress.isVolatile) return;
     const { position, flaggedUpTo, highestDelivered } = level;
-    if (!level.isSynced || level.undeliverable > 0) {
+    if (!level.isSynced) {
       progress.learn({ seenUpTo: Math.max(flaggedUpTo, highestDelivered) });
       return;
     }
@@ -119,7 +119,7 @@ export class QueueState {
       seenUpTo = entry.follows ?? seenUpTo - 1;
       entry = this.ledger.entries.get(seenUpTo);
     }
-    progress.reach(position, this.ledger.entriesOf(level), Math.max(flaggedUpTo, seenUpTo));
+    progress.reach([level.unknownUpTo, position], this.ledger.entriesOf(level), Math.max(flaggedUpTo, seenUpTo));
   }
 
   /** JetStream may have delivered a message that did not arrive, or may have lost acknowledgements. */
@@ -143,6 +143,7 @@ export class QueueState {
     }
     level.position = delivered;
     level.undeliverable = undeliverable;
+    level.unknownUpTo = undeliverable > 0 ? delivered : 0;
     // From now on, only this owner raises the counts of JetStream.
     level.knowsCounts = true;
     level.backlog.removeUpTo(delivered);
@@ -238,7 +239,7 @@ export class QueueState {
     const isReplayed = progress.isVolatile && isRebuilt && isSettled(progress.checkpoint, sequence);
     if (known === undefined && (isReplayed || this.#acks.has(sequence))) {
       if (isReplayed) this.#acks.add(sequence, this.ledger.entries.size);
-      else progress.settled(sequence, level.isSynced);
+      else level.settled(sequence);
       this.#effects.settle(entry, "ack");
       return undefined;
     }

@@ -45,6 +45,7 @@ export class Cluster {
   checkpointFault = { until: 0, delayMs: undefined as number | undefined };
   /** A consumer was rebuilt while no owner knew its deliveries. */
   hasLostDeliveries = false;
+  refusesHandovers = false;
   lastId = 0;
   #wasKilled = false;
 
@@ -447,6 +448,7 @@ export class Gateway {
         }),
       bequeath: (handovers) =>
         this.#call(() => {
+          if (cluster.refusesHandovers) throw new Error("the bucket is full");
           if (handovers.length > 0) cluster.handovers = JSON.parse(JSON.stringify(handovers));
         }),
       recordCrash: () =>

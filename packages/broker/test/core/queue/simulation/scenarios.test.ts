@@ -2,13 +2,19 @@
 import type { Queue } from "@amqp/topology";
 import { expect, it } from "vitest";
 import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
+import { Credit } from "../../../../src/core/ports/credit.ts";
+import type { Delivery } from "../../../../src/core/ports/message.ts";
 import { Cluster, type Gateway, subjectOf } from "./cluster.ts";
 
 const MOMENTS = Array.from({ length: 60 }, (_, index) => index / 4);
 
 /** Plays on two gateways, of which the first owns the queue. */
-async function play(seed: number, script: (cluster: Cluster, owner: Gateway, other: Gateway) => Promise<void>) {
-  const queue = { name: "q", id: 1, state: "ready", type: "classic", exclusive: null, from: 0 } as Queue;
+async function play(
+  seed: number,
+  script: (cluster: Cluster, owner: Gateway, other: Gateway) => Promise<void>,
+  kind: Partial<Queue> = {},
+) {
+  const queue = { name: "q", id: 1, state: "ready", type: "classic", exclusive: null, from: 0, ...kind } as Queue;
   const cluster = new Cluster(randomOf(seed, "scenario"), [queue]);
   const [owner, other] = [cluster.start(), cluster.start()];
   for (let count = 0; count < 20; count++) cluster.stream.store(subjectOf(queue), Buffer.from("m"));
@@ -38,4 +44,49 @@ it("counts the deliveries of a crashed owner if a purge removed them", async () 
       await time.sleep(5_000);
       expect(purged + (await other.queue.count()).messages, `after ${moment} ms`).toBe(20);
     });
+});
+
+function consume({ queue }: Gateway, credit: Credit): Delivery[] {
+  const received: Delivery[] = [];
+  const subscriber = { deliver: (delivery: Delivery) => void received.push(delivery), cancelled() {} };
+  queue.subscribe(subscriber, { acknowledge: true, exclusive: false, credits: [credit] });
+  return received;
+}
+
+it.for([
+  ["with checkpoints", { durable: true, epoch: "epoch" }],
+  ["without checkpoints", { durable: false }],
+] as const)("a former owner of a queue %s forgets its position after a lost filter", async ([, kind]) => {
+  const script = async ({ time, records: [record] }: Cluster, owner: Gateway, other: Gateway) => {
+    (await owner.queue.get()).delivery?.settle("complete");
+    consume(other, new Credit(0));
+    while (other.queue.claim.owner === undefined) await time.sleep(100);
+    expect(owner.queues.position("q")).toMatchObject({ settledUpTo: 1 });
+    Object.assign(record, { epoch: undefined, restoredAt: 7 });
+    expect(owner.queues.position("q")).toBeUndefined();
+  };
+  await play(1, script, kind);
+});
+
+it.for([
+  ["the checkpoint", false],
+  ["the checkpoint and the handover", true],
+] as const)("flags all repeats if a queue follows its consumer while NATS refuses %s", async ([, refusesHandovers]) => {
+  const script = async (cluster: Cluster, owner: Gateway, other: Gateway) => {
+    Object.assign(cluster, { refusesHandovers, checkpointFault: { until: Number.POSITIVE_INFINITY } });
+    const { delivery } = await owner.queue.get();
+    delivery?.settle("release");
+    // Longer than a gateway reports its settlements.
+    await cluster.time.sleep(30_000);
+    const credit = new Credit(0);
+    const received = consume(other, credit);
+    const first = owner.queue.claim.owner;
+    while (owner.queue.claim.owner === first) await cluster.time.sleep(0.05);
+    cluster.loseConsumers();
+    await cluster.time.sleep(1_000);
+    credit.grant(2);
+    while (received.length < 2) await cluster.time.sleep(100);
+    expect(received.map(({ redelivered }) => redelivered)).toEqual([true, false]);
+  };
+  for (const seed of [1, 2, 3]) await play(seed, script, { durable: true, epoch: "epoch" });
 });
