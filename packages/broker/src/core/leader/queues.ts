@@ -20,6 +20,7 @@ import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
+import { holdsAny } from "../storage/stream-search.ts";
 import type { QueueCleanup } from "./bindings.ts";
 import { flagRedelivered } from "./consumer-restorer.ts";
 import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
@@ -179,7 +180,7 @@ export class Queues {
     name: string,
     ifEmpty: boolean,
   ): Promise<{ readonly queueId: number; readonly messages: number; readonly mayMiss: boolean } | undefined> {
-    const { jetstream, topology, localQueues, streamQueues } = this.#context;
+    const { jetstream, topology, streamQueues } = this.#context;
     const isStream = (await readyQueue(this.#context, name))?.type === "stream";
     const mayMiss =
       ifEmpty && !isStream && jetstream.isClustered && (await jetstream.streamState()).mayHaveDeposedLeader === true;
@@ -187,13 +188,22 @@ export class Queues {
     if (queue?.state !== "ready" || queue.level !== undefined || isForeign(asker.connection, queue)) return undefined;
     if (isStream !== (queue.type === "stream")) return undefined;
     try {
-      const messages = isStream ? await streamQueues.count(queue) : (await localQueues.of(queue).count()).messages;
+      const messages = isStream ? await streamQueues.count(queue) : await this.#count(queue);
       return { queueId: queue.id, messages, mayMiss };
     } catch (error) {
       // A damaged queue can still be deleted, unless the client requires it to be empty.
       if (ifEmpty || !(isStream ? isRejection(error) : error instanceof ConsumerMissing)) throw error;
       return { queueId: queue.id, messages: 0, mayMiss };
     }
+  }
+
+  /** A queue of which the stream has no message needs no owner to be counted. */
+  async #count(queue: Queue): Promise<number> {
+    const { jetstream, topology, localQueues } = this.#context;
+    const isSimple = localQueues.find(queue.name) === undefined && topology.levelsOf(queue).length === 0;
+    if (isSimple && !(await holdsAny(this.#context, queue, queue.from, await jetstream.lastSequence()))) return 0;
+    // It may have been deleted meanwhile.
+    return topology.queue(queue.name)?.id === queue.id ? (await localQueues.of(queue).count()).messages : 0;
   }
 
   /** The leader is not told of the consumers of a stream queue. */

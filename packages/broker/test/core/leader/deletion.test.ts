@@ -1,8 +1,8 @@
 // A replica that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { startNats } from "../../../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../../../src/core/ports/jetstream.ts";
-import { openRig, queueSpec } from "../rig.ts";
+import { openRig, publish, queueSpec } from "../rig.ts";
 
 test("a deletion does not hold the queue's mutex while it waits for the owner's count", async () => {
   const server = await startNats();
@@ -35,4 +35,27 @@ test("a deletion does not hold the queue's mutex while it waits for the owner's 
   expect(await broker.bind(session, [binding])).toMatchObject({ done: 1 });
   released.resolve();
   expect(await deletion).toEqual({ messages: 0 });
+});
+
+test("a deletion counts a queue that nobody has read, and needs an owner only if it has messages", async () => {
+  const server = await startNats();
+  const rig = await openRig(server.url);
+  onTestFinished(async () => {
+    await rig.close();
+    await server.stop();
+  });
+  const { broker, js } = rig;
+  const session = broker.openClient();
+  const queues = ["direct", "bound", "bound-later", "empty"];
+  const bind = (queue: string) => broker.bind(session, [{ queue, exchange: "amq.direct", key: "key", arguments: "" }]);
+  for (const name of queues) await broker.declareQueue(session, queueSpec(name));
+  await bind("bound");
+  await publish(broker, "", "direct", "a");
+  await publish(broker, "amq.direct", "key", "b");
+  await bind("bound-later");
+  const reads = vi.spyOn(js, "consumerState");
+  const counts = [];
+  for (const name of queues) counts.push(await broker.deleteQueue(session, name, { ifUnused: false, ifEmpty: false }));
+  expect(counts).toEqual([1, 1, 0, 0].map((messages) => ({ messages })));
+  expect(reads.mock.calls.map(([name]) => name)).not.toContain("empty");
 });

@@ -71,15 +71,15 @@ it.for([
   [
     "a stop without a checkpoint",
     /came again/,
-    () => vi.spyOn(CheckpointWriter.prototype, "close").mockResolvedValue(true),
+    () => vi.spyOn(CheckpointWriter.prototype, "close").mockResolvedValue(),
   ],
   [
     "a checkpoint that settles too much",
     /lost|stalled/,
     () => {
       const { reach } = Progress.prototype;
-      return vi.spyOn(Progress.prototype, "reach").mockImplementation(function (this: Progress, position, held, seen) {
-        reach.call(this, position, held.slice(1), seen);
+      return vi.spyOn(Progress.prototype, "reach").mockImplementation(function (this: Progress, range, held, seen) {
+        reach.call(this, range, held.slice(1), seen);
       });
     },
   ],
