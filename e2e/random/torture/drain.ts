@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBucket } from "@amqp/topology";
+import { JetStreamApiCodes } from "@nats-io/jetstream";
 import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
 import { idOf } from "./actors/publisher.ts";
@@ -14,7 +15,7 @@ import type { Processes } from "./faults/processes.ts";
 import { type Leftovers, now } from "./history.ts";
 import type { Random } from "./random.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
-import { EXCHANGES, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
+import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 
 /** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
 const HEALED = 20_000;
@@ -34,7 +35,6 @@ export async function drain(world: World, random: Random, natsClient: NatsClient
 /** Resolves to false if the connection was lost, as it can be after the last fault. */
 async function drainQueue(world: World, random: Random, natsClient: NatsClient, queue: string): Promise<boolean> {
   const { history } = world;
-  const consumer = consumerOf(world, queue);
   let began = 0;
   const peer = await world.connect(random, {
     delivered: (_channel, { deliveryTag, redelivered, exchange, routingKey }, body) => {
@@ -69,7 +69,7 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
     let progress = now();
     while (peer.isOpen) {
       await sleep(100);
-      const info = await insistent(() => backlogOf(natsClient, consumer, PRIORITY_QUEUES.includes(queue)));
+      const info = await insistent(() => backlogOf(world, natsClient, queue));
       if (info.num_pending === 0 && info.num_ack_pending === 0) {
         history.drained.set(queue, now());
         break;
@@ -90,19 +90,22 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
   return isOpen;
 }
 
-/** Of a queue's consumer and its priority levels, whose names end with the queue's id. */
+/** Of a queue's consumer and its priority levels. They are read by name, because a list omits consumers while others are deleted. */
 async function backlogOf(
-  natsClient: NatsClient,
-  consumer: string,
-  hasLevels: boolean,
+  world: World,
+  { manager, streamName }: NatsClient,
+  queue: string,
 ): Promise<{ num_pending: number; num_ack_pending: number }> {
-  const total = await natsClient.manager.consumers.info(natsClient.streamName, consumer);
-  const suffix = `=09${total.config.metadata?.["amqp-queue-id"]}`;
-  for (const name of hasLevels ? await natsClient.consumers() : []) {
-    if (!name.endsWith(suffix)) continue;
-    const level = await natsClient.manager.consumers.info(natsClient.streamName, name);
-    total.num_pending += level.num_pending;
-    total.num_ack_pending += level.num_ack_pending;
+  const total = await manager.consumers.info(streamName, consumerOf(world, queue));
+  const id = total.config.metadata?.["amqp-queue-id"];
+  for (let priority = 0; priority <= MAX_PRIORITY && PRIORITY_QUEUES.includes(queue); priority++) {
+    try {
+      const level = await manager.consumers.info(streamName, consumerOf(world, `priority-${priority}=09${id}`));
+      total.num_pending += level.num_pending;
+      total.num_ack_pending += level.num_ack_pending;
+    } catch (error) {
+      if ((error as { code?: number }).code !== JetStreamApiCodes.ConsumerNotFound) throw error;
+    }
   }
   return total;
 }
