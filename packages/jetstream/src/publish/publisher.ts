@@ -47,7 +47,7 @@ export class Publisher {
   readonly #held: Fifo<Publish | (() => void)> = new Fifo();
   readonly #sender: Sender;
   readonly #tick: NodeJS.Timeout;
-  /** The next number at each second: finds overdue publishes without a timestamp for each. */
+  /** The next number at each tick: finds overdue publishes without a timestamp for each. */
   readonly #marks: { readonly at: number; readonly number: number }[] = [];
   #isUp: boolean = true;
   #isStalled: boolean = false;
@@ -68,7 +68,8 @@ export class Publisher {
       ended: (publish, outcome) => this.#ended(publish, outcome),
       stalled: (reason) => this.#stalled(reason),
     });
-    this.#tick = setInterval(() => this.#overdue(), 1_000);
+    // A publish is found overdue up to two ticks late.
+    this.#tick = setInterval(() => this.#overdue(), Math.min(1_000, options.timeout / 10));
     this.#tick.unref();
   }
 
@@ -277,7 +278,7 @@ export class Publisher {
       else next.sink.published(next.tag, "refused");
   }
 
-  /** Once a second: answers publishes that have waited longer than the timeout. */
+  /** At each tick: answers publishes that have waited longer than the timeout. */
   #overdue(): void {
     const now = performance.now();
     if (!this.#isFlowing && now - this.#stoppedAt > this.#options.timeout) this.#refuseHeld();

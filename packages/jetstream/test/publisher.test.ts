@@ -1,0 +1,18 @@
+// A gateway closes its connections soon after the timeout, so publishers have to get their answers before that.
+import { expect, it, onTestFinished, vi } from "vitest";
+import { Publisher } from "../src/publish/publisher.ts";
+
+it.for([1_000, 5_000, 30_000])("gives up an unanswered publish at most a fifth after a timeout of %i ms", (timeout) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const wire = { subscribe: () => ({ unsubscribe() {} }), send() {} };
+  const stream = { settings: {} };
+  const publisher = new Publisher({ link: { wire, isUp: true }, stream, inboxPrefix: "_INBOX", timeout } as never);
+  const published = vi.fn();
+  vi.advanceTimersByTime(1);
+  publisher.publish("a", new Uint8Array(0), [], { published }, 7);
+  vi.advanceTimersByTime(timeout);
+  expect(published).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(timeout / 5);
+  expect(published.mock.calls).toEqual([[7, "unknown", "a"]]);
+});
