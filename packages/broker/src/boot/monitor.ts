@@ -123,7 +123,7 @@ const CHECK_TIMEOUT_MS = 2_000;
 /** Covers the wait for a consumer without a leader, and then for a stream queue without one. */
 const COUNT_TIMEOUT_MS = 5_000;
 /** Health checks share a cached result, since anyone who reaches the port can request them at any rate. */
-const CHECK_CACHE_MS = 500;
+const CHECK_CACHE_MS = 200;
 
 export class Monitor {
   readonly #server: Server;
