@@ -6,6 +6,7 @@ import { openBucket } from "@amqp/topology";
 import { JetStreamApiCodes } from "@nats-io/jetstream";
 import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
+import type { Peer } from "./actors/peer.ts";
 import { idOf } from "./actors/publisher.ts";
 import { insistent } from "./actors/reader.ts";
 import { deleteExchange, deleteQueue } from "./actors/topologist.ts";
@@ -21,7 +22,7 @@ import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./
 const HEALED = 20_000;
 const DRAIN_CONCURRENCY = 32;
 
-/** Consumes every queue until NATS says that it is empty, and notes which ones are. */
+/** Consumes every queue until NATS and the gateway say that it is empty, and notes which ones are. */
 export async function drain(world: World, random: Random, natsClient: NatsClient): Promise<void> {
   const queues = [...QUEUES, ...world.parked, ...world.late].values();
   const worker = async (): Promise<void> => {
@@ -70,7 +71,7 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
     while (peer.isOpen) {
       await sleep(100);
       const info = await insistent(() => backlogOf(world, natsClient, queue));
-      if (info.num_pending === 0 && info.num_ack_pending === 0) {
+      if (info.num_pending === 0 && info.num_ack_pending === 0 && (await isCountedEmpty(peer, queue))) {
         history.drained.set(queue, now());
         break;
       }
@@ -88,6 +89,12 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
   const { isOpen } = peer;
   peer.destroy();
   return isOpen;
+}
+
+/** A consumer's own numbers can lag the stream after a partition, whereas a passive declare asks the stream's leader. */
+async function isCountedEmpty(peer: Peer, queue: string): Promise<boolean> {
+  const answer = await peer.ask(1, "queue.declare", { queue, passive: true });
+  return answer.kind === "ok" && answer.fields.messageCount === 0;
 }
 
 /** Of a queue's consumer and its priority levels. They are read by name, because a list omits consumers while others are deleted. */
