@@ -67,11 +67,17 @@ interface Progress {
   readonly found: readonly Message[];
 }
 
+interface Known extends Reading {
+  readonly path?: string;
+  /** During a refresh, the page that was shown before it. */
+  readonly previous?: readonly Message[];
+}
+
 const STARTED: Reading = { found: [], state: "reading", scanned: 0 };
 
-/** Reads a page of `peek`, and again after each action. A refresh keeps the previous page until the new one has begun. */
+/** Reads a page of `peek`, and again after each action. A refresh keeps the previous rows until it ends, so that open ones stay open. */
 export function usePeek(path: string): Reading & { readonly stop: () => void } {
-  const [known, setKnown] = useState<Reading & { readonly path?: string }>(STARTED);
+  const [known, setKnown] = useState<Known>(STARTED);
   const ending = useRef(new AbortController());
   useEffect(() => {
     const ask = async (): Promise<void> => {
@@ -85,7 +91,11 @@ export function usePeek(path: string): Reading & { readonly stop: () => void } {
       try {
         const onProgress = (line: Progress): void => {
           found = [...found, ...line.found];
-          show({ found, scanned: line.scanned });
+          if (signal.aborted) return;
+          setKnown((last) => {
+            const previous = last.path === path ? (last.previous ?? last.found) : [];
+            return { ...STARTED, path, found, scanned: line.scanned, previous };
+          });
         };
         show({ found: await getWithProgress<Message, Progress>(path, signal, onProgress), state: "done" });
       } catch (error) {
@@ -99,10 +109,11 @@ export function usePeek(path: string): Reading & { readonly stop: () => void } {
       ending.current.abort();
     };
   }, [path]);
-  const reading = known.path === path ? known : STARTED;
+  const { previous = [], ...reading }: Known = known.path === path ? known : STARTED;
   const stop = (): void => {
     ending.current.abort();
     setKnown({ ...reading, path, state: "stopped" });
   };
-  return { ...reading, stop };
+  const kept = previous.filter(({ sequence }) => !reading.found.some((each) => each.sequence === sequence));
+  return { ...reading, found: [...reading.found, ...kept], stop };
 }

@@ -107,8 +107,13 @@ export async function brokenAddressesOf(page: Page): Promise<readonly string[]> 
 export async function overlapsOf(page: Page): Promise<readonly (readonly [string, string])[]> {
   return await page.evaluate(`new Promise((resolve) => {
     const { prototype } = CanvasRenderingContext2D;
-    const { fillText } = prototype;
+    const { fillText, clearRect } = prototype;
     const labels = [];
+    // The chart may be drawn twice in a row.
+    prototype.clearRect = function (...area) {
+      clearRect.apply(this, area);
+      labels.length = 0;
+    };
     prototype.fillText = function (text, x, y) {
       fillText.call(this, text, x, y);
       const size = this.measureText(text);

@@ -107,5 +107,7 @@ it("says that NATS is away, rather than that the gateway has a bug", async () =>
   await api.ask("PUT", "queues/%2F/jobs", {});
   await nats.kill();
   const answer = await api.ask("GET", "queues/%2F/jobs");
-  expect(answer).toMatchObject({ status: 503, body: { reason: "NATS does not answer: try again" } });
+  // The request's timeout and the wait for a reconnect both end after two seconds.
+  const reason = expect.stringMatching(/^NATS (does not answer|is disconnected): try again/);
+  expect(answer).toMatchObject({ status: 503, body: { reason } });
 });

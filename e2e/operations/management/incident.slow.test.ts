@@ -358,6 +358,41 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
+  it("keeps a message open during a slow refresh, and drops it if the refresh is stopped", async () => {
+    await site.channel.assertQueue("slow");
+    site.channel.sendToQueue("slow", Buffer.from("wanted"));
+    await site.channel.waitForConfirms();
+    const page = await open("queues/%2F/slow?text==wanted");
+    await page.locator("summary").click();
+    await page.locator("pre.payload").waitFor();
+    // Each later search reports progress without a match, and then waits for `proceed`.
+    await page.evaluate(`{
+      const real = fetch;
+      fetch = async (url, init) => {
+        const response = await real(url, init);
+        if (!url.includes("text=wanted")) return response;
+        const rest = await response.bytes();
+        const start = (to) => {
+          globalThis.proceed = () => (to.enqueue(rest), to.close());
+          to.enqueue(new TextEncoder().encode('{"scanned":7,"found":[]}\\n'));
+        };
+        return new Response(new ReadableStream({ start }));
+      };
+    }`);
+    const refresh = async () => {
+      await page.getByRole("button", { name: "Refresh" }).click();
+      await page.getByText("Searched 7 messages").waitFor();
+    };
+    await refresh();
+    await page.evaluate("proceed()");
+    await page.locator(".messages[aria-busy=false]").waitFor();
+    expect(await page.locator("pre.payload").allInnerTexts()).toEqual(["wanted"]);
+    await refresh();
+    await page.getByRole("button", { name: "Stop" }).click();
+    await page.getByText("None so far.").waitFor();
+    await page.close();
+  });
+
   it("logs a new tab in, and all tabs out", async () => {
     const context = await browser.newContext();
     const [first, second] = [await context.newPage(), await context.newPage()];
