@@ -1,18 +1,22 @@
 // What a gateway with users says while NATS is down.
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
 import { start } from "../cli/run.ts";
 import { screenshot } from "../management/browser.ts";
 import { opsPort, scrape } from "./ops.ts";
 import { expectAlerts, openOverview, withoutTools } from "./reported.ts";
 
+/** A surviving leader is trusted for 3 s after it has heard from its peers. Two checks of 2 s each may follow. */
+const LOST_QUORUM_MS = 8_000;
+
 afterAll(releaseAll);
 
-it.skipIf(withoutTools)("names the dead servers to known users at once, and changes nothing for them", async () => {
+async function startSite() {
   const cluster = await NatsCluster.start();
   const env = {
     NATS_URL: cluster.urls,
@@ -21,6 +25,48 @@ it.skipIf(withoutTools)("names the dead servers to known users at once, and chan
     AMQP_USER: "admin:secret",
   };
   const gateway = await startGateway({ env, args: ["--ops-port", "0", "--management-port", "0"] });
+  onTestFinished(async () => {
+    await gateway.kill("SIGKILL");
+    await cluster.stop();
+  });
+  return { cluster, gateway };
+}
+
+async function timed<T>(limitMs: number, work: () => Promise<T>): Promise<T> {
+  const before = ownTime();
+  const result = await work();
+  expect(ownTime() - before).toBeLessThan(limitMs);
+  return result;
+}
+
+it.skipIf(withoutTools)(
+  "keeps reporting the outage after a reconnect to a server that leads every stream",
+  async () => {
+    const { cluster, gateway } = await startSite();
+    const http = new Http(managementUrl(gateway), "admin:secret");
+    await http.get("status");
+    await scrape(opsPort(gateway));
+    const clients = await Promise.all(cluster.servers.map((server) => server.clients()));
+    const survivor = cluster.servers[clients.findIndex((names) => !names.join().includes("amqp-gateway"))];
+    for (const stream of ["AMQP", "KV_amqp"])
+      await until(async () => {
+        if ((await cluster.stream(stream)).leader === survivor?.name) return true;
+        await cluster.stepDown(stream, undefined, survivor?.name);
+        return false;
+      });
+    await expect.poll(() => http.get("status")).toEqual({ troubles: [] });
+
+    await Promise.all(cluster.servers.filter((server) => server !== survivor).map((server) => server.kill()));
+    const namesServers = async () => JSON.stringify(await http.get("status")).includes("nats-server-down");
+    await timed(LOST_QUORUM_MS, () => until(namesServers));
+    await expectAlerts(await scrape(opsPort(gateway)), ["AmqpNatsServerDown", "AmqpGatewayNotReady"]);
+    const isUnready = async () => (await fetch(`http://127.0.0.1:${opsPort(gateway)}/readyz`)).status === 503;
+    await timed(LOST_QUORUM_MS, () => until(isUnready));
+  },
+);
+
+it.skipIf(withoutTools)("names the dead servers to known users at once, and changes nothing for them", async () => {
+  const { cluster, gateway } = await startSite();
   const as = (login: string): Http => new Http(managementUrl(gateway), login);
   const http = as("admin:secret");
   for (const [name, tags] of [
@@ -39,14 +85,14 @@ it.skipIf(withoutTools)("names the dead servers to known users at once, and chan
   const named = expect.arrayContaining(
     addresses.map((server) => expect.objectContaining({ kind: "nats-server-down", labels: { server } })),
   );
-  const timed = async <T>(limitMs: number, work: () => Promise<T>): Promise<T> => {
-    const before = ownTime();
-    const result = await work();
-    expect(ownTime() - before).toBeLessThan(limitMs);
-    return result;
-  };
   // This user has no session yet.
-  expect((await timed(2_000, () => as("watcher:secret").get("status"))).troubles).toEqual(named);
+  let troubles: unknown[] = [];
+  const hasTroubles = async (): Promise<boolean> => {
+    ({ troubles } = await timed(2_000, () => as("watcher:secret").get("status")));
+    return troubles.length > 0;
+  };
+  await timed(LOST_QUORUM_MS, () => until(hasTroubles));
+  expect(troubles).toEqual(named);
   const samples = await timed(2_000, () => scrape(opsPort(gateway)));
   await expectAlerts(samples, ["AmqpNatsServerDown", "AmqpGatewayNotReady"]);
   const { code, out, err } = await timed(5_000, () => start(["status", "--json"], { NATS_URL: cluster.urls }).end);

@@ -13,6 +13,8 @@ const PROBE_TIMEOUT_MS = 1_000;
 const RESTART_MS = 2_000;
 /** An election is over by then. */
 const ELECTION_MS = 10_000;
+/** By then the broker's check fails on a surviving leader too, which has not heard from its peers for three seconds. */
+const LOST_QUORUM_MS = 5_000;
 /** Findings that are further apart may belong to two outages. */
 const MAX_GAP_MS = 5_000;
 
@@ -52,13 +54,16 @@ export class OutageWatch {
   async #find(): Promise<Outage | undefined> {
     const start = performance.now();
     const checking = this.#broker.problems();
-    if ((await within(PROBE_AFTER_MS, checking))?.length === 0) return undefined;
+    const earlier =
+      this.#latest !== undefined && start - this.#latest.at < MAX_GAP_MS ? this.#latest.outage : undefined;
+    const since = earlier?.since ?? start;
+    const mayBeDeposed = earlier?.isLost === true && start - since < LOST_QUORUM_MS;
+    if (!mayBeDeposed && (await within(PROBE_AFTER_MS, checking))?.length === 0) return undefined;
     const servers = await probeServers(this.#address, PROBE_TIMEOUT_MS);
     const { isLost } = servers;
-    const problems = isLost ? ((await within(0, checking)) ?? ["JetStream does not answer"]) : await checking;
-    if (problems.length === 0) return undefined;
-    const since =
-      this.#latest !== undefined && start - this.#latest.at < MAX_GAP_MS ? this.#latest.outage.since : start;
+    const found = await (isLost ? within(0, checking) : checking);
+    if (found?.length === 0 && !(isLost && mayBeDeposed)) return undefined;
+    const problems = found?.length ? found : ["JetStream does not answer"];
     const isLasting = performance.now() - since > (isLost ? RESTART_MS : ELECTION_MS);
     return { problems, troubles: [...ofServers(servers), ...unready(problems)], isLost, isLasting, since };
   }

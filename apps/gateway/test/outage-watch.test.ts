@@ -1,0 +1,25 @@
+// Whether an outage lasts while the broker's own check passes, as it does on a surviving leader without a quorum.
+import { afterEach, expect, it, vi } from "vitest";
+import { freePort } from "../../../e2e/harness/free-ports.ts";
+import { OutageWatch } from "../src/admin/health/outage.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+it("stays while the servers are lost, until the check would have noticed a lost quorum", async () => {
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => now() + skippedMs);
+  let problems: string[] = [];
+  const servers = [`nats://127.0.0.1:${await freePort()}`];
+  const address = { servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
+  const watch = new OutageWatch({ problems: async () => problems }, address);
+  expect(await watch.find()).toBeUndefined();
+  problems = ["the bucket does not answer"];
+  expect(await watch.find()).toMatchObject({ isLost: true, problems });
+  problems = [];
+  expect(await watch.find()).toMatchObject({ isLost: true, problems: ["JetStream does not answer"] });
+  skippedMs = 2_000;
+  expect(await watch.find()).toBeDefined();
+  skippedMs = 5_000;
+  expect(await watch.find()).toBeUndefined();
+});
