@@ -10,7 +10,7 @@ import {
 } from "@nats-io/jetstream";
 import { type KV, Kvm } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { PATIENCE } from "./patience.ts";
+import { PATIENCE, until } from "./patience.ts";
 
 const BUCKET = "amqp";
 
@@ -42,6 +42,7 @@ export async function openNats(
   streamName = "AMQP",
 ): Promise<NatsClient> {
   const nats = await connect({ ...login, servers: url.split(","), maxReconnectAttempts: -1 });
+  holdRequestsWhileDisconnected(nats);
   const stream = jetstream(nats);
   const manager = await jetstreamManager(nats);
   const consumer = async (queue: string): Promise<ConsumerConfig> =>
@@ -71,6 +72,20 @@ export async function openNats(
       return keys.sort(ascending);
     },
     close: async () => await nats.close(),
+  };
+}
+
+/** nats.js discards its unsent data each time it dials, so a request between a server's restart and the reconnect would time out. */
+function holdRequestsWhileDisconnected(nats: NatsConnection): void {
+  let isConnected = true;
+  void (async () => {
+    for await (const { type } of nats.status())
+      if (type === "disconnect" || type === "reconnect") isConnected = type === "reconnect";
+  })();
+  const request = nats.request.bind(nats);
+  nats.request = async (...args) => {
+    if (!isConnected) await until(() => isConnected || nats.isClosed());
+    return await request(...args);
   };
 }
 
