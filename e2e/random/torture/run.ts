@@ -179,9 +179,7 @@ export function report(options: TortureOptions, { history, violations }: Torture
   for (const [law, all] of byLaw) {
     lines.push(`\n${law}: ${all.length}`);
     // Of one message or queue the first says as much as all.
-    const firsts = [...Map.groupBy(all, ({ message, queue }) => `${message} ${queue}`).values()].flatMap(
-      ([first]) => first ?? [],
-    );
+    const firsts = [...Map.groupBy(all, subjectOf).values()].flatMap(([first]) => first ?? []);
     for (const violation of firsts.slice(0, 3)) {
       lines.push(`  ${violation.text}`);
       if (violation.message !== undefined || violation.queue !== undefined) {
@@ -195,6 +193,10 @@ export function report(options: TortureOptions, { history, violations }: Torture
     );
   }
   return lines.join("\n");
+}
+
+function subjectOf({ message, queue, text }: Violation): string {
+  return message === undefined && queue === undefined ? text : `${message} ${queue}`;
 }
 
 /** What was done, in one line. */

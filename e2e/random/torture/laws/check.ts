@@ -51,7 +51,7 @@ function checkAll(recorded: History): Violation[] {
     ...returnsAreTrue(history, spans),
     ...whatStandsIsFound(history, spans),
     ...settledIsSettled(history),
-    ...handedBackComesAgain(history, purges, losses),
+    ...handedBackComesAgain(history, spans, purges, losses),
     ...allOrNothing(history),
     ...secondIsFlagged(history),
     ...orderIsKept(history, spans),

@@ -5,6 +5,7 @@ import { lastDeletion } from "./delivery.ts";
 import { heldUntil, type Losses } from "./lives.ts";
 import type { Purges } from "./purge.ts";
 import { grouped } from "./settlement.ts";
+import { IMPLICIT, type Spans } from "./spans.ts";
 import type { Violation } from "./violation.ts";
 
 /** Two sockets are read in an order that says nothing about deliveries closer than this. */
@@ -14,7 +15,7 @@ const TOGETHER = 500;
  * Judged where the queue was drained, and not deleted since; a message that anybody settled for good may be gone. What was
  * delivered is in the queue, also where its binding was being undone when it was stored.
  */
-export function handedBackComesAgain(history: History, purges: Purges, losses: Losses): Violation[] {
+export function handedBackComesAgain(history: History, spans: Spans, purges: Purges, losses: Losses): Violation[] {
   const { drained, lives, faults } = history;
   const lifeOf = new Map(lives.map((life) => [life.consumer, life]));
   const deleted = new Map([...drained.keys()].map((queue) => [queue, lastDeletion(history, queue)]));
@@ -22,6 +23,8 @@ export function handedBackComesAgain(history: History, purges: Purges, losses: L
   for (const deliveries of grouped(history).values()) {
     const last = deliveries.at(-1);
     if (last === undefined || !drained.has(last.queue) || (deleted.get(last.queue) ?? 0) >= last.at) continue;
+    // It was on its way to the client while its queue was deleted.
+    if (!spans.possibly(last.queue, IMPLICIT, last.queue, last.at, last.at)) continue;
     if (deliveries.some(({ settlement }) => settlement !== undefined && settlement !== "requeue")) continue;
     // Whose hands it was in last is not certain where two had it at about the same time: the earlier end counts.
     const latest = deliveries.filter(({ at }) => at >= last.at - TOGETHER);

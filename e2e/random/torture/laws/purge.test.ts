@@ -126,6 +126,14 @@ describe("handed back comes again", () => {
     expect(held((history) => history.operations.push(operation("unbind", 1_005, 1_500)), {})).toEqual([law]);
   });
 
+  it("is not broken by a delivery that was read after its queue's deletion, unless the queue was declared again", () => {
+    const { at } = delivery();
+    const deletion = operation("delete", at - 15, at - 8);
+    expect(held((history) => history.operations.push(deletion), {})).toEqual([]);
+    const replaced = (history: History) => history.operations.push(deletion, operation("declare", at - 6, at - 4));
+    expect(held(replaced, {})).toContain(law);
+  });
+
   it("is broken where a purge took it out of a client's hands", () => {
     expect(held((history) => history.operations.push(purge(3_000, 3_100, 0)), {})).toEqual([law]);
   });
