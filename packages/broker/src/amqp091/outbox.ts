@@ -22,6 +22,7 @@ export class Outbox {
   readonly #unsentMax: number;
   readonly #gate: DeliveryGate;
   readonly #bodies: SentBodies;
+  #reservedBytes = 0;
   #scheduled: boolean = false;
   #closed: boolean = false;
   /** Octets of a whole frame, as negotiated. */
@@ -50,6 +51,16 @@ export class Outbox {
   /** The peer reads so slowly that no more of its commands may run. */
   get congested(): boolean {
     return this.unsent > this.#unsentMax;
+  }
+
+  /** Counts output that a channel holds back. False if it should be written now, because the connection holds too much. */
+  reserve(bytes: number): boolean {
+    this.#reservedBytes += bytes;
+    return this.unsent + this.#reservedBytes <= this.#unsentMax;
+  }
+
+  unreserve(bytes: number): void {
+    this.#reservedBytes -= bytes;
   }
 
   method<N extends MethodName>(channel: number, name: N, fields: FieldsInput<N>): void {

@@ -13,6 +13,7 @@ import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Content } from "../channel/command-queue.ts";
 import { Consumer, type UnackedDelivery } from "../channel/consumer.ts";
+import { consumeReplies } from "../channel/replies.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const BASIC: Handlers<"basic"> = {
@@ -165,35 +166,6 @@ async function publishInTransaction(
     if (refusal !== undefined || !channel.isOpen) return refusal;
   }
   return channel.transaction?.publish(fields, content);
-}
-
-/** Direct replies need no acknowledgement. Replies that the client does not read in time are dropped. */
-function consumeReplies(channel: Channel, tag: string, fields: FieldsOf<"basic.consume">): Refusal | undefined {
-  if (!fields.noAck) return refuse("reply-consumer", { text: "reply consumer cannot acknowledge" });
-  if (channel.replyAddress !== undefined) return refuse("reply-consumer", { text: "reply consumer already set" });
-  const consumer = new Consumer(channel, {
-    tag,
-    queue: REPLY_TO,
-    acknowledge: false,
-    exclusive: false,
-    prefetchCount: 0,
-  });
-  const replies = channel.virtualHost.openReplies({
-    deliver: (delivery) => {
-      if (!channel.outbox.congested) consumer.deliver(delivery);
-    },
-    cancelled: () => undefined,
-  });
-  channel.replyAddress = replies.address;
-  channel.consumers.set(tag, consumer);
-  channel.connection.quota.consuming(1);
-  if (!fields.nowait) channel.reply("basic.consume-ok", { consumerTag: tag });
-  const cancel = async (): Promise<void> => {
-    channel.replyAddress = undefined;
-    replies.close();
-  };
-  consumer.start({ cancel, fetch: async () => 0 });
-  return undefined;
 }
 
 /**
