@@ -97,7 +97,7 @@ export interface OwnerOperations {
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
   /** Before a purge: the number of ready messages up to that sequence, and the sequences of the other unsettled ones. */
   survey(request: { readonly upTo: number }): Promise<{ readonly ready: number; readonly held: readonly number[] }>;
-  /** `returned`: how many of the survey's `held` messages were ready by now. */
+  /** `returned`: how many of the survey's `held` messages are ready by now, or gone: an earlier attempt may have removed those. */
   purge(request: {
     readonly upTo: number;
     readonly held: readonly number[];

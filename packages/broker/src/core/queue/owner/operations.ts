@@ -74,13 +74,21 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     },
     survey: async ({ upTo }) => {
       await withinLimit();
-      const ready = await reads.count(new StreamEnd(parts, upTo));
-      const held = [...state.ledger.entries.values()].filter(({ isReady, sequence }) => !isReady && sequence <= upTo);
-      return { ready, held: held.map(({ sequence }) => sequence) };
+      const end = new StreamEnd(parts, upTo);
+      const survey = { ready: 0, held: [] as number[] };
+      const add = async (reader: Reader): Promise<void> => {
+        // In the tick of the count, so that a message which is requeued meanwhile is in one of the two.
+        const ready = await reads.countLevel(reader, end);
+        survey.ready += ready;
+        for (const { isReady, sequence } of state.ledger.entriesOf(reader.level))
+          if (!isReady && sequence <= upTo) survey.held.push(sequence);
+      };
+      await Promise.all(parts.readers().map(add));
+      return survey;
     },
     purge: async ({ upTo, held }) => {
       await parts.serving();
-      const returned = held.filter((sequence) => state.ledger.entries.get(sequence)?.isReady).length;
+      const returned = held.filter((sequence) => state.ledger.entries.get(sequence)?.isReady !== false).length;
       const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
       let count = -purged();
       for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo);

@@ -124,8 +124,41 @@ export class Reads {
 
   /** `isQuick`: the count may miss the last milliseconds. */
   async count(end: StreamEnd, isQuick: boolean = false): Promise<number> {
-    const counts = await Promise.all(this.#parts.readers().map((reader) => this.#count(reader, end, isQuick)));
+    const counts = await Promise.all(this.#parts.readers().map((reader) => this.countLevel(reader, end, isQuick)));
     return counts.reduce((sum, each) => sum + each, 0);
+  }
+
+  async countLevel(reader: Reader, end: StreamEnd, isQuick: boolean = false): Promise<number> {
+    const { jetstream, topology, conditions, state: queueState } = this.#parts;
+    const { level, membership, pendingCount } = reader;
+    // Unbinds that were confirmed before this count must be in the cache.
+    if (topology.bindingsOf(level.name).some(isClosing)) await topology.sync();
+    if (queueState.isWatched && !isQuick) await this.#readHead(reader, end);
+    for (const lag = new ConsumerLag(jetstream); ; ) {
+      await this.#parts.serving();
+      const { faults } = reader;
+      const mayBeEmpty = level.pending === 0 && !pendingCount.hadMessages && !isQuick;
+      // The stream's leader says that all messages have arrived: no counting consumer is needed, as for most counts.
+      const isRead = mayBeEmpty && !(await membership.hasUnread(await end.read()));
+      const read = (): Promise<ConsumerState | undefined> =>
+        readConsumerState(this.#parts, level.name, (name) => this.#parts.peers.repair(name));
+      const confirming = isRead ? undefined : reader.confirm(read);
+      const [state] = await Promise.all([confirming, isQuick ? undefined : end.read()]);
+      await conditions.until(() => !membership.isDeciding, ELECTION_TIMEOUT_MS);
+      await this.#parts.serving();
+      const queue = topology.queue(level.name);
+      if (faults !== reader.faults || (state === undefined && !isRead)) continue;
+      if (state === undefined || queue === undefined) return level.ready.length;
+      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick ? undefined : end.known);
+      const arrived = (): number => level.ready.countUpTo(above);
+      if (isQuick) return arrived() + pending;
+      // The server that counts may be behind the stream's leader.
+      const hasUncounted = (): Promise<boolean> => membership.hasAbove(above, end.known);
+      if (pending === 0 && (await lag.isBehindOrFail(level.name, hasUncounted))) continue;
+      if (arrived() > 0 || pending === 0 || !(await this.#hasExpiredHead(reader, state.filters)))
+        return arrived() + pending;
+      await this.#readHead(reader, end);
+    }
   }
 
   /** The count after a get, if the latest arrival tells it. */
@@ -197,39 +230,6 @@ export class Reads {
       throw new JetStreamUnavailable(
         `queue '${shownName(level.name)}' cannot be read: a binding of it is being undone`,
       );
-  }
-
-  async #count(reader: Reader, end: StreamEnd, isQuick: boolean): Promise<number> {
-    const { jetstream, topology, conditions, state: queueState } = this.#parts;
-    const { level, membership, pendingCount } = reader;
-    // Unbinds that were confirmed before this count must be in the cache.
-    if (topology.bindingsOf(level.name).some(isClosing)) await topology.sync();
-    if (queueState.isWatched && !isQuick) await this.#readHead(reader, end);
-    for (const lag = new ConsumerLag(jetstream); ; ) {
-      await this.#parts.serving();
-      const { faults } = reader;
-      const mayBeEmpty = level.pending === 0 && !pendingCount.hadMessages && !isQuick;
-      // The stream's leader says that all messages have arrived: no counting consumer is needed, as for most counts.
-      const isRead = mayBeEmpty && !(await membership.hasUnread(await end.read()));
-      const read = (): Promise<ConsumerState | undefined> =>
-        readConsumerState(this.#parts, level.name, (name) => this.#parts.peers.repair(name));
-      const confirming = isRead ? undefined : reader.confirm(read);
-      const [state] = await Promise.all([confirming, isQuick ? undefined : end.read()]);
-      await conditions.until(() => !membership.isDeciding, ELECTION_TIMEOUT_MS);
-      await this.#parts.serving();
-      const queue = topology.queue(level.name);
-      if (faults !== reader.faults || (state === undefined && !isRead)) continue;
-      if (state === undefined || queue === undefined) return level.ready.length;
-      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick ? undefined : end.known);
-      const arrived = level.ready.countUpTo(above);
-      if (isQuick) return arrived + pending;
-      // The server that counts may be behind the stream's leader.
-      const hasUncounted = (): Promise<boolean> => membership.hasAbove(above, end.known);
-      if (pending === 0 && (await lag.isBehindOrFail(level.name, hasUncounted))) continue;
-      if (arrived > 0 || pending === 0 || !(await this.#hasExpiredHead(reader, state.filters)))
-        return arrived + pending;
-      await this.#readHead(reader, end);
-    }
   }
 
   /** Reads the first message without taking it from JetStream. */
