@@ -59,7 +59,8 @@ it("serves 2,000 reconnecting clients with a tenth of a core, and disconnects no
   };
   const release = throttle(gateway.pid);
   try {
-    await Promise.all(Array.from({ length: 2_000 }, (_, n) => serveOne(n)));
+    // A call's own error does not say why the gateway closed its connection.
+    await Promise.all(Array.from({ length: 2_000 }, (_, n) => serveOne(n))).catch((error) => failures.push(`${error}`));
     const servedAt = performance.now();
     expect([...failures, ...bystanders.flatMap(({ disconnects }) => disconnects)]).toEqual([]);
     await until(() => bystanders.every((pulse) => Number.isFinite(pulse.servedAfter(servedAt))));

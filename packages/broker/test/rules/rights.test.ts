@@ -1,4 +1,5 @@
 // The rights that each operation of a virtual host needs under the RabbitMQ profile.
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { GuardedVirtualHost } from "../../src/auth/users/guarded-virtual-host.ts";
 import { Rights } from "../../src/auth/users/rights.ts";
@@ -198,4 +199,35 @@ it("makes the bindings before the first forbidden one", async () => {
 
 it("gives a user no rights in a virtual host without a permission", () => {
   expect(Rights.of(rightsOf(ALL).user, "other")).toBeUndefined();
+});
+
+describe("without a lease", () => {
+  function lapsedGuard(leaseTimeoutMs: number) {
+    const restored = Promise.withResolvers<boolean>();
+    const lease = { isHeld: false, checks: 0, restore: () => restored.resolve(true) };
+    const host = {
+      get holdsLease() {
+        lease.checks++;
+        return lease.isHeld;
+      },
+      leaseRestored: () => restored.promise,
+      deleteExchange: () => undefined,
+    } as never;
+    return { lease, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: any }, rightsOf(ALL)) };
+  }
+
+  it("an operation waits for the next one, and does not poll", async () => {
+    const { lease, guard } = lapsedGuard(60_000);
+    const deleted = guard.deleteExchange("x", any);
+    const { checks } = lease;
+    await sleep(100);
+    expect(lease.checks).toBe(checks);
+    lease.isHeld = true;
+    lease.restore();
+    expect(await deleted).toBeUndefined();
+  });
+
+  it("an operation fails if none comes in time", async () => {
+    await expect(lapsedGuard(20).guard.deleteExchange("x", any)).rejects.toThrow("rights are unknown");
+  });
 });

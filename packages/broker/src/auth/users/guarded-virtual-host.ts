@@ -6,7 +6,7 @@
  * one, and permits nothing until it has a lease again.
  */
 
-import { atMostUntil } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/jetstream/util";
 import { type Named, toName } from "@amqp/translator";
 import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
 import { JetStreamUnavailable, type PublishSink } from "../../core/ports/jetstream.ts";
@@ -400,7 +400,10 @@ export class GuardedVirtualHost implements Host, UserRights {
   }
 
   async #leaseHeld(): Promise<boolean> {
-    await atMostUntil(this.#leaseTimeoutMs, () => this.#root.holdsLease);
+    const end = performance.now() + this.#leaseTimeoutMs;
+    // The new lease may have lapsed too.
+    while (!this.#root.holdsLease && performance.now() < end)
+      await atMost(end - performance.now(), this.#root.leaseRestored());
     return this.#root.holdsLease;
   }
 

@@ -209,7 +209,8 @@ export class OwnerClient {
 
   #unavailable(): Error {
     const cause = this.#failure;
-    const reason = cause instanceof Error ? cause.message : "its owner does not answer";
+    const silence = this.#context.peers.holdsLease ? "its owner does not answer" : "this replica has no lease";
+    const reason = cause instanceof Error ? cause.message : silence;
     const prefix = `queue '${shownName(this.#queue)}' cannot be read: `;
     return new JetStreamUnavailable(reason.startsWith(prefix) ? reason : prefix + reason, { cause });
   }
@@ -246,8 +247,9 @@ export class OwnerClient {
     });
   }
 
+  /** A new lease makes every queue rejoin. Attempts until then would take the CPU time that the lease needs. */
   #connect(): void {
-    if (this.#isJoining || this.#isClosed) return;
+    if (this.#isJoining || this.#isClosed || !this.#context.peers.holdsLease) return;
     this.#isJoining = true;
     void this.#findOwner().finally(() => {
       this.#isJoining = false;

@@ -1,6 +1,6 @@
 // Single situations on the simulated cluster, with the fault at every moment of an operation.
 import type { Queue } from "@amqp/topology";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
 import { Credit } from "../../../../src/core/ports/credit.ts";
 import type { Delivery } from "../../../../src/core/ports/message.ts";
@@ -46,6 +46,19 @@ it("counts the deliveries of a crashed owner if a purge removed them", async () 
     });
 });
 
+it.for(["crash", "freeze"] as const)("counts what returned during a purge, across a %s of the owner", async (fault) => {
+  for (const [seed, moment] of MOMENTS.entries())
+    for (const gap of [1, 2, 4])
+      await play(seed, async ({ time }, owner, other) => {
+        const { delivery } = await owner.queue.get();
+        time.after(moment, () => delivery?.settle("requeue"));
+        time.after(moment + gap, () => owner[fault](5_000));
+        const purged = await other.queue.purge();
+        await time.sleep(10_000);
+        expect(purged + (await other.queue.count()).messages, `after ${moment} and ${gap} ms`).toBe(20);
+      });
+});
+
 function consume({ queue }: Gateway, credit: Credit): Delivery[] {
   const received: Delivery[] = [];
   const subscriber = { deliver: (delivery: Delivery) => void received.push(delivery), cancelled() {} };
@@ -89,4 +102,21 @@ it.for([
     expect(received.map(({ redelivered }) => redelivered)).toEqual([true, false]);
   };
   for (const seed of [1, 2, 3]) await play(seed, script, { durable: true, epoch: "epoch" });
+});
+
+it("does no work for a queue until the gateway has a lease again", async () => {
+  await play(1, async ({ time }, owner) => {
+    const credit = new Credit(0);
+    const received = consume(owner, credit);
+    const resolve = vi.spyOn(owner.queue.claim, "resolve");
+    owner.holdsLease = false;
+    owner.queues.leaseLost();
+    credit.grant(20);
+    await expect(owner.queue.count()).rejects.toThrow("this replica has no lease");
+    expect(resolve).not.toHaveBeenCalled();
+    owner.holdsLease = true;
+    owner.queues.leaseRegained(false);
+    await time.sleep(1_000);
+    expect(received).toHaveLength(20);
+  });
 });
