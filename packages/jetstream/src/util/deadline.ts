@@ -6,10 +6,11 @@ const SATURATED_RATIO = 0.9;
 const MAX_EXTENSIONS = 5;
 
 export class Deadline {
+  hasExpired: boolean = false;
   readonly #timer: NodeJS.Timeout;
   #lastRead: NodeJS.Immediate | undefined;
 
-  constructor(milliseconds: number, expired: () => void) {
+  constructor(milliseconds: number, expired?: () => void) {
     let busySince = busyMs();
     let extensions = 0;
     this.#timer = setTimeout(() => {
@@ -17,7 +18,11 @@ export class Deadline {
       busySince += busy;
       if (busy > milliseconds * SATURATED_RATIO && extensions++ < MAX_EXTENSIONS) this.#timer.refresh();
       // Timers run before sockets are read, and the answer may be waiting in one.
-      else this.#lastRead = setImmediate(expired);
+      else
+        this.#lastRead = setImmediate(() => {
+          this.hasExpired = true;
+          expired?.();
+        });
     }, milliseconds);
   }
 

@@ -13,9 +13,6 @@ import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 import { toAsker, useQueue } from "./use-queue.ts";
 
-/** The delay before the deletion of a closed connection's exclusive queues is retried. */
-const CLOSE_RETRY_DELAY_MS = 2_000;
-
 const MAX_LOGGED_ARGUMENTS = 1_000;
 
 export class Declarations {
@@ -23,8 +20,6 @@ export class Declarations {
   readonly #access: Access;
   readonly #names: Names;
   readonly #declared: (exchange: string) => Promise<void>;
-  /** Client → its exclusive queues, which are deleted with it. */
-  readonly #exclusive: Map<string, Set<string>> = new Map<string, Set<string>>();
   /** The ignored arguments that were logged. */
   readonly #logged: Set<string> = new Set();
 
@@ -42,18 +37,7 @@ export class Declarations {
 
   async closeClient(client: Client): Promise<void> {
     this.#replica.clients.close(client.id);
-    const names = [...(this.#exclusive.get(client.id) ?? [])];
-    this.#exclusive.delete(client.id);
-    if (names.length === 0) return;
-    try {
-      const isThere = (): boolean => !this.#replica.health.isAway;
-      await this.#replica.leaderClient.call("deleteOwned", { asker: toAsker(this.#replica, client), names }, isThere);
-    } catch (error) {
-      // JetStream does not answer. While this replica lives, only it can delete them.
-      this.#exclusive.set(client.id, new Set(names));
-      setTimeout(() => void this.closeClient(client).catch(() => undefined), CLOSE_RETRY_DELAY_MS).unref();
-      throw error;
-    }
+    await this.#replica.exclusiveQueues.deleteAll(client.id);
   }
 
   async declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
@@ -94,8 +78,6 @@ export class Declarations {
     const isGenerated = spec.name === "";
     const name = isGenerated ? this.#names.generatedPrefix + uniqueId() : spec.name;
     const word = toWord("queue", name);
-    // Recorded first: a connection that closes before the answer must not leave the queue behind.
-    if (spec.exclusive) this.#own(client, word);
     const refusal = isGenerated ? undefined : this.#names.checkNew("queue", name);
     const denied =
       refusal ??
@@ -103,22 +85,16 @@ export class Declarations {
       (await this.#access.mayForward("queue", word, spec.policy?.deadLetter));
     if (denied !== undefined) return denied;
     const question = { asker: toAsker(this.#replica, client), spec: { ...spec, name: word } };
-    try {
-      for (;;) {
-        const declared = await this.#replica.leaderClient.call("declareQueue", question);
-        if (isRefusal(declared)) return declared;
-        this.#logIgnored("queue", spec);
-        if (declared.made) return { name, messages: 0, consumers: 0 };
-        const counts = await this.checkQueue(client, name);
-        // Somebody may have deleted it since: then it is declared anew.
-        if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
-      }
-    } finally {
-      if (spec.exclusive && this.#replica.clients.find(client.id) === undefined) {
-        // The client left before the answer: the leader may have deleted its queues before this one existed.
-        this.#own(client, word);
-        await this.closeClient(client).catch(() => undefined); // tries again
-      }
+    // Recorded first, so that a close that overtakes the answer waits for the queue's deletion.
+    if (spec.exclusive) this.#replica.exclusiveQueues.add(client.id, word);
+    for (;;) {
+      const declared = await this.#replica.leaderClient.call("declareQueue", question);
+      if (isRefusal(declared)) return declared;
+      this.#logIgnored("queue", spec);
+      if (declared.made) return { name, messages: 0, consumers: 0 };
+      const counts = await this.checkQueue(client, name);
+      // Somebody may have deleted it since: then it is declared anew.
+      if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
     }
   }
 
@@ -206,11 +182,6 @@ export class Declarations {
       this.#logged.add(argument);
       this.#replica.context.log.warn({ argument, [kind]: spec.name }, "an argument is stored but has no effect");
     }
-  }
-
-  #own(client: Client, queue: string): void {
-    const names = this.#exclusive.get(client.id) ?? new Set<string>();
-    this.#exclusive.set(client.id, names.add(queue));
   }
 
   async #mayBind(binding: BindingSpec): Promise<Refusal | undefined> {

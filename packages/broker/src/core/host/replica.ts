@@ -29,6 +29,7 @@ import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
+import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
 import {
@@ -43,7 +44,7 @@ import {
   wasRequeued,
 } from "../replicas/replica-lease.ts";
 import { Replicas } from "../replicas/replicas.ts";
-import { type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
+import { type CallStamp, type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
 import { PurgeFence } from "../retention/purge-fence.ts";
 import type { TrimOptions } from "../retention/trim.ts";
@@ -54,6 +55,7 @@ import { DueMessages } from "../streams/due.ts";
 import { retryLater } from "../streams/retry.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
 import type { ReplicaContext } from "./context.ts";
+import { ExclusiveQueues } from "./exclusive-queues.ts";
 import type { Health } from "./health.ts";
 import { ReplicaPeers } from "./peers.ts";
 
@@ -145,6 +147,7 @@ export class Replica {
   readonly leaderClient: LeaderClient;
   readonly leader: Leader;
   readonly clients: Clients;
+  readonly exclusiveQueues: ExclusiveQueues;
   readonly claims: Claims;
   readonly inspector: ReplicaInspector;
   /** Ends the queue's subscription of that name; resolves to whether there was one. Set by `LocalVirtualHost`. */
@@ -161,6 +164,7 @@ export class Replica {
   readonly #stalls: AlarmWatch;
   readonly #crashes: Crashes;
   readonly #rpc: ReplicaRpc;
+  readonly #lateCalls: LateCalls = new LateCalls();
   readonly #lease: ReplicaLease;
   readonly #election: LeaderElection;
   readonly #bucket: Bucket;
@@ -344,10 +348,16 @@ export class Replica {
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
     this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
+    this.exclusiveQueues = new ExclusiveQueues({
+      isOpen: (connection) => this.clients.find(connection) !== undefined,
+      deleteOwned: (connection, names) =>
+        this.leaderClient.call("deleteOwned", { asker: { replica: this.id, connection }, names }, () => !health.isAway),
+    });
     topology.listen({
       queueChanged: (name, queue, before) => {
         options.witness?.sawSequence(queue?.from ?? 0);
         if (before?.state === "ready" && (queue?.state !== "ready" || queue.id !== before.id)) this.#queueEnded(before);
+        if (queue?.state === "ready" && queue.id !== before?.id) this.#queueAppeared(queue);
         localQueues.queueChanged(name, queue);
         if (before?.id === queue?.id && before?.server?.id !== queue?.server?.id) localQueues.consumerChanged(name);
         this.context.streamQueues.queueChanged(name, queue);
@@ -422,12 +432,21 @@ export class Replica {
    * The leader deletes the exclusive queues of a lapsed lease. Their connections are closed, because clients declare such a queue
    * only when they connect.
    */
-  #queueEnded({ exclusive }: Queue): void {
+  #queueEnded(queue: Queue): void {
+    const { exclusive } = queue;
+    this.exclusiveQueues.forget(queue);
     if (exclusive === null || (this.holdsLease && exclusive.replica === this.id)) return;
     const reason =
       "an exclusive queue of this connection was deleted while the gateway was unresponsive; connect again";
     // Not from within the topology's listener.
     queueMicrotask(() => this.inspector.closeOwn(exclusive.connection, reason));
+  }
+
+  /** The connection or the replica of an exclusive queue may have ended during its declaration. */
+  #queueAppeared({ name, exclusive }: Queue): void {
+    if (exclusive === null) return;
+    if (this.#lease.isOwn(exclusive.replica)) this.exclusiveQueues.add(exclusive.connection, name);
+    else if (!this.context.replicas.isAlive(exclusive)) void this.leader.replicaExpired(exclusive.replica, true);
   }
 
   /** Without a gateway, a visitor leads to rebuild a consumer that NATS had in memory. */
@@ -541,7 +560,7 @@ export class Replica {
         void this.#election.resign();
         this.#rpc.serve(
           id,
-          (question, details) => this.#answer(question, details),
+          (question, details, stamp) => this.#answer(question, details, stamp),
           (frame) => this.context.localQueues.receive(frame),
         );
       },
@@ -585,8 +604,12 @@ export class Replica {
   }
 
   /** Answers another replica's call. */
-  async #answer(question: string, details: unknown): Promise<unknown> {
-    if (question.startsWith("lead.")) return this.leaderClient.serve(question.slice("lead.".length), details);
+  async #answer(question: string, details: unknown, stamp?: CallStamp): Promise<unknown> {
+    if (stamp !== undefined) this.#lateCalls.refuseOvertaken(stamp);
+    if (question.startsWith("lead.")) {
+      const serve = (): Promise<unknown> => this.leaderClient.serve(question.slice("lead.".length), details);
+      return stamp === undefined ? serve() : this.#lateCalls.lead(stamp, this.#election.ledSince, serve);
+    }
     const { revision = 0, queue = "", name = "" } = (details ?? {}) as Partial<Details>;
     switch (question) {
       case "applied":

@@ -77,6 +77,7 @@ export class Queues {
           return difference(asker, spec, present, this.#context.profile) ?? { made: false };
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
+        if (spec.exclusive) await this.#requireLease(asker.replica);
         return await this.#createWithinLimits(asker, spec);
       }),
     );

@@ -4,8 +4,10 @@
  * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
  * Every operation may be repeated after an unknown outcome.
  */
+import { Deadline } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, type JetStreamFailure } from "../ports/jetstream.ts";
+import type { CallAttempts } from "./late-calls.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
 import type { Replicas } from "./replicas.ts";
 import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
@@ -78,24 +80,34 @@ export class LeaderClient {
     question: Question<V>,
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
+    const attempts = this.#replicas.stamps.begin();
     // One failure can cause two elections in a row: that of the bucket or the cluster, and then that of a new consumer.
-    let end = performance.now() + ELECTION_TIMEOUT_MS;
-    const last = end + ELECTION_TIMEOUT_MS;
-    for (;;) {
-      if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
-      const answered = await this.#try(operation, question);
-      if (typeof answered === "object") {
-        await this.#topology.applied(answered.revision);
-        // JSON has no undefined.
-        return answered.value ?? (undefined as Answer<V>);
+    const whole = new Deadline(2 * ELECTION_TIMEOUT_MS);
+    let leaderless = new Deadline(ELECTION_TIMEOUT_MS);
+    try {
+      for (;;) {
+        if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
+        const answered = await this.#try(operation, question, attempts);
+        if (typeof answered === "object") {
+          await this.#topology.applied(answered.revision);
+          // JSON has no undefined.
+          return answered.value ?? (undefined as Answer<V>);
+        }
+        attempts.abandon();
+        if (!mayWait()) throw new NoLeader(this.#noLeaderReason(false));
+        this.#search ??= this.#findLeader().finally(() => {
+          this.#search = undefined;
+        });
+        const isLed = await this.#search;
+        if (isLed || answered === "deposed") {
+          leaderless.cancel();
+          leaderless = new Deadline(ELECTION_TIMEOUT_MS);
+        }
+        if (leaderless.hasExpired || whole.hasExpired) throw new NoLeader(this.#noLeaderReason(isLed));
       }
-      if (!mayWait()) throw new NoLeader(this.#noLeaderReason(false));
-      this.#search ??= this.#findLeader().finally(() => {
-        this.#search = undefined;
-      });
-      const isLed = await this.#search;
-      if (isLed || answered === "deposed") end = Math.min(performance.now() + ELECTION_TIMEOUT_MS, last);
-      if (performance.now() > end) throw new NoLeader(this.#noLeaderReason(isLed));
+    } finally {
+      leaderless.cancel();
+      whole.cancel();
     }
   }
 
@@ -148,14 +160,18 @@ export class LeaderClient {
   }
 
   /** If there is no answer, the caller finds the leader and repeats the call. */
-  async #try<V extends Operation>(operation: V, question: Question<V>): Promise<Answered<V> | "deposed" | "nobody"> {
+  async #try<V extends Operation>(
+    operation: V,
+    question: Question<V>,
+    attempts: CallAttempts,
+  ): Promise<Answered<V> | "deposed" | "nobody"> {
     const led = this.#election.isLeader;
     try {
       if (led) return (await this.serve(operation, question)) as Answered<V>;
       const leader = this.#topology.leader();
       if (leader === undefined || leader === this.#replicas.self) return "nobody";
-      const asked = this.#rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS) as Promise<Answered<V>>;
-      return await this.#whileLeading(leader, asked);
+      const asked = this.#rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS, attempts.stamp());
+      return await this.#whileLeading(leader, asked as Promise<Answered<V>>);
     } catch (error) {
       if (error instanceof NotLeading || (error instanceof RemoteError && error.code === "NotLeading"))
         return "deposed";

@@ -33,6 +33,7 @@ export class LeaderElection {
   readonly #status: TaskStatus;
   #state: "following" | "reconciling" | "leading" | "closed" = "following";
   #lease: HeldLease | undefined;
+  #ledSince = 0;
   #trying: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -59,6 +60,11 @@ export class LeaderElection {
   /** Whether this replica is the leader now. */
   get isLeader(): boolean {
     return this.#state === "leading" && this.mayWrite;
+  }
+
+  /** The bucket's revision at which this replica last took the leader's lease. */
+  get ledSince(): number {
+    return this.#ledSince;
   }
 
   /** By this process's own clock, in this tick; also true while it reconciles. */
@@ -127,6 +133,7 @@ export class LeaderElection {
         return;
       }
       this.#lease = lease;
+      this.#ledSince = lease.revision;
       await this.#lead();
       this.#status.succeeded();
     } catch (error) {

@@ -145,6 +145,11 @@ export class ReplicaLease {
     return this.#id;
   }
 
+  /** Whether this replica has or had that id. */
+  isOwn(id: string): boolean {
+    return id === this.#id || this.#former.has(id);
+  }
+
   /** By this process's own clock, in this tick. */
   held(): boolean {
     if (this.#lease?.held() !== true) return false;

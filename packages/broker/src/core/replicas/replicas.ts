@@ -6,6 +6,7 @@ import { atMostUntil } from "@amqp/jetstream/util";
 import type { Owner, ReplicaRecord, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { CallStamps } from "./late-calls.ts";
 import { isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
@@ -36,6 +37,7 @@ export class Replicas {
   reconnects: number = 0;
   /** In a tenant: the leases of all gateways, which may open it at any time. */
   gatewayLeases: (() => Iterable<ReplicaRecord>) | undefined;
+  readonly stamps: CallStamps;
   readonly #topology: Topology;
   readonly #rpc: ReplicaRpc;
   readonly #self: () => string;
@@ -53,6 +55,7 @@ export class Replicas {
 
   /** `self` is this replica's present id: it changes when its lease lapses. `flushed`: see `Routing.flushed`. */
   constructor(topology: Topology, rpc: ReplicaRpc, self: () => string, log: Log, flushed: () => Promise<void>) {
+    this.stamps = new CallStamps(() => topology.revision);
     this.#flushed = flushed;
     this.#topology = topology;
     this.#rpc = rpc;
@@ -198,6 +201,7 @@ export class Replicas {
     await Promise.all(
       others.map(async (replica) => {
         const isGone = (): boolean => !this.#topology.replicas().has(replica);
+        const attempts = this.stamps.begin();
         // A repeated call starts the work again, so a slow replica gets more time with each attempt.
         for (let timeout = FIRST_ATTEMPT_MS; !isGone(); timeout = Math.min(timeout * 2, MAX_ATTEMPT_MS)) {
           const left = end - performance.now();
@@ -206,7 +210,7 @@ export class Replicas {
             return;
           }
           try {
-            const answer = this.#rpc.call(replica, question, details, Math.min(timeout, left));
+            const answer = this.#rpc.call(replica, question, details, Math.min(timeout, left), attempts.stamp());
             if (timeout > FIRST_ATTEMPT_MS && !(await settlesBefore(answer, isGone))) return;
             answers.set(replica, (await answer) as T);
             return;
@@ -217,6 +221,7 @@ export class Replicas {
             }
             // Also retried for a replica that lost its connection or its cache: its lease will expire.
             if (!isUnanswered(error)) throw error;
+            attempts.abandon();
             await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
           }
         }

@@ -11,14 +11,26 @@ import type { SettingsChange } from "../ports/settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
-export type RpcHandler = (question: string, details: unknown) => Promise<unknown>;
+export type RpcHandler = (question: string, details: unknown, stamp?: CallStamp) => Promise<unknown>;
+
+/** Lets a replica recognise an attempt that arrives late (`late-calls.ts`). Earlier versions neither send nor read it. */
+export interface CallStamp {
+  /** Unlike a replica's id, it does not change when a lease lapses. */
+  readonly caller: string;
+  /** The same for all attempts of a call. */
+  readonly call: number;
+  /** How many attempts, of any call, the caller has abandoned. */
+  readonly abandoned: number;
+  /** The revision of the caller's cache. */
+  readonly revision: number;
+}
 
 export interface ReplicaRpc {
   /**
    * Rejects with {@link NoSuchReplica} if no replica has that id, {@link RpcTimeout} if there was no answer within
    * `timeoutMs` (the call may have been executed), {@link RemoteError} if the answer was an error.
    */
-  call(replica: string, question: string, details: unknown, timeoutMs: number): Promise<unknown>;
+  call(replica: string, question: string, details: unknown, timeoutMs: number, stamp?: CallStamp): Promise<unknown>;
   /** The size limit of a frame. */
   readonly maxPayload: number;
   /** Sends a frame of `queue/link.ts`, without a guarantee of delivery. */

@@ -10,7 +10,20 @@ import { Buffer } from "node:buffer";
 import { type Connection, isNoResponders, isTimeout, sharedBy } from "@amqp/jetstream/internal";
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
 import type { Held, JetStreamListener } from "../../core/ports/jetstream.ts";
-import { NoSuchReplica, RemoteError, type ReplicaRpc, type RpcHandler, RpcTimeout } from "../../core/replicas/rpc.ts";
+import {
+  type CallStamp,
+  NoSuchReplica,
+  RemoteError,
+  type ReplicaRpc,
+  type RpcHandler,
+  RpcTimeout,
+} from "../../core/replicas/rpc.ts";
+
+interface Call {
+  readonly question: string;
+  readonly details: unknown;
+  readonly stamp?: CallStamp | undefined;
+}
 
 interface Answer {
   readonly value?: unknown;
@@ -47,8 +60,14 @@ export class NatsRpc implements ReplicaRpc {
     void this.#watch();
   }
 
-  async call(replica: string, question: string, details: unknown, timeoutMs: number): Promise<unknown> {
-    const payload = JSON.stringify({ question, details });
+  async call(
+    replica: string,
+    question: string,
+    details: unknown,
+    timeoutMs: number,
+    stamp?: CallStamp,
+  ): Promise<unknown> {
+    const payload = JSON.stringify({ question, details, stamp } satisfies Call);
     let answer: Answer;
     try {
       answer = (await this.#request(this.#prefix + replica, payload, timeoutMs)).json<Answer>();
@@ -80,12 +99,12 @@ export class NatsRpc implements ReplicaRpc {
     const calls = this.#connection.subscribe(this.#prefix + replica, {
       callback: (error, message) => {
         if (error !== null) return;
-        const { question, details } = message.json<{ question: string; details: unknown }>();
+        const { question, details, stamp } = message.json<Call>();
         if (question === NEXT_PAGE) {
           respond(message, this.#pages.get(Number(details))?.shift() ?? "");
           return;
         }
-        void answer(question, details).then(
+        void answer(question, details, stamp).then(
           (value) => respond(message, this.#encode({ value })),
           (failure: unknown) => respond(message, this.#encode({ error: describe(failure) })),
         );

@@ -1,11 +1,19 @@
 // How long a command waits for the topology leader, on a simulated clock.
+import { performance as loop } from "node:perf_hooks";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { JetStreamUnavailable } from "../../../src/core/ports/jetstream.ts";
+import { CallStamps } from "../../../src/core/replicas/late-calls.ts";
 import { LeaderClient } from "../../../src/core/replicas/leader-client.ts";
 import { RpcTimeout } from "../../../src/core/replicas/rpc.ts";
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+const busyFor = (ratio: number) =>
+  vi.spyOn(loop, "eventLoopUtilization").mockImplementation(() => ({ active: Date.now() * ratio }) as never);
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  busyFor(0);
+});
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
 const pause = (milliseconds: number) => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -27,7 +35,7 @@ async function call(leader: string, ledFrom: number, answersFrom: number): Promi
         return isLed() && leader === "self";
       },
     } as never,
-    { self: "self", reconnects: 0, ask: async () => null } as never,
+    { self: "self", reconnects: 0, stamps: new CallStamps(() => 0), ask: async () => null } as never,
     { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
     { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
     () => false,
@@ -46,6 +54,11 @@ describe.each(["self", "other"])("a call to the leader '%s'", (leader) => {
     ["the cluster's election, and then that of a new consumer", 0, 26],
   ] as const)("outlasts %s", async ([, ledFrom, answersFrom]) => {
     expect(await call(leader, ledFrom, answersFrom)).toEqual(["done", expect.closeTo(answersFrom, 0)]);
+  });
+
+  it("outlasts a takeover that is slow because this process is short of CPU time", async () => {
+    busyFor(1);
+    expect(await call(leader, 50, 50)).toEqual(["done", expect.closeTo(50, -0.5)]);
   });
 
   it.for([

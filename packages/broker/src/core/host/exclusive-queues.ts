@@ -1,0 +1,51 @@
+/** Deletes the exclusive queues of this replica's connections when those close. While the replica lives, no other one does. */
+import type { Queue } from "@amqp/topology";
+
+/** The delay before a deletion is retried. */
+const RETRY_DELAY_MS = 2_000;
+
+export interface ExclusiveQueuesOptions {
+  isOpen(connection: string): boolean;
+  /** Has the leader delete those of the queues that are exclusive to the connection. */
+  deleteOwned(connection: string, names: readonly string[]): Promise<unknown>;
+}
+
+export class ExclusiveQueues {
+  readonly #options: ExclusiveQueuesOptions;
+  readonly #byConnection: Map<string, Set<string>> = new Map<string, Set<string>>();
+
+  constructor(options: ExclusiveQueuesOptions) {
+    this.#options = options;
+  }
+
+  /** The connection has the queue, or is declaring it. It may have closed already, if the leader or NATS was slow. */
+  add(connection: string, queue: string): void {
+    const names = this.#byConnection.get(connection) ?? new Set<string>();
+    this.#byConnection.set(connection, names.add(queue));
+    // Not from within the topology's listener.
+    if (!this.#options.isOpen(connection)) queueMicrotask(() => this.#deleteInBackground(connection));
+  }
+
+  /** The queue was deleted. */
+  forget({ name, exclusive }: Queue): void {
+    if (exclusive !== null) this.#byConnection.get(exclusive.connection)?.delete(name);
+  }
+
+  /** If this rejects, the deletion is retried in the background. */
+  async deleteAll(connection: string): Promise<void> {
+    const names = [...(this.#byConnection.get(connection) ?? [])];
+    this.#byConnection.delete(connection);
+    if (names.length === 0) return;
+    try {
+      await this.#options.deleteOwned(connection, names);
+    } catch (error) {
+      this.#byConnection.set(connection, new Set([...names, ...(this.#byConnection.get(connection) ?? [])]));
+      setTimeout(() => this.#deleteInBackground(connection), RETRY_DELAY_MS).unref();
+      throw error;
+    }
+  }
+
+  #deleteInBackground(connection: string): void {
+    this.deleteAll(connection).catch(() => undefined);
+  }
+}
