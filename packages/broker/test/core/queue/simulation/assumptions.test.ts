@@ -9,6 +9,7 @@ import { VirtualTime } from "./clock.ts";
 import { ModelConsumer, ModelStream } from "./jetstream.ts";
 
 const stage = setStage("model");
+const ACK_WAIT_MS = 20;
 
 it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server: seed %i", async (seed) => {
   const { site, name, subject } = stage;
@@ -34,11 +35,20 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
     deliveredSequence,
   ];
   const other = await site.connect();
+  const settle = async (sequence: number, how: string) => {
+    other.publish(`$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`, how);
+    await other.flush();
+    await site.js.settled(name);
+  };
   for (let step = 0, purged = base - 99; step < 100; step++) {
     const action = random.pick(["publish", "publish", "pull", "pull", "ack", "nak", "nak", "nak", "purge"]);
     if (step % 25 === 24) {
+      // The model expires all messages at once. NATS may check at any moment, so all must be due before the ack wait is
+      // shortened. An earlier expiry can have moved a message's time into the future, which "in progress" resets.
+      for (const sequence of model.position.pending.keys()) await settle(sequence, "+WPI");
+      await sleep(2 * ACK_WAIT_MS);
       const spec = (await site.js.consumerState(name)) as ConsumerState;
-      await site.js.updateConsumer({ ...spec, ackWaitMs: 100 }, () => undefined);
+      await site.js.updateConsumer({ ...spec, ackWaitMs: ACK_WAIT_MS }, () => undefined);
       await sleep(400);
       await site.js.updateConsumer(spec, () => undefined);
       model.expire();
@@ -57,8 +67,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
       stream.purge();
     } else if (sequence <= stream.messages.length && !model.redeliveries.includes(sequence)) {
       // A plain nak: the adapter's delayed one would bring a purged nak back after a second.
-      const ackSubject = `$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`;
-      await other.request(ackSubject, action === "ack" ? "+ACK" : "-NAK", { timeout: 200 }).catch(() => undefined);
+      await settle(sequence, action === "ack" ? "+ACK" : "-NAK");
       model.settle(sequence, action);
     }
     await site.js.settled(name);
