@@ -139,12 +139,12 @@ export class QueueLifecycle {
     const mayBeSingleCopy = this.#singleCopies.takes(queue);
     // The last attempt creates it replicated.
     const attempts = mayBeSingleCopy ? MAX_PLACEMENTS : MAX_CREATE_ATTEMPTS;
-    for (let tries = 1; ; tries++) {
+    for (let tries = 1, refusals = 0; ; tries++) {
       const isSingleCopy = mayBeSingleCopy && tries < attempts;
       try {
         return await this.#filters.create(queue, { filters, isSingleCopy, startsAbove }, revision);
       } catch (error) {
-        if (tries >= (isUnanswered(error) ? attempts : MAX_CREATE_ATTEMPTS)) throw error;
+        if (isUnanswered(error) ? tries >= attempts : ++refusals >= MAX_CREATE_ATTEMPTS) throw error;
         // Creating the same consumer again does not change it; another one might need an election too.
         if (!isSingleCopy && isUnanswered(error)) continue;
         await topology.sync();
