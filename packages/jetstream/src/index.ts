@@ -1,6 +1,7 @@
 /** The public API of @amqp/jetstream. What is not listed here is internal. */
 export type { ConsumerConfig, ConsumerInfo, RawMessage, StreamConfig, StreamInfo } from "./api/answers.ts";
 export { type ClientRequestsOptions, clientRequests, type SendRequest } from "./api/client-requests.ts";
+export { ELECTION_TIMEOUT_MS } from "./api/cluster.ts";
 export { Code, hasCode, isUnavailable, JetStreamError, type JetStreamFailure, unless } from "./api/errors.ts";
 export { DEPOSED_LEADER_MS, hasQuorum, mayHaveDeposedLeader, type StreamLeadership } from "./api/quorum.ts";
 export {

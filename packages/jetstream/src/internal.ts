@@ -4,7 +4,7 @@
  */
 
 export { BootError, bootRequests, retryUnanswered, toBootError } from "./api/boot.ts";
-export { ELECTION_TIMEOUT_MS, onElection, untilCreated } from "./api/cluster.ts";
+export { onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,
   isBatchTemporary,

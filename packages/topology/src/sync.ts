@@ -4,10 +4,9 @@
  * Each caller is answered by a request that was sent after its call: otherwise a change that another replica has already
  * confirmed could still be missing here.
  */
+import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
 import { BucketSilent } from "./bucket.ts";
 
-/** How long a bucket may be silent: its servers elect a leader in 5 to 9 s (measured). */
-const ELECTION_TIMEOUT_MS = 18_000;
 /** How long the bucket's leader may stay behind a seen revision without progress: a new leader may be reading its log. */
 const LAGGING_LEADER_TIMEOUT_MS = 5_000;
 const RETRY_DELAY_MS = 100;
@@ -16,7 +15,11 @@ const RETRY_DELAY_MS = 100;
  * The bucket's latest revision, waiting out an election among its servers. A revision below `seen` is returned only if it
  * persists: then the bucket was rolled back.
  */
-export async function latestRevision(lastRevision: () => Promise<number>, seen: number): Promise<number> {
+export async function latestRevision(
+  lastRevision: () => Promise<number>,
+  seen: number,
+  timeoutMs: number = ELECTION_TIMEOUT_MS,
+): Promise<number> {
   const began = performance.now();
   let known = 0;
   let learnt = began;
@@ -27,7 +30,7 @@ export async function latestRevision(lastRevision: () => Promise<number>, seen: 
       known = last;
       if (last >= seen || performance.now() - learnt > LAGGING_LEADER_TIMEOUT_MS) return last;
     } catch (error) {
-      if (!(error instanceof BucketSilent) || performance.now() - began > ELECTION_TIMEOUT_MS) throw error;
+      if (!(error instanceof BucketSilent) || performance.now() - began > timeoutMs) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
   }

@@ -35,6 +35,8 @@ export interface TopologyOptions {
   lost(error: Error): void;
   /** A value in the bucket is no record; it counts as absent, and its key stays taken. */
   unreadable?(key: string): void;
+  /** How long a sync waits for a bucket that does not answer; by default 18 s, which outlasts an election. */
+  readonly syncTimeoutMs?: number;
   /** See {@link LeaseCheck}: of every write of an exchange, a queue or a binding. */
   readonly leaseCheck?: LeaseCheck;
   /** @deprecated Use `leaseCheck`. */
@@ -62,7 +64,7 @@ export class Topology {
       // Rejects if the watch has ended: then no answer is worth waiting for.
       await watch.caughtUp(0);
       const seen = cache.revision;
-      const last = await latestRevision(() => bucket.lastRevision(), seen);
+      const last = await latestRevision(() => bucket.lastRevision(), seen, options.syncTimeoutMs);
       if (last < seen) {
         // Answers that relied on the lost revisions cannot be taken back: fail closed (HIP §5).
         const error = new BucketRolledBack(

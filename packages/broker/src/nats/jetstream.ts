@@ -13,6 +13,7 @@ import {
   bootRequests,
   Connections,
   checkServer,
+  ELECTION_TIMEOUT_MS,
   hasSpareSubscriptions,
   isReplicated,
   type NatsConnections,
@@ -110,6 +111,7 @@ export async function openJetStream(options: JetStreamOptions): Promise<NatsJetS
 
 export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedStream {
   readonly sideStreams: NatsSideStreams;
+  readonly outageTimeoutMs: number;
   readonly #options: JetStreamOptions;
   readonly #pulls: Pulls<PulledMessage>;
   readonly #acks: Acks;
@@ -144,6 +146,7 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     const stream = new WatchedStream(requests, options.stream, { ...options, maxBytes: undefined });
     super(stream, connections, options);
     this.#options = options;
+    this.outageTimeoutMs = Math.max(timeout, ELECTION_TIMEOUT_MS);
     delivering.wire.mayWrite = () => listener.mayWrite?.() ?? true;
     this.#consumers = new QueueConsumers(stream);
     this.#acks = new Acks(delivering, stream, timeout);

@@ -8,7 +8,10 @@ import { anyWithin, type Segment } from "../../src/core/storage/stream-search.ts
 
 /** A log that ends at `last`, and whose every look is written down. */
 function log(last: number): { readonly js: JetStream; readonly looks: (number | undefined)[] } {
-  return { js: { lastSequence: async () => last } as Partial<JetStream> as JetStream, looks: [] };
+  return {
+    js: { lastSequence: async () => last, outageTimeoutMs: 30_000 } as Partial<JetStream> as JetStream,
+    looks: [],
+  };
 }
 
 describe("a cursor's lag", () => {

@@ -16,6 +16,8 @@ import type { FrontEnd } from "../ports/virtual-host.ts";
 export interface HealthListener {
   disconnected(): void;
   reconnected(restarted: boolean): void;
+  /** The connections are about to be closed. Their waiting commands must not take effect when NATS returns. */
+  timedOut(): void;
   consumerLeaderChanged(queue: string): void;
   consumerUpdated?(state: ConsumerState): void;
   streamUpdated?(queueId: number): void;
@@ -189,6 +191,7 @@ export class Health implements JetStreamListener {
     this.#isClosed = true;
     const reason = FAILURES[this.#failures.has("jetstream") ? "jetstream" : "lease"];
     this.#log.error({ seconds: this.#timeout / 1000, reason }, "closing the connections (AMQP_NATS_TIMEOUT)");
+    this.#listener?.timedOut();
     this.closing(reason);
   }
 

@@ -186,6 +186,7 @@ export class Replica {
     let replica: Replica | undefined;
     const opening = Topology.open(bucket, {
       root: options.root,
+      syncTimeoutMs: jetstream.outageTimeoutMs,
       leaseCheck: () => {
         // A write that is given to the NATS client while disconnected would be sent after the reconnect.
         if (!jetstream.isConnected) throw new JetStreamUnavailable("JetStream is unavailable");
@@ -269,6 +270,7 @@ export class Replica {
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
       openDelays: () => this.leaderClient.call("openDelays", null),
       permissions: undefined,
+      outageTimeoutMs: jetstream.outageTimeoutMs,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
       reserve: (queue, load, end) => localQueues.of(topology.queue(queue.name) ?? queue).reserve(load, end),
@@ -346,8 +348,15 @@ export class Replica {
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
-    const isAbandoned = (): boolean => options.witness?.isRolledBack === true;
-    this.leaderClient = new LeaderClient(topology, election, replicas, rpc, this.leader.operations, isAbandoned);
+    this.leaderClient = new LeaderClient({
+      topology,
+      election,
+      replicas,
+      rpc,
+      operations: this.leader.operations,
+      timeoutMs: jetstream.outageTimeoutMs,
+      isRolledBack: () => options.witness?.isRolledBack === true,
+    });
     this.exclusiveQueues = new ExclusiveQueues({
       isOpen: (connection) => this.clients.find(connection) !== undefined,
       deleteOwned: (connection, names) =>
@@ -392,6 +401,10 @@ export class Replica {
         if (restarted) replicas.jetstreamRestarted();
         localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
+      },
+      timedOut: () => {
+        this.leaderClient.abandonCalls();
+        localQueues.abandonRequests();
       },
       consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
       consumerUpdated: (state) => this.leader.consumerUpdated(state),

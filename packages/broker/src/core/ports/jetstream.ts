@@ -27,6 +27,7 @@ export {
   isJetStreamFailure,
   isRejection,
   isUnanswered,
+  isUnavailable,
   STALE_LEADER_MS,
   StreamRefused,
 } from "@amqp/jetstream/internal";
@@ -274,6 +275,8 @@ export interface QueueConsumers {
 export interface StreamReader {
   /** Whether the stream is on a cluster. */
   readonly isClustered: boolean;
+  /** How long a client's command waits while NATS is unavailable: `AMQP_NATS_TIMEOUT`, and at least as long as an election takes. */
+  readonly outageTimeoutMs: number;
   /** `age`: how old a cached answer may be, milliseconds; 0 by default. */
   streamState(age?: number): Promise<StreamState>;
   lastSequence(): Promise<number>;

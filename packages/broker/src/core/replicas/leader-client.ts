@@ -6,7 +6,7 @@
  */
 import { Deadline } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
-import { ELECTION_TIMEOUT_MS, type JetStreamFailure } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
 import type { CallAttempts } from "./late-calls.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
 import type { Replicas } from "./replicas.ts";
@@ -45,30 +45,30 @@ interface Answered<V extends Operation> {
   readonly revision: number;
 }
 
-export class LeaderClient {
-  readonly #topology: Topology;
-  readonly #election: LeaderElection;
-  readonly #replicas: Replicas;
-  readonly #rpc: ReplicaRpc;
-  readonly #operations: LeaderOperations;
-  readonly #isAbandoned: () => boolean;
-  #search: Promise<boolean> | undefined;
+export interface LeaderClientParts {
+  readonly topology: Topology;
+  readonly election: LeaderElection;
+  readonly replicas: Replicas;
+  readonly rpc: ReplicaRpc;
+  readonly operations: LeaderOperations;
+  /** How long a call waits while no replica leads. */
+  readonly timeoutMs: number;
+  /** True once NATS has lost data: no leader will answer this replica again. */
+  isRolledBack(): boolean;
+}
 
-  /** @param isAbandoned true once no leader will answer this replica again */
-  constructor(
-    topology: Topology,
-    election: LeaderElection,
-    replicas: Replicas,
-    rpc: ReplicaRpc,
-    operations: LeaderOperations,
-    isAbandoned: () => boolean,
-  ) {
-    this.#isAbandoned = isAbandoned;
-    this.#topology = topology;
-    this.#election = election;
-    this.#replicas = replicas;
-    this.#rpc = rpc;
-    this.#operations = operations;
+export class LeaderClient {
+  readonly #parts: LeaderClientParts;
+  #search: Promise<boolean> | undefined;
+  #abandonments = 0;
+
+  constructor(parts: LeaderClientParts) {
+    this.#parts = parts;
+  }
+
+  /** The calls that are waiting now fail instead of being repeated. */
+  abandonCalls(): void {
+    this.#abandonments++;
   }
 
   /**
@@ -80,16 +80,18 @@ export class LeaderClient {
     question: Question<V>,
     mayWait: () => boolean = () => true,
   ): Promise<Answer<V>> {
-    const attempts = this.#replicas.stamps.begin();
+    const { topology, replicas, timeoutMs, isRolledBack } = this.#parts;
+    const attempts = replicas.stamps.begin();
+    const abandonments = this.#abandonments;
     // One failure can cause two elections in a row: that of the bucket or the cluster, and then that of a new consumer.
-    const whole = new Deadline(2 * ELECTION_TIMEOUT_MS);
-    let leaderless = new Deadline(ELECTION_TIMEOUT_MS);
+    const whole = new Deadline(timeoutMs + ELECTION_TIMEOUT_MS);
+    let leaderless = new Deadline(timeoutMs);
     try {
       for (;;) {
-        if (this.#isAbandoned()) throw new NoLeader("NATS has lost data");
+        if (isRolledBack()) throw new NoLeader("NATS has lost data");
         const answered = await this.#try(operation, question, attempts);
         if (typeof answered === "object") {
-          await this.#topology.applied(answered.revision);
+          await topology.applied(answered.revision);
           // JSON has no undefined.
           return answered.value ?? (undefined as Answer<V>);
         }
@@ -101,9 +103,10 @@ export class LeaderClient {
         const isLed = await this.#search;
         if (isLed || answered === "deposed") {
           leaderless.cancel();
-          leaderless = new Deadline(ELECTION_TIMEOUT_MS);
+          leaderless = new Deadline(timeoutMs);
         }
-        if (leaderless.hasExpired || whole.hasExpired) throw new NoLeader(this.#noLeaderReason(isLed));
+        if (leaderless.hasExpired || whole.hasExpired || abandonments !== this.#abandonments)
+          throw new NoLeader(this.#noLeaderReason(isLed));
       }
     } finally {
       leaderless.cancel();
@@ -113,43 +116,47 @@ export class LeaderClient {
 
   /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */
   async #findLeader(): Promise<boolean> {
-    for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !this.#isAbandoned(); ) {
+    const { topology, election, replicas, isRolledBack } = this.#parts;
+    for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !isRolledBack(); ) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
-      await this.#election.campaign();
-      const leader = this.#topology.leader();
-      if (this.#election.isLeader) return true;
-      if (leader === undefined || leader === this.#replicas.self) continue;
+      await election.campaign();
+      const leader = topology.leader();
+      if (election.isLeader) return true;
+      if (leader === undefined || leader === replicas.self) continue;
       // Leaders of every version answer this, and no queue has an empty name.
-      if ((await this.#replicas.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return true;
+      if ((await replicas.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return true;
     }
     return false;
   }
 
   /** A call from another replica. Throws {@link NotLeading} if this one does not lead. */
   async serve(operation: string, question: unknown): Promise<Answered<Operation>> {
-    if (!this.#election.isLeader) throw new NotLeading("another replica leads");
-    const work = this.#operations[operation as Operation] as (question: unknown) => Promise<Answer<Operation>>;
-    const value = await work.call(this.#operations, question);
-    return { value, revision: this.#topology.revision };
+    const { topology, election, operations } = this.#parts;
+    if (!election.isLeader) throw new NotLeading("another replica leads");
+    const work = operations[operation as Operation] as (question: unknown) => Promise<Answer<Operation>>;
+    const value = await work.call(operations, question);
+    return { value, revision: topology.revision };
   }
 
   /** Why there is no answer, for the log and the operator. */
   #noLeaderReason(isLed: boolean): string {
     if (isLed) return "JetStream does not answer the topology leader";
-    const leader = this.#topology.leader();
+    const { topology, replicas } = this.#parts;
+    const leader = topology.leader();
     if (leader === undefined) return "no replica leads the topology";
-    if (leader === this.#replicas.self) return "this replica could not take over the topology in time";
+    if (leader === replicas.self) return "this replica could not take over the topology in time";
     return `replica ${leader} holds the topology leader's lease, and does not answer`;
   }
 
   /** A leader that was stopped or cut off never answers: wait only as long as it holds its lease. */
   async #whileLeading<T>(leader: string, answer: Promise<T>): Promise<T | "deposed" | "nobody"> {
-    const { reconnects } = this.#replicas;
+    const { topology, replicas, isRolledBack } = this.#parts;
+    const { reconnects } = replicas;
     let timer: NodeJS.Timeout | undefined;
     const deposed = new Promise<"deposed" | "nobody">((resolve) => {
       timer = setInterval(() => {
-        if (this.#topology.leader() !== leader || this.#isAbandoned()) resolve("deposed");
-        else if (reconnects !== this.#replicas.reconnects) resolve("nobody");
+        if (topology.leader() !== leader || isRolledBack()) resolve("deposed");
+        else if (reconnects !== replicas.reconnects) resolve("nobody");
       }, POLL_INTERVAL_MS);
     });
     try {
@@ -165,19 +172,20 @@ export class LeaderClient {
     question: Question<V>,
     attempts: CallAttempts,
   ): Promise<Answered<V> | "deposed" | "nobody"> {
-    const led = this.#election.isLeader;
+    const { topology, election, replicas, rpc } = this.#parts;
+    const led = election.isLeader;
     try {
       if (led) return (await this.serve(operation, question)) as Answered<V>;
-      const leader = this.#topology.leader();
-      if (leader === undefined || leader === this.#replicas.self) return "nobody";
-      const asked = this.#rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS, attempts.stamp());
+      const leader = topology.leader();
+      if (leader === undefined || leader === replicas.self) return "nobody";
+      const asked = rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS, attempts.stamp());
       return await this.#whileLeading(leader, asked as Promise<Answered<V>>);
     } catch (error) {
       if (error instanceof NotLeading || (error instanceof RemoteError && error.code === "NotLeading"))
         return "deposed";
       if (error instanceof NoSuchReplica || error instanceof RpcTimeout) return "nobody";
       // The NATS servers may be electing a leader of their own.
-      if (isUnanswered(error)) return led && !this.#election.isLeader ? "deposed" : "nobody";
+      if (isRetried(error)) return led && !election.isLeader ? "deposed" : "nobody";
       if (error instanceof RemoteError && UNAVAILABLE_ERRORS.has(error.code))
         throw new NoLeader(error.message, { cause: error });
       throw error;
@@ -185,9 +193,8 @@ export class LeaderClient {
   }
 }
 
-function isUnanswered(error: unknown): boolean {
+/** Of another replica's error, only the name is known. */
+function isRetried(error: unknown): boolean {
   if (error instanceof RemoteError) return RETRIED_ERRORS.has(error.code);
-  if (!(error instanceof Error && RETRIED_ERRORS.has(error.name))) return false;
-  const { timeout, isElecting } = error as { timeout?: unknown; isElecting?: unknown };
-  return timeout === true || isElecting === true;
+  return error instanceof Error && RETRIED_ERRORS.has(error.name) && isUnavailable(error);
 }

@@ -68,6 +68,8 @@ export interface RoutingOptions {
   openDelays(): Promise<unknown>;
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
+  /** How long a message waits for its route while NATS is unavailable. */
+  readonly outageTimeoutMs: number;
   holdsLease(): boolean;
   reserve(queue: Queue, ...request: Parameters<AdmissionSource["reserve"]>): ReturnType<AdmissionSource["reserve"]>;
   /** Dead-letters a message that a full queue has rejected. */
@@ -132,7 +134,7 @@ export class Routing {
     this.#topology = options.topology;
     this.#jetstream = options.jetstream;
     this.#graph = new ExchangeGraph(options.topology, options.codec);
-    this.#backlog = new WaitingPublishes(options.writable);
+    this.#backlog = new WaitingPublishes(options.writable, options.outageTimeoutMs);
     this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
     const delayStream = () => options.jetstream.sideStreams.ofDelays(options.topology.root);
     this.#delays = new Delays(delayStream, options.openDelays, options.log);

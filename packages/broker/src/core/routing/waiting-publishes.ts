@@ -1,6 +1,5 @@
 /** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 
 /** Above this size, front ends stop reading from publishers. */
 const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;
@@ -16,17 +15,19 @@ export interface Waiting {
   readonly since: number;
   readonly blocksWhenFull?: boolean | undefined;
   attempt(): Wait | undefined;
-  /** Called instead of another attempt, if waits still fail after the time of an election. */
+  /** Called instead of another attempt, if waits still fail after the timeout. */
   fail(error: unknown): void;
 }
 
 export class WaitingPublishes {
   readonly #lines: Map<unknown, Waiting[]> = new Map();
   readonly #writable: () => void;
+  readonly #timeoutMs: number;
   #bytes = 0;
 
   /** `writable` is called when {@link hasCapacity} becomes true. */
-  constructor(writable: () => void) {
+  constructor(writable: () => void, timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
     this.#writable = writable;
   }
 
@@ -63,7 +64,7 @@ export class WaitingPublishes {
         await wait;
       } catch (error) {
         await sleep(RETRY_DELAY_MS, undefined, { ref: false });
-        const oldest = performance.now() - ELECTION_TIMEOUT_MS;
+        const oldest = performance.now() - this.#timeoutMs;
         while ((line[done]?.since ?? oldest) < oldest) line[done++]?.fail(error);
       }
       for (wait = undefined; done < line.length; done++) {

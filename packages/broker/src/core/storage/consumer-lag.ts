@@ -1,13 +1,11 @@
-/** Waits for a consumer that has not seen the latest messages of its stream. */
+/**
+ * Waits for a consumer that has not seen the latest messages of its stream. A single server's consumer is milliseconds behind. On a
+ * cluster, what only the last leader knew to be confirmed is applied after the next election.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
+import { JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 
-/**
- * A single server's consumer is milliseconds behind. On a cluster, what only the last leader knew to be confirmed is
- * applied after the next election.
- */
-const MAX_LAG_MS = ELECTION_TIMEOUT_MS;
 const MAX_PAUSE_MS = 250;
 /** A search that took longer included an election of the consumer's own: its new leader gets as much time again. */
 const SLOW_SEARCH_MS = 1_000;
@@ -25,7 +23,7 @@ export class ConsumerLag {
   #hasTimedOut: boolean = false;
 
   /** `until`: the last sequence that counts; by default the stream's when first asked. */
-  constructor(stream: StreamReader, until?: number, maxLagMs: number = MAX_LAG_MS) {
+  constructor(stream: StreamReader, until?: number, maxLagMs: number = stream.outageTimeoutMs) {
     this.#stream = stream;
     this.#until = until;
     this.#maxLagMs = maxLagMs;

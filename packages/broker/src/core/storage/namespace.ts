@@ -113,6 +113,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.isClustered;
   }
 
+  get outageTimeoutMs(): number {
+    return this.#jetstream.outageTimeoutMs;
+  }
+
   get allowsSingleCopies(): boolean {
     return this.#jetstream.allowsSingleCopies;
   }

@@ -8,12 +8,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
-import {
-  ELECTION_TIMEOUT_MS,
-  JetStreamUnavailable,
-  type StoredMessage,
-  type StreamReader,
-} from "../ports/jetstream.ts";
+import { JetStreamUnavailable, type StoredMessage, type StreamReader } from "../ports/jetstream.ts";
 
 /** The part of the topology that knows a queue's bindings. */
 export type QueueBindings = Pick<Topology, "root" | "bindingsOf" | "filters">;
@@ -112,7 +107,7 @@ export async function* scan(
     if (listed.length > 0) continue;
     // The server that lists is behind the stream's leader.
     waitedMs += await sleep(SCAN_RETRY_DELAY_MS, SCAN_RETRY_DELAY_MS);
-    if (waitedMs > ELECTION_TIMEOUT_MS) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
+    if (waitedMs > stream.outageTimeoutMs) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
   }
 }
 

@@ -27,30 +27,32 @@ async function call(leader: string, ledFrom: number, answersFrom: number): Promi
     if (seconds() < answersFrom) throw error;
     return { value: true, revision: 1 };
   };
-  const client = new LeaderClient(
-    { leader: () => (isLed() ? leader : undefined), applied: async () => undefined } as never,
-    {
+  const client = new LeaderClient({
+    topology: { leader: () => (isLed() ? leader : undefined), applied: async () => undefined } as never,
+    election: {
       campaign: async () => undefined,
       get isLeader() {
         return isLed() && leader === "self";
       },
     } as never,
-    { self: "self", reconnects: 0, stamps: new CallStamps(() => 0), ask: async () => null } as never,
-    { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
-    { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
-    () => false,
-  );
+    replicas: { self: "self", reconnects: 0, stamps: new CallStamps(() => 0), ask: async () => null } as never,
+    rpc: { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
+    operations: { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
+    timeoutMs: 30_000,
+    isRolledBack: () => false,
+  });
   const ended = client.call("ready", null).then(
     (): [string, number] => ["done", seconds()],
     ({ name }): [string, number] => [name, seconds()],
   );
-  await vi.advanceTimersByTimeAsync(60_000);
+  await vi.advanceTimersByTimeAsync(100_000);
   return await ended;
 }
 
 describe.each(["self", "other"])("a call to the leader '%s'", (leader) => {
   it.for([
     ["the bucket's election, and then that of a new consumer", 13, 26],
+    ["an outage just below the timeout, and then the election of a new consumer", 29, 42],
     ["the cluster's election, and then that of a new consumer", 0, 26],
   ] as const)("outlasts %s", async ([, ledFrom, answersFrom]) => {
     expect(await call(leader, ledFrom, answersFrom)).toEqual(["done", expect.closeTo(answersFrom, 0)]);
@@ -62,8 +64,8 @@ describe.each(["self", "other"])("a call to the leader '%s'", (leader) => {
   });
 
   it.for([
-    ["nobody leads", Number.POSITIVE_INFINITY, 18, 19],
-    ["JetStream never answers the leader", 0, 36, 46],
+    ["nobody leads", Number.POSITIVE_INFINITY, 30, 31],
+    ["JetStream never answers the leader", 0, 48, 58],
   ] as const)("ends if %s", async ([, ledFrom, earliest, latest]) => {
     const [outcome, seconds] = await call(leader, ledFrom, Number.POSITIVE_INFINITY);
     expect(outcome).toBe("NoLeader");

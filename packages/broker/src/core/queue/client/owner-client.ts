@@ -3,7 +3,7 @@
  * joins again whenever the session may have lost something. Requests are repeated in the new session.
  */
 import type { Queue } from "@amqp/topology";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import type { Claim, ClaimContext } from "../claim.ts";
@@ -176,9 +176,9 @@ export class OwnerClient {
   }
 
   tick(): void {
-    const { clock } = this.#context;
+    const { clock, jetstream } = this.#context;
     if (this.isLocal) this.#heardAt = clock.elapsed();
-    if (clock.elapsed() - this.#heardAt > ELECTION_TIMEOUT_MS) this.abandonRequests();
+    if (clock.elapsed() - this.#heardAt > jetstream.outageTimeoutMs) this.abandonRequests();
     if (this.#session?.link === undefined || !this.#isNeeded) return;
     if (++this.#silentTicks > MAX_SILENT_TICKS) {
       this.rejoin();

@@ -1,6 +1,6 @@
 /** Follows a level's stored messages with a cursor and records their sizes, for length limits that are too large to keep in memory. */
 
-import { ELECTION_TIMEOUT_MS, Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
+import { Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import type { OwnerParts } from "./parts.ts";
 import type { Reader } from "./reader.ts";
@@ -55,15 +55,15 @@ export class BacklogReader {
 
   /** Resolves when the backlog has every message up to `end`. */
   async reach(end: number): Promise<void> {
-    const { conditions, clock } = this.#parts;
-    for (let deadline = clock.elapsed() + ELECTION_TIMEOUT_MS; ; ) {
+    const { conditions, clock, jetstream } = this.#parts;
+    for (let deadline = clock.elapsed() + jetstream.outageTimeoutMs; ; ) {
       const before = this.#position;
       if (before >= end || !(await this.#reader.membership.hasAbove(before, end))) return;
       this.follow();
       const reading = this.#reading;
       await conditions.until(() => this.#position > before || this.#reading !== reading, SEARCH_INTERVAL_MS);
       if (reading?.failure !== undefined) throw reading.failure;
-      if (this.#position > before) deadline = clock.elapsed() + ELECTION_TIMEOUT_MS;
+      if (this.#position > before) deadline = clock.elapsed() + jetstream.outageTimeoutMs;
       else if (clock.elapsed() > deadline || this.#parts.hasEnded())
         throw new JetStreamUnavailable(`queue '${shownName(this.#reader.level.name)}' cannot be measured`);
     }

@@ -3,7 +3,7 @@
  * stores messages only within the room that it has reserved here.
  */
 import { dropHeadLimit } from "../../policies/effective.ts";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { isWithin } from "../../routing/admission.ts";
 import { pause } from "../clock.ts";
 import { type Size, UNLIMITED } from "../protocol.ts";
@@ -123,9 +123,10 @@ export class Limits {
   }
 
   async #reclaim(): Promise<void> {
+    const { conditions, jetstream } = this.#parts;
     for (const reservation of this.#reservations.values()) reservation.reclaim();
     const isOver = (): boolean => this.#reservations.size === 0 || this.#parts.hasEnded();
-    if (!(await this.#parts.conditions.until(isOver, ELECTION_TIMEOUT_MS)) || this.#parts.hasEnded())
+    if (!(await conditions.until(isOver, jetstream.outageTimeoutMs)) || this.#parts.hasEnded())
       throw new JetStreamUnavailable("another gateway does not release its room under a length limit");
   }
 

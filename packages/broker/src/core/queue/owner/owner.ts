@@ -9,7 +9,7 @@ import type { Handover, Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
 import { ownPriority } from "../../policies/priorities.ts";
 import { serves } from "../../ports/behaviours.ts";
-import { ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { isVolatile } from "../../ports/specs.ts";
@@ -347,9 +347,9 @@ export class Owner {
   }
 
   async #serving(): Promise<void> {
-    const { conditions, clock } = this.#parts;
+    const { conditions, clock, jetstream } = this.#parts;
     const name = shownName(this.#queue);
-    for (const deadline = clock.elapsed() + ELECTION_TIMEOUT_MS; !this.#isServing; ) {
+    for (const deadline = clock.elapsed() + jetstream.outageTimeoutMs; !this.#isServing; ) {
       const now = clock.elapsed();
       if (this.#ordered.some(({ missingSince = now }) => now - missingSince > REPAIR_WAIT_MS))
         throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);

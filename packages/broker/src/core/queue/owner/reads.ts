@@ -3,7 +3,7 @@
  * each of them first makes sure of the stream up to its end at that time.
  */
 import { isClosing } from "@amqp/topology";
-import { type ConsumerState, ELECTION_TIMEOUT_MS, JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { type ConsumerState, JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
@@ -68,7 +68,7 @@ export class Reads {
    * `end` have arrived before that.
    */
   async reach(reader: Reader, end: StreamEnd, count: number, isEnough: () => boolean): Promise<boolean> {
-    const { conditions, clock } = this.#parts;
+    const { conditions, clock, jetstream } = this.#parts;
     const { level } = reader;
     level.ask(count);
     try {
@@ -84,7 +84,7 @@ export class Reads {
         }
         const isChanged = await conditions.until(hasChanged, pauseMs);
         if (arrivals !== reader.arrivals || isEnough()) since = clock.elapsed();
-        if (clock.elapsed() - since > ELECTION_TIMEOUT_MS)
+        if (clock.elapsed() - since > jetstream.outageTimeoutMs)
           throw new JetStreamUnavailable(
             `queue '${shownName(level.name)}' cannot be read: its consumer delivers nothing`,
           );
@@ -129,7 +129,7 @@ export class Reads {
   }
 
   async countLevel(reader: Reader, end: StreamEnd, isQuick: boolean = false): Promise<number> {
-    const { jetstream, topology, conditions, state: queueState } = this.#parts;
+    const { jetstream, topology, state: queueState } = this.#parts;
     const { level, membership, pendingCount } = reader;
     // Unbinds that were confirmed before this count must be in the cache.
     if (topology.bindingsOf(level.name).some(isClosing)) await topology.sync();
@@ -144,8 +144,7 @@ export class Reads {
         readConsumerState(this.#parts, level.name, (name) => this.#parts.peers.repair(name));
       const confirming = isRead ? undefined : reader.confirm(read);
       const [state] = await Promise.all([confirming, isQuick ? undefined : end.read()]);
-      await conditions.until(() => !membership.isDeciding, ELECTION_TIMEOUT_MS);
-      await this.#parts.serving();
+      await this.#untilDecided(reader);
       const queue = topology.queue(level.name);
       if (faults !== reader.faults || (state === undefined && !isRead)) continue;
       if (state === undefined || queue === undefined) return level.ready.length;
@@ -174,7 +173,11 @@ export class Reads {
   async readAll(reader: Reader, end: StreamEnd, isEnough: () => boolean = () => false): Promise<void> {
     await end.read();
     await this.reach(reader, end, 0, isEnough);
-    await this.#parts.conditions.until(() => !reader.membership.isDeciding, ELECTION_TIMEOUT_MS);
+    await this.#untilDecided(reader);
+  }
+
+  async #untilDecided({ membership }: Reader): Promise<void> {
+    await this.#parts.conditions.until(() => !membership.isDeciding, this.#parts.jetstream.outageTimeoutMs);
     await this.#parts.serving();
   }
 
@@ -223,10 +226,10 @@ export class Reads {
   }
 
   async #untilUnblocked(entry: Entry): Promise<void> {
-    const { conditions, state } = this.#parts;
+    const { conditions, state, jetstream } = this.#parts;
     const { level } = entry;
     const isOver = (): boolean => entry.isDeliverable || !entry.isReady || !state.ledger.has(entry);
-    if (!(await conditions.until(() => isOver() || this.#parts.hasEnded(), ELECTION_TIMEOUT_MS)))
+    if (!(await conditions.until(() => isOver() || this.#parts.hasEnded(), jetstream.outageTimeoutMs)))
       throw new JetStreamUnavailable(
         `queue '${shownName(level.name)}' cannot be read: a binding of it is being undone`,
       );

@@ -348,6 +348,7 @@ export class Gateway {
         return isConnected();
       },
       isClustered: false,
+      outageTimeoutMs: 18_000,
       maxPayload: MAX_PAYLOAD,
       lastOn: (subject) => this.#call(() => stream.lastOn(subject)),
       record: (subject, payload) =>
