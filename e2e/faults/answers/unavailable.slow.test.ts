@@ -1,20 +1,24 @@
-// Every command outlasts each way in which JetStream is unavailable for a while, on the topology leader and on another gateway.
+// Every command waits while JetStream is unavailable, until AMQP_NATS_TIMEOUT closes its connection. After that it has no effect.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { sample } from "../../harness/full-run.ts";
 import { openNats } from "../../harness/nats-client.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectionString } from "../../harness/servicebus/namespace.ts";
-import type { NatsTap } from "./nats-tap.ts";
+import { NatsTap } from "./nats-tap.ts";
 import { openChannel, startStage } from "./stage.ts";
 
 /** Longer than all attempts to create one consumer. */
 const OUTAGE_MS = 11_000;
-/** Leaves the commands waiting for longer than an election may take. */
-const LONG_OUTAGE_MS = 25_000;
+/** Longer than an election may take. */
+const LONG_OUTAGE_MS = 21_000;
 const CHANGES = /^\$JS\.API\.(CONSUMER|STREAM)\.(CREATE|UPDATE|DELETE|PURGE)\./;
 const PROFILE = { AMQP_PROFILE: "rabbitmq", AMQP_NATS_TIMEOUT: "60" };
 
@@ -24,10 +28,10 @@ const ofType = (type: string) => ({ arguments: { "x-queue-type": type } });
 const COMMANDS: Record<string, (channel: ConfirmChannel, queue: string, type: string) => Promise<unknown>> = {
   declare: (channel, queue, type) => channel.assertQueue(`${queue}-new`, ofType(type)),
   count: (channel, queue) => channel.checkQueue(queue),
+  miss: (channel) => expect(channel.checkQueue("missing")).rejects.toMatchObject({ code: 404 }),
   bind: (channel, queue) => channel.bindQueue(queue, "amq.direct", "new"),
   unbind: (channel, queue) => channel.unbindQueue(queue, "amq.direct", "old"),
   consume: (channel, queue) => channel.consume(queue, () => undefined),
-  miss: (channel) => expect(channel.checkQueue("missing")).rejects.toMatchObject({ code: 404 }),
   get: (channel, queue) => channel.get(queue),
   purge: (channel, queue) => channel.purgeQueue(queue),
   prioritise: (channel, queue) => {
@@ -41,9 +45,11 @@ const COMMANDS: Record<string, (channel: ConfirmChannel, queue: string, type: st
   },
 };
 
-/** Resolves to every command on every type of queue, by name. Each has a connection of its own. */
-async function prepare(role: string, url: string, names = Object.keys(COMMANDS)) {
-  const prepared: [string, () => Promise<unknown>][] = [];
+type Prepared = [name: string, run: () => Promise<unknown>];
+
+/** Resolves to the named commands on every type of queue. Each has a queue and a connection of its own. */
+async function prepare(role: string, url: string, names = Object.keys(COMMANDS)): Promise<Prepared[]> {
+  const prepared: Prepared[] = [];
   for (const type of ["classic", "quorum", "stream"])
     for (const [name, command] of Object.entries(COMMANDS)) {
       if (!names.includes(name) || (type === "stream" && ["get", "purge"].includes(name))) continue;
@@ -58,16 +64,26 @@ async function prepare(role: string, url: string, names = Object.keys(COMMANDS))
   return prepared;
 }
 
-const OUTAGES: readonly (readonly [string, (tap: NatsTap) => void, number])[] = [
-  ["nobody answers changes", (tap) => tap.redirect(CHANGES), OUTAGE_MS],
-  ["NATS is unreachable", (tap) => tap.cut(), LONG_OUTAGE_MS],
-  ["no gateway can renew its lease", (tap) => tap.redirect(/^\$KV\.amqp\./), LONG_OUTAGE_MS],
-  ["changes time out", (tap) => tap.redirect(CHANGES, "silent"), OUTAGE_MS],
-  ["the cluster has no leader", (tap) => tap.redirect(CHANGES, "refuse.10008"), OUTAGE_MS],
-  ["the consumer is offline", (tap) => tap.redirect(CHANGES, "refuse.10119"), OUTAGE_MS],
+const untilLapsed = ({ lines }: BootedGateway) =>
+  until(() => lines.some(({ msg }) => msg.startsWith("the replica lease lapsed")));
+
+/** Runs the commands, ends the outage after that time, and resolves to the failures. */
+async function runDuring(tap: NatsTap, outageMs: number, commands: readonly Prepared[]): Promise<string[]> {
+  const failed: string[] = [];
+  const running = commands.map(([name, run]) => run().catch((error) => failed.push(`${name}: ${error}`)));
+  await Promise.all([sleep(outageMs).then(() => tap.release()), ...running]);
+  return failed;
+}
+
+const OUTAGES: readonly (readonly [string, RegExp, string, number])[] = [
+  ["nobody answers changes", CHANGES, "nobody", OUTAGE_MS],
+  ["no gateway can renew its lease", /^\$KV\.amqp\./, "nobody", LONG_OUTAGE_MS],
+  ["changes time out", CHANGES, "silent", OUTAGE_MS],
+  ["the cluster has no leader", CHANGES, "refuse.10008", OUTAGE_MS],
+  ["the consumer is offline", CHANGES, "refuse.10119", OUTAGE_MS],
 ];
 
-it.for(sample(OUTAGES, 2))("every command waits while %s", async ([, begin, outageMs]) => {
+it.for(sample(OUTAGES, 1))("on every gateway, a command waits while %s", async ([, subjects, to, outageMs]) => {
   const { nats, tap, gateway } = await startStage(PROFILE);
   const follower = await bootGateway({ env: { ...PROFILE, NATS_URL: tap.url } });
   const impostor = await nats.connect();
@@ -84,53 +100,74 @@ it.for(sample(OUTAGES, 2))("every command waits while %s", async ([, begin, outa
   commands.push(["create an entity", () => entities.createQueue("new")]);
   commands.push(["delete an entity", () => entities.deleteQueue("entity")]);
 
-  begin(tap);
-  const outage = sleep(outageMs).then(() => tap.release());
-  // The leases lapse in this time.
-  if (outageMs === LONG_OUTAGE_MS) await sleep(4_000);
-  const failed: string[] = [];
-  await Promise.all([
-    outage,
-    ...commands.map(([name, run]) => run().catch((error) => failed.push(`${name}: ${error}`))),
-  ]);
-  expect(failed).toEqual([]);
+  tap.redirect(subjects, to);
+  if (subjects !== CHANGES) await Promise.all([untilLapsed(gateway), untilLapsed(follower)]);
+  expect(await runDuring(tap, outageMs, commands)).toEqual([]);
 });
 
-it.for(sample([3, 1, 2, 4], 1))(
-  "a declaration replaces a leftover consumer after %i unanswered attempts",
-  async (unanswered) => {
-    const { nats, tap, channel } = await startStage();
-    const client = await openNats(nats.url);
-    onTestFinished(() => client.close());
-    await client.manager.consumers.add("AMQP", {
-      ...(await client.consumer("plain")),
-      name: "work",
-      durable_name: "work",
-    });
-    let attempts = 0;
-    tap.intercept = ({ subject }) => subject.endsWith("CONSUMER.CREATE.AMQP.work") && ++attempts <= unanswered;
-    await channel.assertQueue("work");
-    channel.sendToQueue("work", Buffer.from("x"));
+it.for(sample([3, 1, 2, 4], 1))("a declaration replaces a leftover consumer after %i timeouts", async (timeouts) => {
+  const { nats, tap, channel } = await startStage();
+  const client = await openNats(nats.url);
+  onTestFinished(() => client.close());
+  const leftover = { ...(await client.consumer("plain")), name: "work", durable_name: "work" };
+  await client.manager.consumers.add("AMQP", leftover);
+  let attempts = 0;
+  tap.intercept = ({ subject }) => subject.endsWith("CONSUMER.CREATE.AMQP.work") && ++attempts <= timeouts;
+  await channel.assertQueue("work");
+  channel.sendToQueue("work", Buffer.from("x"));
+  await channel.waitForConfirms();
+  expect(await channel.get("work")).toMatchObject({ content: Buffer.from("x") });
+});
+
+/** A gateway behind a tap, which admits `guest` in that mode. */
+async function startWithAuth(auth: string, timeoutSeconds: number) {
+  const own = { user: "gateway", password: "g" };
+  const users = JSON.stringify([own, { user: "guest", password: "guest" }]);
+  const nats = await startNats(
+    auth === "nats" ? { conf: `accounts { ACME { jetstream: enabled, users: ${users} } }` } : {},
+  );
+  const accounts = join(temporaryFolder("accounts"), "accounts.json");
+  writeFileSync(accounts, JSON.stringify({ ACME: own }));
+  const modes: Record<string, object> = {
+    users: { AMQP_USER: "guest:guest" },
+    nats: { AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: accounts },
+  };
+  const tap = await NatsTap.start(nats.port);
+  const env = { ...PROFILE, ...modes[auth], NATS_URL: tap.url, AMQP_NATS_TIMEOUT: `${timeoutSeconds}` };
+  const gateway = await bootGateway({ env });
+  onTestFinished(async () => {
+    tap.release();
+    await gateway.stop();
+    await nats.stop();
+  });
+  return { tap, gateway };
+}
+
+const AUTH_MODES = ["nats", "users", "none"];
+
+it.for(sample(AUTH_MODES, 1))("with the auth mode %s, a command waits while NATS is unreachable", async (auth) => {
+  const { tap, gateway } = await startWithAuth(auth, 60);
+  const commands = await prepare("patient", gateway.url);
+  tap.cut();
+  await untilLapsed(gateway);
+  expect(await runDuring(tap, LONG_OUTAGE_MS, commands)).toEqual([]);
+});
+
+it.for(AUTH_MODES)(
+  "with the auth mode %s, a command has no effect after the timeout has closed its connection",
+  async (auth) => {
+    const { tap, gateway } = await startWithAuth(auth, 6);
+    const commands = await prepare("late", gateway.url, ["purge", "delete", "unbind"]);
+    tap.cut();
+    await untilLapsed(gateway);
+    await Promise.all(commands.map(([, run]) => expect(run()).rejects.toThrow()));
+
+    tap.release();
+    const channel = await until(() => openChannel(gateway.url).catch(() => false as const));
+    // A command that still waited would run now.
+    await sleep(3_000);
+    channel.publish("amq.direct", "old", Buffer.from("second"));
     await channel.waitForConfirms();
-    expect(await channel.get("work")).toMatchObject({ content: Buffer.from("x") });
+    for (const [queue] of commands) expect(await channel.checkQueue(queue)).toMatchObject({ queue, messageCount: 2 });
   },
 );
-
-it("a command does not take effect after AMQP_NATS_TIMEOUT has closed its connection", async () => {
-  const { nats, tap, gateway } = await startStage({ ...PROFILE, AMQP_NATS_TIMEOUT: "4" });
-  const other = await bootGateway({ env: { ...PROFILE, NATS_URL: nats.url } });
-  onTestFinished(() => other.stop());
-  const commands = await prepare("cut", gateway.url, ["purge", "delete", "unbind"]);
-  tap.cut();
-  await Promise.all(commands.map(([, run]) => expect(run()).rejects.toThrow()));
-
-  tap.release();
-  await until(() => openChannel(gateway.url).catch(() => false));
-  // A command that still waited would run now.
-  await sleep(2_000);
-  const channel = await openChannel(other.url);
-  channel.publish("amq.direct", "old", Buffer.from("second"));
-  await channel.waitForConfirms();
-  const counts = await Promise.all(commands.map(([queue]) => channel.checkQueue(queue)));
-  expect(counts.filter(({ messageCount }) => messageCount !== 2)).toEqual([]);
-});

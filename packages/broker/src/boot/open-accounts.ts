@@ -128,7 +128,13 @@ async function openAccount(
   const logins = new Set<(reason: string) => void>();
 
   const open: Account["open"] = async (pair, principal, invalid) => {
-    const permissions = new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain });
+    const permissions = new NatsPermissions({
+      connection: pair.publishing,
+      stream,
+      bucket: bucketName,
+      domain,
+      timeoutMs: virtualHost.jetstream.outageTimeoutMs,
+    });
     const login = openLogin(storage, {
       shared: leading.virtualHost,
       pair,

@@ -140,7 +140,13 @@ function overCallout(
       throw new JetStreamUnavailable(`a user's connection to NATS failed: ${String(error)}`);
     });
     const close = (): Promise<void> => pair.close().finally(revoke);
-    const checks = new NatsPermissions({ connection: pair.publishing, stream, bucket: storage.bucketName, domain });
+    const checks = new NatsPermissions({
+      connection: pair.publishing,
+      stream,
+      bucket: storage.bucketName,
+      domain,
+      timeoutMs: storage.virtualHost.jetstream.outageTimeoutMs,
+    });
     const permissions = await closeOnFailure(userPermissions(checks, namespace), { close });
     const { vhost } = permission;
     const principal = { user: user.name, vhost, lacks: (need: Need) => Rights.of(user, vhost)?.has(need) !== true };

@@ -22,7 +22,13 @@ function rightsOf(grants: readonly string[], more: Partial<User> = {}): Rights {
 /** A guard before a virtual host that records its calls. `existing` is the type of every exchange, and makes every queue exist. */
 function guardOf(rights: Rights, existing?: string) {
   const calls: string[] = [];
-  const fixed = { holdsLease: true, sync() {}, exchangeType: () => existing, describeQueue: () => existing };
+  const fixed = {
+    timeoutCheck: () => () => undefined,
+    holdsLease: true,
+    sync() {},
+    exchangeType: () => existing,
+    describeQueue: () => existing,
+  };
   const host = new Proxy(fixed, {
     get: (known, name: keyof typeof fixed) =>
       name in known ? known[name] : () => calls.push(name) && { done: 1, cancel() {}, close() {} },
@@ -211,6 +217,7 @@ describe("without a lease", () => {
         return lease.isHeld;
       },
       leaseRestored: () => restored.promise,
+      timeoutCheck: () => () => undefined,
       deleteExchange: () => undefined,
     } as never;
     return { lease, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: any }, rightsOf(ALL)) };

@@ -408,7 +408,9 @@ export class GuardedVirtualHost implements Host, UserRights {
   }
 
   async #untilCurrent(): Promise<void> {
+    const checkTimeout = this.#root.timeoutCheck();
     if (!(await this.#leaseHeld())) throw new JetStreamUnavailable("the user's rights are unknown without a lease");
+    checkTimeout();
   }
 
   async #check(right: Need["right"], kind: Named, name: string): Promise<Refusal | undefined> {

@@ -122,12 +122,13 @@ export class Declarations {
   }
 
   async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
+    const checkTimeout = this.#replica.health.timeoutCheck();
     const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
     if (queue.type === "stream") return refuse("stream-operation", { text: "queue.purge", queue: queue.name });
-    return { messages: await this.#replica.context.localQueues.of(queue).purge() };
+    return { messages: await this.#replica.context.localQueues.of(queue).purge(checkTimeout) };
   }
 
   async bind(

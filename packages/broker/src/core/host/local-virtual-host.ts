@@ -140,7 +140,7 @@ export class LocalVirtualHost implements VirtualHost {
     };
     this.connectionLimits = new VirtualHostConnectionLimit(replica);
     const exists = (queue: string): boolean => replica.context.topology.queue(queue) !== undefined;
-    this.#access = new Access(login?.permissions, this.#routing, exists, login?.principal);
+    this.#access = new Access(login?.permissions, this.#routing, replica.health, exists, login?.principal);
     if (login !== undefined) this.#access.revoked = login.revoked;
     this.#declarations = new Declarations(replica, this.#access, names, (exchange) => this.declared(exchange));
   }
@@ -393,6 +393,11 @@ export class LocalVirtualHost implements VirtualHost {
 
   get holdsLease(): boolean {
     return this.#replica.holdsLease;
+  }
+
+  /** See {@link Health.timeoutCheck}. */
+  timeoutCheck(): () => void {
+    return this.#replica.health.timeoutCheck();
   }
 
   leaseRestored(): Promise<boolean> {

@@ -355,6 +355,7 @@ export class Replica {
       rpc,
       operations: this.leader.operations,
       timeoutMs: jetstream.outageTimeoutMs,
+      timeoutCheck: () => health.timeoutCheck(),
       isRolledBack: () => options.witness?.isRolledBack === true,
     });
     this.exclusiveQueues = new ExclusiveQueues({
@@ -402,10 +403,7 @@ export class Replica {
         localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
       },
-      timedOut: () => {
-        this.leaderClient.abandonCalls();
-        localQueues.abandonRequests();
-      },
+      timedOut: () => localQueues.abandonRequests(),
       consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
       consumerUpdated: (state) => this.leader.consumerUpdated(state),
       streamUpdated: (queueId) => this.leader.streamUpdated(queueId),

@@ -53,6 +53,8 @@ export interface LeaderClientParts {
   readonly operations: LeaderOperations;
   /** How long a call waits while no replica leads. */
   readonly timeoutMs: number;
+  /** See `Health.timeoutCheck`. */
+  timeoutCheck(): () => void;
   /** True once NATS has lost data: no leader will answer this replica again. */
   isRolledBack(): boolean;
 }
@@ -60,15 +62,9 @@ export interface LeaderClientParts {
 export class LeaderClient {
   readonly #parts: LeaderClientParts;
   #search: Promise<boolean> | undefined;
-  #abandonments = 0;
 
   constructor(parts: LeaderClientParts) {
     this.#parts = parts;
-  }
-
-  /** The calls that are waiting now fail instead of being repeated. */
-  abandonCalls(): void {
-    this.#abandonments++;
   }
 
   /**
@@ -82,7 +78,7 @@ export class LeaderClient {
   ): Promise<Answer<V>> {
     const { topology, replicas, timeoutMs, isRolledBack } = this.#parts;
     const attempts = replicas.stamps.begin();
-    const abandonments = this.#abandonments;
+    const checkTimeout = this.#parts.timeoutCheck();
     // One failure can cause two elections in a row: that of the bucket or the cluster, and then that of a new consumer.
     const whole = new Deadline(timeoutMs + ELECTION_TIMEOUT_MS);
     let leaderless = new Deadline(timeoutMs);
@@ -101,12 +97,12 @@ export class LeaderClient {
           this.#search = undefined;
         });
         const isLed = await this.#search;
+        checkTimeout();
         if (isLed || answered === "deposed") {
           leaderless.cancel();
           leaderless = new Deadline(timeoutMs);
         }
-        if (leaderless.hasExpired || whole.hasExpired || abandonments !== this.#abandonments)
-          throw new NoLeader(this.#noLeaderReason(isLed));
+        if (leaderless.hasExpired || whole.hasExpired) throw new NoLeader(this.#noLeaderReason(isLed));
       }
     } finally {
       leaderless.cancel();

@@ -14,10 +14,10 @@ import {
   permissionViolationIn,
   probeSubject,
 } from "@amqp/jetstream/internal";
-import { fittedName } from "@amqp/jetstream/util";
+import { fittedName, retry } from "@amqp/jetstream/util";
 import { intersects, isSubset } from "@amqp/translator";
-import { headers, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import { ELECTION_TIMEOUT_MS, type Permissions } from "../../core/ports/jetstream.ts";
+import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
+import type { Permissions } from "../../core/ports/jetstream.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
 const IMPOSSIBLE_SEQUENCE = "18446744073709551615";
@@ -32,6 +32,8 @@ export interface PermissionsOptions {
   readonly stream: string;
   readonly bucket: string;
   readonly domain: string | undefined;
+  /** How long unanswered attempts are repeated. */
+  readonly timeoutMs: number;
 }
 
 interface UserInfo {
@@ -76,8 +78,7 @@ export class NatsPermissions implements Permissions {
 
   /** Reads the login's permissions from the server, because native subscribers would receive a trial publish. */
   async publish(filter: string): Promise<string | undefined> {
-    const asking = this.#options.connection.request("$SYS.REQ.USER.INFO", "", { timeout: ELECTION_TIMEOUT_MS });
-    const answer = await asking.catch((cause: unknown) => {
+    const answer = await this.#ask("$SYS.REQ.USER.INFO", "").catch((cause: unknown) => {
       throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
     });
     const { data } = answer.json<UserInfo>();
@@ -88,24 +89,26 @@ export class NatsPermissions implements Permissions {
   }
 
   async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {
-    const options =
-      block === undefined ? { timeout: ATTEMPT_TIMEOUT_MS } : { timeout: ATTEMPT_TIMEOUT_MS, headers: block };
-    const end = performance.now() + ELECTION_TIMEOUT_MS;
-    for (;;) {
-      try {
-        await this.#options.connection.request(subject, payload, options);
-        return undefined;
-      } catch (error) {
-        const violation = permissionViolationIn(error);
-        if (violation !== undefined) return violation.subject;
-        // No receiver: permitted, and the operation itself will report that.
-        if (isNoResponders(error)) return undefined;
-        if (!isTimeout(error) || performance.now() > end) {
-          const what = `${subject}: NATS did not say whether this login may write to it`;
-          throw new PermissionUnknown(what, { cause: error });
-        }
-      }
+    try {
+      await this.#ask(subject, payload, block);
+      return undefined;
+    } catch (error) {
+      const violation = permissionViolationIn(error);
+      if (violation !== undefined) return violation.subject;
+      // No receiver: permitted, and the operation itself will report that.
+      if (isNoResponders(error)) return undefined;
+      throw new PermissionUnknown(`${subject}: NATS did not say whether this login may write to it`, { cause: error });
     }
+  }
+
+  #ask(subject: string, payload: string, block?: MsgHdrs): Promise<Msg> {
+    const { connection, timeoutMs } = this.#options;
+    const options = { timeout: ATTEMPT_TIMEOUT_MS, ...(block && { headers: block }) };
+    return retry(() => connection.request(subject, payload, options), {
+      delayMs: 0,
+      timeoutMs,
+      shouldRetry: isTimeout,
+    });
   }
 }
 

@@ -154,9 +154,13 @@ export class LocalQueue implements OwnerListener {
     return await this.#unlessDeleted(this.owner.request("count", null), { messages: 0, consumers: 0 });
   }
 
-  /** Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count. */
-  async purge(): Promise<number> {
+  /**
+   * Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count.
+   * `checkTimeout` throws if the stream's end was read too late.
+   */
+  async purge(checkTimeout?: () => void): Promise<number> {
     const upTo = await this.#context.jetstream.lastSequence();
+    checkTimeout?.();
     return await this.#unlessDeleted(this.#purge(upTo), 0);
   }
 
