@@ -43,6 +43,12 @@ export interface ClientRequestsOptions extends Pick<RequestsOptions, "repeat"> {
 /** Requests for a program that publishes and consumes by other means. */
 export function clientRequests(client: NatsConnection, options: ClientRequestsOptions = {}): Requests {
   const { domain, timeout = 5_000, firstAttemptMs = timeout, send = sendBy(client) } = options;
-  const connection = { client, isUp: true, request: send as RequestConnection["request"] };
+  const connection = {
+    client,
+    get isUp(): boolean {
+      return !client.isClosed();
+    },
+    request: send as RequestConnection["request"],
+  };
   return new Requests(connection, { ...options, domain, writeTimeout: timeout, readTimeout: timeout, firstAttemptMs });
 }

@@ -67,6 +67,9 @@ export class StreamRequests {
   readonly rollback: SequenceGuard | undefined;
 
   constructor(requests: Requests, name: string, rollback?: SequenceGuard) {
+    // The name is a token of the requests' subjects, and NATS does not answer a request with another number of tokens.
+    if (!/^[^\s.*>]+$/.test(name))
+      throw new RangeError(`${JSON.stringify(name)} is no valid name of a stream: omit spaces, ".", "*" and ">"`);
     this.requests = requests;
     this.name = name;
     this.consumers = new Consumers(requests, name);
@@ -142,7 +145,7 @@ export class StreamRequests {
    * sequence, so that it spares newer messages if it arrives late.
    */
   async purge(
-    range: { readonly filter?: string; readonly below?: number | undefined },
+    range: { readonly filter?: string; readonly below?: number | undefined } = {},
     leaseCheck?: LeaseCheck,
   ): Promise<number> {
     const { filter, below: seq = (await this.state()).lastSequence + 1 } = range;
