@@ -75,15 +75,16 @@ async function runDuring(tap: NatsTap, outageMs: number, commands: readonly Prep
   return failed;
 }
 
-const OUTAGES: readonly (readonly [string, RegExp, string, number])[] = [
-  ["nobody answers changes", CHANGES, "nobody", OUTAGE_MS],
-  ["no gateway can renew its lease", /^\$KV\.amqp\./, "nobody", LONG_OUTAGE_MS],
-  ["changes time out", CHANGES, "silent", OUTAGE_MS],
-  ["the cluster has no leader", CHANGES, "refuse.10008", OUTAGE_MS],
-  ["the consumer is offline", CHANGES, "refuse.10119", OUTAGE_MS],
+const OUTAGES: readonly (readonly [string, (tap: NatsTap) => void, number])[] = [
+  ["nobody answers changes", (tap) => tap.redirect(CHANGES), OUTAGE_MS],
+  ["NATS is unreachable", (tap) => tap.cut(), LONG_OUTAGE_MS],
+  ["no gateway can renew its lease", (tap) => tap.redirect(/^\$KV\.amqp\./), LONG_OUTAGE_MS],
+  ["changes time out", (tap) => tap.redirect(CHANGES, "silent"), OUTAGE_MS],
+  ["the cluster has no leader", (tap) => tap.redirect(CHANGES, "refuse.10008"), OUTAGE_MS],
+  ["the consumer is offline", (tap) => tap.redirect(CHANGES, "refuse.10119"), OUTAGE_MS],
 ];
 
-it.for(sample(OUTAGES, 1))("on every gateway, a command waits while %s", async ([, subjects, to, outageMs]) => {
+it.for(sample(OUTAGES, 2))("on every gateway, a command waits while %s", async ([, begin, outageMs]) => {
   const { nats, tap, gateway } = await startStage(PROFILE);
   const follower = await bootGateway({ env: { ...PROFILE, NATS_URL: tap.url } });
   const impostor = await nats.connect();
@@ -100,8 +101,8 @@ it.for(sample(OUTAGES, 1))("on every gateway, a command waits while %s", async (
   commands.push(["create an entity", () => entities.createQueue("new")]);
   commands.push(["delete an entity", () => entities.deleteQueue("entity")]);
 
-  tap.redirect(subjects, to);
-  if (subjects !== CHANGES) await Promise.all([untilLapsed(gateway), untilLapsed(follower)]);
+  begin(tap);
+  if (outageMs === LONG_OUTAGE_MS) await Promise.all([untilLapsed(gateway), untilLapsed(follower)]);
   expect(await runDuring(tap, outageMs, commands)).toEqual([]);
 });
 

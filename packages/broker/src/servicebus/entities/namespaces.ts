@@ -167,7 +167,9 @@ export class Namespaces {
 
   async #mark(namespace: string): Promise<void> {
     const headers = { "Nats-Rollup": "sub" };
-    await this.#store.append([{ subject: this.#markerOf(namespace), headers, payload: new Uint8Array(0) }]);
+    await this.#store.append([{ subject: this.#markerOf(namespace), headers, payload: new Uint8Array(0) }], {
+      mayWait: true,
+    });
   }
 
   #markerOf(namespace: string): string {

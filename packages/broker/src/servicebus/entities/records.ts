@@ -239,7 +239,8 @@ export class EntityRecords implements Described {
   /** @throws TooManyEntities */
   #append(records: readonly EntityRecord[], messages: NewMessage[]): Promise<number | undefined> {
     const counted = records.filter(({ kind }) => kind !== "topic").map(({ path }) => this.#subjectOf(pathOf(path)));
-    const append = (): Promise<number | undefined> => this.#store.append(messages);
+    // The write is conditional and relies on no lock, so it may wait for NATS.
+    const append = (): Promise<number | undefined> => this.#store.append(messages, { mayWait: true });
     const refuse = (limit: string): never => {
       throw new TooManyEntities(`the limit ${limit} is reached: raise it, or delete some`);
     };

@@ -303,8 +303,8 @@ export class Store {
 
   /**
    * Stores messages atomically, through the journal if they exceed one batch. Resolves to the last sequence, or to undefined if an expected subject
-   * sequence did not match. Clients' sends wait for NATS and are stored in call order; all other writes are decided under a
-   * lock, so they are stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
+   * sequence did not match. Clients' sends are stored in call order. Without `mayWait`, a write was decided under a
+   * lock, so it is stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
    *
    * @param divide makes several writes of a send that has been admitted as a whole
    */
