@@ -1,12 +1,14 @@
 /** `@amqp/jetstream/util`: helpers that the broker and the gateway share with this package. Any release may change them. */
-export { atMost, atMostUntil } from "./util/at-most.ts";
+
 export { backgroundFailures, type RetriedTask, TaskStatus, untilDone } from "./util/background.ts";
-export { forEachConcurrently } from "./util/concurrently.ts";
 export { Deadline } from "./util/deadline.ts";
 export { diskSpace } from "./util/disk-space.ts";
 export { Fifo } from "./util/fifo.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
 export { free, MIN_FREED_BYTES } from "./util/free.ts";
+export { Lifetime } from "./util/lifetime.ts";
+export { forEachConcurrently } from "./util/limit.ts";
 export { memoryLimit } from "./util/memory-limit.ts";
 export { natsNow, toNatsTime } from "./util/nats-time.ts";
 export { type Backoff, backoffMs, retry } from "./util/retry.ts";
+export { atMost, atMostUntil, nextTurn, sleep, within } from "./util/wait.ts";

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { createInbox, type NatsConnection } from "@nats-io/nats-core";
-import { atMost } from "../util/at-most.ts";
+import { atMost } from "../util/wait.ts";
 
 const PROBE_TIMEOUT_MS = 1_000;
 

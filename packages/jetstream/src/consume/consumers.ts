@@ -6,8 +6,8 @@ import { untilCaughtUp } from "../api/cluster.ts";
 import { Code, hasCode, isUnavailable, JetStreamError, unless } from "../api/errors.ts";
 import { readNames } from "../api/paging.ts";
 import type { LeaseCheck, Requests, WriteOptions } from "../api/requests.ts";
-import { forEachConcurrently } from "../util/concurrently.ts";
 import { fittedName } from "../util/fitted-name.ts";
+import { forEachConcurrently } from "../util/limit.ts";
 import { IN_PROGRESS, parseAckSubject, probeSubject } from "./delivery.ts";
 
 const TEMPORARY_IDLE_NS: number = 30 * 1_000_000_000;

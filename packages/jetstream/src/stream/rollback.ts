@@ -14,8 +14,8 @@ import { Requests } from "../api/requests.ts";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { Delivery } from "../consume/delivery.ts";
 import type { Log } from "../log.ts";
-import { atMost } from "../util/at-most.ts";
 import { TaskStatus } from "../util/background.ts";
+import { atMost } from "../util/wait.ts";
 import type { SequenceGuard } from "./stream-requests.ts";
 import { StreamRequests } from "./stream-requests.ts";
 

@@ -5,7 +5,7 @@ import { clientRequests } from "../api/client-requests.ts";
 import type { Requests } from "../api/requests.ts";
 import type { StreamSnapshot } from "../provision/rules.ts";
 import { parsePubAck } from "../publish/pub-ack.ts";
-import { forEachConcurrently } from "../util/concurrently.ts";
+import { forEachConcurrently } from "../util/limit.ts";
 import { StreamRequests } from "./stream-requests.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
