@@ -1,12 +1,21 @@
 /**
  * A vitest reporter that closes the run with one plain line, `N passed, N failed, N skipped`, for CI's log and for who
- * greps it. Before it stand the most expensive files, and a line for each test that failed or passed only when it was
+ * greps it. Before it stand the most expensive files and folders, and a line for each test that failed or passed only when it was
  * run again. A run that found no test, or a file that could not be loaded, counts as failed.
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
+import { SAMPLE } from "../e2e/harness/full-run.ts";
 
 /** So many of the most expensive files are named, where a run has more. AMQP_TEST_COSTS=1 names all. */
 const LISTED_FILES = 10;
+/** Costs are added up for folders such as `e2e/faults/cluster`. */
+const FOLDER_DEPTH = 3;
+
+interface Cost {
+  readonly name: string;
+  readonly cpu: number;
+  readonly wall: number;
+}
 
 export default class Totals implements Reporter {
   /** Vitest shows the errors only at the end of a run. */
@@ -20,7 +29,7 @@ export default class Totals implements Reporter {
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
-    const lines = costs(modules);
+    const lines = [...costs(modules), `AMQP_SAMPLE=${SAMPLE} repeats this run's sample of the expensive tests`];
     for (const { message } of unhandled as readonly Partial<Error>[])
       lines.push(`failed: outside any test: ${message}`);
     for (const module of modules) {
@@ -56,11 +65,31 @@ function costs(modules: readonly TestModule[]): string[] {
     cpu: (module.meta() as { readonly cpuSeconds?: number }).cpuSeconds ?? 0,
     wall: module.diagnostic().duration / 1000,
   }));
+  const folders = Map.groupBy(
+    files,
+    ({ name }) => `${name.split("/").slice(0, -1).slice(0, FOLDER_DEPTH).join("/") || "."}/`,
+  );
+  return [
+    "CPU time and duration of the most expensive files:",
+    ...toLines(files).slice(0, listsAll ? undefined : LISTED_FILES),
+    "CPU time and duration of each folder:",
+    ...toLines([sum("all", files), ...[...folders].map(([name, within]) => sum(name, within))]),
+  ];
+}
+
+function sum(name: string, parts: readonly Cost[]): Cost {
+  return parts.reduce((all, { cpu, wall }) => ({ name, cpu: all.cpu + cpu, wall: all.wall + wall }), {
+    name,
+    cpu: 0,
+    wall: 0,
+  });
+}
+
+function toLines(all: readonly Cost[]): string[] {
   const show = (seconds: number): string => `${seconds.toFixed(0).padStart(5)} s`;
-  const lines = files
-    .sort((one, other) => other.cpu - one.cpu || other.wall - one.wall)
+  return all
+    .toSorted((one, other) => other.cpu - one.cpu || other.wall - one.wall)
     .map(({ name, cpu, wall }) => `${show(cpu)} ${show(wall)} ${name}`);
-  return ["CPU time and duration of the most expensive files:", ...lines.slice(0, listsAll ? undefined : LISTED_FILES)];
 }
 
 function nameOf(test: TestCase): string {

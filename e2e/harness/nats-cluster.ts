@@ -197,6 +197,15 @@ export class NatsCluster {
     return this.#connection;
   }
 
+  /** Moves {@link connection} to a server that the test does not break. */
+  async observeFrom({ name, url }: ClusterServer): Promise<void> {
+    const { connection } = this;
+    if (connection.info?.server_name === name) return;
+    connection.setServers([url]);
+    await connection.reconnect();
+    await this.until(`${name} answers`, async () => (await this.ask<object>("INFO")) !== undefined);
+  }
+
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
     for (const end = performance.now() + PATIENCE; !(await holds()); await sleep(50)) {
       if (performance.now() > end) throw new Error(`not within ${PATIENCE} ms: ${what}`);

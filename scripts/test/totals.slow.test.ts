@@ -78,7 +78,7 @@ it("names what passed only when it was run again", () => {
   });
 });
 
-it("names the ten files of many that took most CPU time, with their child processes", () => {
+it("names the ten files of many that took most CPU time, with their child processes, and adds up each folder", () => {
   const setup = fileURLToPath(new URL("../../e2e/harness/each-file.ts", import.meta.url));
   const burn = "while (process.cpuUsage().user < 1e6) for (let i = 0; i < 1e6; i++);";
   const costly = `import { spawnSync } from 'node:child_process'; test('a', () => { spawnSync(process.execPath, ['-e', '${burn}']) }, 0);`;
@@ -88,6 +88,6 @@ it("names the ten files of many that took most CPU time, with their child proces
   ]);
   files.push(["vitest.config.mjs", `export default { test: { setupFiles: ${JSON.stringify(setup)} } };`]);
   const { slowest } = run(Object.fromEntries(files), "--no-isolate");
-  expect(slowest).toHaveLength(10);
+  expect(slowest.slice(10).map((line) => /^ +[1-9]\d* s +\d+ s (.*)/.exec(line)?.[1])).toEqual(["all", "./"]);
   expect(slowest[0]).toMatch(/^ +[1-9]\d* s +\d+ s 7\.test\.js$/);
 });

@@ -5,7 +5,7 @@ import { globSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isFullRun } from "../../harness/full-run.ts";
+import { isFullRun, SAMPLE } from "../../harness/full-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { FAULTS, type Fault, type Request, Site } from "./site.ts";
@@ -14,7 +14,7 @@ import { Clients, OPERATIONS, type Operation, SureFailure } from "./table.ts";
 const {
   AMQP_OPERATIONS: pattern,
   AMQP_OPERATIONS_SERVERS: servers = "1",
-  AMQP_OPERATIONS_SEED: seed = "0",
+  AMQP_OPERATIONS_SEED: seed = SAMPLE,
 } = process.env;
 const rows = Object.entries(OPERATIONS).filter(([name]) => new RegExp(pattern ?? "").test(name));
 /** Every nth of all cases runs. */

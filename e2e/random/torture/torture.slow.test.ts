@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
-import { isFullRun, sample } from "../../harness/full-run.ts";
+import { isFullRun } from "../../harness/full-run.ts";
 import { own, releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { whyNoDisk } from "../../harness/power-cut.ts";
@@ -21,6 +21,11 @@ import { DIMENSIONS, drawSetup, SERVICE_BUS_DIMENSIONS } from "./setup.ts";
 const { AMQP_TORTURE_SEED: offset, AMQP_TORTURE_SECONDS: seconds } = process.env;
 
 afterEach(releaseAll);
+
+/** Not a changing sample: these runs have every kind of fault, which each commit needs. */
+function first<Run>(runs: readonly Run[], count: number): readonly Run[] {
+  return isFullRun ? runs : runs.slice(0, count);
+}
 
 function testRuns<Run extends RunOptions>(
   name: string,
@@ -41,7 +46,7 @@ function testRuns<Run extends RunOptions>(
 
 testRuns(
   "AMQP",
-  sample(AMQP_RUNS, 4),
+  first(AMQP_RUNS, 4),
   (options) => whyUnsupported(drawSetup(DIMENSIONS, options)),
   async (options) => {
     const setup = drawSetup(DIMENSIONS, options);
@@ -60,7 +65,7 @@ testRuns(
 
 testRuns(
   "Service Bus",
-  sample(SERVICE_BUS_RUNS, 2),
+  first(SERVICE_BUS_RUNS, 2),
   (options) => whyUnsupported(drawSetup(SERVICE_BUS_DIMENSIONS, options)),
   async (options) => {
     const { violations, summary } = await tortureServiceBus(options);
@@ -71,7 +76,7 @@ testRuns(
 
 testRuns(
   "the RabbitMQ profile",
-  sample(PROFILE_RUNS, 3),
+  first(PROFILE_RUNS, 3),
   async ({ set }) => (set?.includes("power-cut") ? await whyNoDisk() : undefined),
   async (options) => {
     const { violations, summary } = await tortureProfile(options, options.scenarios);
