@@ -13,7 +13,7 @@ const PYTHONPATH = fileURLToPath(new URL("../amqp091/python", import.meta.url));
 
 describe.each([
   ["Celery", PYTHON, "python/celery_checks.py", [PYTHON, "-c", "import celery"], 7],
-  ["aio-pika", PYTHON, "python/aio_pika_checks.py", [PYTHON, "-c", "import aio_pika"], 3],
+  ["aio-pika", PYTHON, "python/aio_pika_checks.py", [PYTHON, "-c", "import aio_pika"], 4],
   ["oslo.messaging", PYTHON, "python/oslo_checks.py", [PYTHON, "-c", "import oslo_messaging"], 4],
   ["AnyEvent::RabbitMQ", "perl", "perl/anyevent_checks.pl", ["perl", "-MAnyEvent::RabbitMQ", "-e", "1"], 8],
   [

@@ -29,7 +29,6 @@ class Generator {
   readonly #hasQuorum: boolean;
   /** A quorum queue of RabbitMQ rejects late, and its commits keep their acknowledgements after a rejection. */
   readonly #hasRejections: boolean;
-  /** RabbitMQ routes a dead letter by its `BCC` keys too. */
   readonly #hasDeadLetters: boolean;
   readonly #unbinds: Step[] = [];
   #messages = 0;
@@ -266,7 +265,7 @@ class Generator {
       }),
       ...this.#some(0.2, {
         CC: [[key()], [key(), key()]],
-        ...(!this.#hasDeadLetters && { BCC: [[key()]] }),
+        BCC: [[key()]],
         expiration: [`${HOUR_MS}`],
         messageId: ["id"],
       }),

@@ -184,3 +184,24 @@ it("retries after the delay of a modified outcome, and counts failures up to the
   expect(letter.properties.headers?.["x-death"]).toMatchObject([{ reason: "delivery_limit", exchange: "amq.direct" }]);
   expect(await drain(channel, "sibling")).toEqual(["job"]);
 });
+
+it("keeps a BCC key for the dead letter through a delay, a delayed retry and a full queue", async () => {
+  const channel = await open(1);
+  await declareDelayed(channel, "bcc-later", "direct");
+  const retry = { "x-queue-type": "quorum", "x-delayed-retry-type": "all", "x-delayed-retry-min": 50 };
+  const full = { "x-max-length": 0, "x-overflow": "reject-publish-dlx" };
+  for (const [queue, source, options] of [
+    ["bcc-retried", "bcc-later", { deadLetterExchange: "amq.direct", arguments: retry }],
+    ["bcc-full", "amq.direct", { deadLetterExchange: "amq.topic", arguments: full }],
+    ["bcc-dead", "amq.topic", {}],
+  ] as const) {
+    await channel.assertQueue(queue, options);
+    await channel.bindQueue(queue, source, "hidden");
+  }
+  channel.publish("bcc-later", "open", Buffer.from("x"), { headers: { "x-delay": 50, BCC: ["hidden"] } });
+  for (const [index, requeue] of [true, false].entries()) {
+    const reader = await open(index);
+    reader.reject(await until(() => reader.get("bcc-retried")), requeue);
+  }
+  expect((await until(() => channel.get("bcc-dead"))).fields.routingKey).toBe("open");
+});

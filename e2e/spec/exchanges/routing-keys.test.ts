@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { exchangeName, get, newExchange, newQueue, openConfirmChannel } from "../../harness/amqplib/session.ts";
+import { until } from "../../harness/patience.ts";
 
 it("reaches each queue once that any of its keys reaches, with its own key", async () => {
   const channel = await openConfirmChannel();
@@ -46,4 +47,26 @@ it("is returned only if none of its keys reaches a queue", async () => {
   await channel.waitForConfirms();
   expect(returned).toEqual(["left"]);
   expect(await drain(channel, queue)).toEqual(["taken"]);
+});
+
+it.each([0, 1_500])("is dead-lettered by its BCC key, again and again, beside %i other keys", async (count) => {
+  const channel = await openConfirmChannel();
+  const queues: string[] = [];
+  let exchange = await newExchange(channel, "direct");
+  const first = exchange;
+  for (let stage = 0; stage < 3; stage++) {
+    const deadLetterExchange = await newExchange(channel, "direct");
+    const { queue } = await channel.assertQueue("", { exclusive: true, deadLetterExchange });
+    await channel.bindQueue(queue, exchange, "hidden");
+    queues.push(queue);
+    exchange = deadLetterExchange;
+  }
+  const others = Array.from({ length: count }, (_, index) => `another-recipient-${index}`);
+  channel.publish(first, "open", Buffer.from("x"), { headers: { BCC: [...others, "hidden"] } });
+  for (const queue of queues) {
+    const message = await until(() => channel.get(queue));
+    expect(message.fields.routingKey).toBe("open");
+    expect(JSON.stringify(message.properties)).not.toContain("hidden");
+    channel.reject(message, false);
+  }
 });

@@ -112,15 +112,19 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
   ],
   "channel-number": [
     {
-      when: "opens one above what was agreed",
+      when: "opens one more than was agreed, whatever their numbers",
       from: "socket",
       method: "channel.open",
-      says: /channel 9 is higher than the negotiated channel_max \(8\)/,
+      says: /number of channels opened \(2\) has reached the negotiated channel_max \(2\)/,
       provoke: async (scene) => {
-        await tune(scene, { channelMax: 8 });
+        await tune(scene, { channelMax: 2 });
         scene.socket.send(0, "connection.open", { virtualHost: "/" });
         await scene.socket.expect("connection.open-ok");
-        scene.socket.send(9, "channel.open", {});
+        for (const number of [9, 65_535]) {
+          scene.socket.send(number, "channel.open", {});
+          await scene.socket.expect("channel.open-ok");
+        }
+        scene.socket.send(1, "channel.open", {});
       },
     },
   ],

@@ -329,9 +329,9 @@ export const REFUSALS = {
   "channel-not-open": { code: 504, scope: "connection", text: "expected 'channel.open'" },
   "channel-opened-twice": { code: 504, scope: "connection", text: "second 'channel.open' seen" },
   "channel-number": {
-    code: 504,
+    code: 530,
     scope: "connection",
-    text: "channel {wanted} is higher than the negotiated channel_max ({present})",
+    text: "number of channels opened ({wanted}) has reached the negotiated channel_max ({present})",
   },
   "unexpected-method": {
     code: 504,

@@ -76,4 +76,18 @@ async def calls_over_an_exclusive_queue():
         assert (await received).body == b"cba"
 
 
+@asynchronous
+async def opens_overlapping_channels_beyond_channel_max():
+    async with await aio_pika.connect(URL) as connection:
+        # The library numbers a channel after the highest open one.
+        channel = await connection.channel(2040)
+        queue = (await channel.declare_queue(exclusive=True)).name
+        for _ in range(20):
+            previous, channel = channel, await connection.channel()
+            await channel.default_exchange.publish(aio_pika.Message(b"x"), routing_key=queue)
+            await previous.close()
+        assert channel.number > 2047, channel.number
+        assert (await channel.declare_queue(queue, passive=True)).declaration_result.message_count == 20
+
+
 run()

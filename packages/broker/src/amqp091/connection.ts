@@ -379,8 +379,9 @@ export class Connection
     const overLimit = this.virtualHost.connectionLimits?.checkChannel?.();
     if (name !== "channel.open") {
       this.fail(refuse("channel-not-open"), name);
-    } else if (number > channelMax) {
-      this.fail(refuse("channel-number", { wanted: `${number}`, present: `${channelMax}` }), name);
+    } else if (this.#channels.size >= channelMax) {
+      // As in RabbitMQ, any number is accepted: aio-pika counts upwards while channels overlap.
+      this.fail(refuse("channel-number", { wanted: `${this.#channels.size}`, present: `${channelMax}` }), name);
     } else if (overLimit !== undefined) {
       this.fail(overLimit, name);
     } else {

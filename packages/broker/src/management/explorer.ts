@@ -346,7 +346,11 @@ export class AmqpQueueExplorer implements QueueExplorer {
     // Only the target queue gets the copy, but its consumers see the exchange and key that they dispatch on.
     const shown = target.kind === "exchange" ? route : shownRoute(this.#virtualHost, address, route);
     // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
-    const routed = { origin: shown.subject, isDeadLetter: delivery.isDeadLetter === true };
+    const routed = {
+      origin: shown.subject,
+      isDeadLetter: delivery.isDeadLetter === true,
+      hiddenKeys: delivery.hiddenKeys,
+    };
     return { delivery, copy: { ...content, route, routed, mandatory: true } };
   }
 }

@@ -3,7 +3,7 @@
  * `Amqp-Props` those of AMQP 0-9-1 (HIP §2.2), `Amqp10-Head` all of an AMQP 1.0 message that stands before its payload. A
  * message that the broker itself has routed has `Amqp-Origin` before that: the subject of the exchange and key that clients
  * are told, and `dead-letter` if it was in a queue before. Properties that do not fit a NATS header start the payload instead, and
- * `Amqp-Spilled` gives their length.
+ * `Amqp-Spilled` gives their length. `Amqp-Bcc` follows the origin with the hidden routing keys: base64 of each one's length and bytes.
  */
 
 import { Buffer } from "node:buffer";
@@ -82,6 +82,8 @@ const ORIGIN = "Amqp-Origin: ";
 /** No subject has a space. */
 const DEAD_LETTER = " dead-letter";
 const FAILURES = " failures=";
+const HIDDEN_KEYS = "\r\nAmqp-Bcc: ";
+const LETTER_B = 0x42;
 
 /** No properties: no flags and an empty list. */
 export const NO_PROPERTIES: Uint8Array = new Uint8Array(2);
@@ -121,7 +123,7 @@ const OTHER_HEADERS_BYTES = 400;
 
 function isSpilled(properties: Uint8Array, routed: Routed | undefined): boolean {
   if (properties.length < HEADER_LIMIT / 2) return false;
-  const origin = Buffer.byteLength(routed?.origin ?? "");
+  const origin = Buffer.byteLength(routed?.origin ?? "") + hiddenKeysLine(routed?.hiddenKeys).length;
   return base64Length(properties.length) + origin + OTHER_HEADERS_BYTES > HEADER_LIMIT;
 }
 
@@ -155,11 +157,31 @@ function encode(properties: Uint8Array, format: MessageFormat): Buffer {
 }
 
 /** Puts the origin before the properties, so that a reader can rule it out by checking one byte. */
-function withRouted(block: Buffer, { origin, isDeadLetter, failures, formerFailures, releases }: Routed): Buffer {
+function withRouted(
+  block: Buffer,
+  { origin, isDeadLetter, failures, formerFailures, releases, hiddenKeys }: Routed,
+): Buffer {
   // Earlier releases read all that follows FAILURES as one number, and take anything else for 0.
   const counts = [failures, formerFailures, releases].join("/").replace(/\/+$/, "");
-  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${counts === "" ? "" : FAILURES + counts}\r\n`;
+  const line = `${ORIGIN}${origin}${isDeadLetter ? DEAD_LETTER : ""}${counts === "" ? "" : FAILURES + counts}${hiddenKeysLine(hiddenKeys)}\r\n`;
   return Buffer.concat([Buffer.from(VERSION + line), block.subarray(VERSION_LINE_BYTES)]);
+}
+
+function hiddenKeysLine(keys: readonly string[] | undefined): string {
+  if (keys === undefined || keys.length === 0) return "";
+  const parts = keys.flatMap((key) => [Buffer.of(Buffer.byteLength(key)), Buffer.from(key)]);
+  return HIDDEN_KEYS + Buffer.concat(parts).toString("base64");
+}
+
+/** `at`: the end of the origin's line. */
+function readHiddenKeys(block: Buffer, at: number): Pick<Routed, "hiddenKeys"> | undefined {
+  const start = at + HIDDEN_KEYS.length;
+  if (block[at + 7] !== LETTER_B || block.toString("latin1", at, start) !== HIDDEN_KEYS) return undefined;
+  let bytes = Buffer.from(block.toString("latin1", start, block.indexOf(13, start)), "base64");
+  const hiddenKeys: string[] = [];
+  for (; bytes[0] !== undefined; bytes = bytes.subarray(1 + bytes[0]))
+    hiddenKeys.push(bytes.toString("utf8", 1, 1 + bytes[0]));
+  return { hiddenKeys };
 }
 
 /** How the broker has routed a message, if it has. */
@@ -172,7 +194,11 @@ export function readRouted(block: Buffer): Routed | undefined {
   const retried = line.indexOf(FAILURES);
   const value = retried < 0 ? line : line.slice(0, retried);
   const isDeadLetter = value.endsWith(DEAD_LETTER);
-  const routed = { origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value, isDeadLetter };
+  const routed = {
+    origin: isDeadLetter ? value.slice(0, -DEAD_LETTER.length) : value,
+    isDeadLetter,
+    ...readHiddenKeys(block, end),
+  };
   if (retried < 0) return routed;
   const [failures, former, releases] = line.slice(retried + FAILURES.length).split("/");
   return {

@@ -67,6 +67,8 @@ export interface PublisherChannel {
 interface PublishProperties {
   /** As they are stored. */
   readonly properties: Uint8Array;
+  /** Of `BCC`. */
+  readonly hiddenKeys?: readonly string[];
   /** Of `CC` and `BCC`. */
   readonly keys: readonly string[];
 }
@@ -144,7 +146,7 @@ export class ChannelPublisher {
     if (isRefusal(asked)) return asked;
     const properties = asked?.properties ?? content.properties;
     if (asked !== undefined && asked.keys.length > 0)
-      return this.#publishToAll(fields, properties, content.body, asked.keys);
+      return this.#publishToAll(fields, properties, content.body, asked);
     if (fields.mandatory && route.isReply === true) return this.#reply(fields, route, properties, content.body);
     const isRouted =
       route.readsProperties === true
@@ -215,7 +217,7 @@ export class ChannelPublisher {
     fields: Publish,
     properties: Uint8Array,
     body: Content["body"],
-    keys: readonly string[],
+    { keys, hiddenKeys }: PublishProperties,
   ): Promise<Refusal | undefined> {
     await this.#virtualHost.sync();
     if (!this.#channel.isOpen) return undefined;
@@ -234,7 +236,7 @@ export class ChannelPublisher {
     }
     const { confirms } = this.#channel;
     this.#count(isRouted ? "routed" : "unroutableDropped");
-    this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open());
+    this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open(), undefined, hiddenKeys);
     this.#connection.published();
     return undefined;
   }
@@ -294,7 +296,7 @@ export class ChannelPublisher {
     const { replyAddress } = this.#channel;
     if (replyAddress === undefined) return refuse("reply-consumer", { text: "fast reply consumer does not exist" });
     const { keys = [], properties: stored = properties } = asked ?? {};
-    return { properties: replaceProperty(stored, "replyTo", replyAddress), keys };
+    return { ...asked, properties: replaceProperty(stored, "replyTo", replyAddress), keys };
   }
 }
 
@@ -305,14 +307,16 @@ function readKeys(properties: Uint8Array): PublishProperties | Refusal | undefin
   if (!SENDER_SELECTED.some((name) => octets.includes(name))) return undefined;
   const headers = peekProperty(properties, "headers") ?? [];
   const keys: string[] = [];
+  const hiddenKeys: string[] = [];
   for (const [name, value] of headers) {
     if (name !== "CC" && name !== "BCC") continue;
     if (value.type !== "array") return refuse("routing-header", { argument: name, wanted: value.type });
     keys.push(...value.value.flatMap(textOf));
+    if (name === "BCC") hiddenKeys.push(...value.value.flatMap(textOf));
   }
   if (!headers.some(([name]) => name === "BCC")) return { properties, keys };
   const visible = headers.filter(([name]) => name !== "BCC");
-  return { properties: encodeProperties({ ...decodeProperties(properties), headers: visible }), keys };
+  return { properties: encodeProperties({ ...decodeProperties(properties), headers: visible }), keys, hiddenKeys };
 }
 
 /** A value that is not a string names no queue, as in RabbitMQ. */

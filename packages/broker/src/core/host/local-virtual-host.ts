@@ -441,6 +441,7 @@ export class LocalVirtualHost implements VirtualHost {
     sink: PublishSink,
     tag: number,
     format?: MessageFormat,
+    hiddenKeys?: readonly string[],
   ): void {
     const replies = new Map(routes.filter(({ isReply }) => isReply).map((route) => [route.routingKey, route]));
     for (const route of replies.values())
@@ -449,7 +450,7 @@ export class LocalVirtualHost implements VirtualHost {
         route === routes[0] ? undefined : routes[0].routingKey,
       );
     const told = this.#tracer === undefined ? sink : traced(this.#tracer, routes[0], properties, sink);
-    this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format });
+    this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format, hiddenKeys });
   }
 
   openReplies(subscriber: Subscriber): { readonly address: string; close(): void } {

@@ -68,6 +68,8 @@ export interface Routed {
   readonly releases?: number | undefined;
   /** For a dead letter: how many deliveries failed in its earlier queues. They count toward no limit. */
   readonly formerFailures?: number | undefined;
+  /** The routing keys of `BCC`. Clients do not see them, but the dead letter follows them. */
+  readonly hiddenKeys?: readonly string[] | undefined;
   /** It goes to a priority level, which NATS permissions cannot name. This field is not stored. */
   readonly isForLevel?: boolean;
 }

@@ -142,6 +142,8 @@ export interface Delivery {
   readonly isDeadLetter?: boolean;
   /** How many deliveries failed in the queues that dead-lettered it, under the RabbitMQ profile. */
   readonly formerFailures?: number | undefined;
+  /** The routing keys of `BCC`, which clients must not see. */
+  readonly hiddenKeys?: readonly string[] | undefined;
   /** From a stream queue: the message stays there, however the delivery ends. */
   readonly isRetained?: true;
   /** Whether it can still be settled: false once it is settled, or its queue or this replica's lease is lost. */

@@ -325,7 +325,8 @@ export interface VirtualHost {
   ): void;
   /**
    * As {@link publish}, with several routing keys: every queue gets the message once. Clients are told the first route. Call
-   * {@link sync} before: a queue that is not known yet is not reached by the other routes.
+   * {@link sync} before: a queue that is not known yet is not reached by the other routes. `hiddenKeys`: the keys that the
+   * properties do not name, which are stored for dead-lettering.
    */
   publishToAll(
     routes: readonly [Route, ...Route[]],
@@ -334,6 +335,7 @@ export interface VirtualHost {
     sink: PublishSink,
     tag: number,
     format?: MessageFormat,
+    hiddenKeys?: readonly string[],
   ): void;
   /**
    * An address on the default exchange at which the subscriber receives replies, at most once, until it is closed. They are

@@ -20,6 +20,7 @@ export interface DelayedAddress {
     | ({ readonly queueId: number } & Pick<Routed, "failures" | "releases" | "formerFailures">)
     | undefined;
   readonly isDeadLetter?: true | undefined;
+  readonly hiddenKeys?: readonly string[] | undefined;
   /** Queues that must not receive it. */
   readonly excluded?: readonly string[] | undefined;
 }

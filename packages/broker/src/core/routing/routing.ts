@@ -31,6 +31,7 @@ import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./
 import type { Delayed, DelayedAddress } from "./delayed.ts";
 import { Delays } from "./delays.ts";
 import { ExchangeGraph, type Reach, type Routes } from "./graph.ts";
+import { keysByCopy } from "./hidden-keys.ts";
 import { Levels } from "./levels.ts";
 import { PublishRights } from "./publish-rights.ts";
 import { RoutedCopies } from "./routed-copies.ts";
@@ -42,6 +43,8 @@ interface Message extends MessageContent {
   readonly isDeadLetter?: true;
   /** As in `Routed`. Stored only under the RabbitMQ profile. */
   readonly formerFailures?: number | undefined;
+  /** As in `Routed`. */
+  readonly hiddenKeys?: readonly string[] | undefined;
   /** Queues that must not receive it, and the {@link delayTarget} of each exchange that holds it already. */
   readonly excluded?: ReadonlySet<string>;
   /** Of a delayed message that is due. `hasWaited`: for its `x-delay`. The other fields are as in `Routed`. */
@@ -289,7 +292,14 @@ export class Routing {
       return undefined;
     }
     const { origin = routes[0].subject, failures, releases } = publish.due ?? NOT_DUE;
-    const isMarked = isDeadLetter || failures !== undefined;
+    const keysFor = publish.hiddenKeys?.length
+      ? keysByCopy(
+          publish.hiddenKeys,
+          routes,
+          (route) => this.#graph.reach([route], publish, publish.due?.hasWaited).queues,
+        )
+      : undefined;
+    const isMarked = isDeadLetter || keysFor !== undefined || failures !== undefined;
     const formerFailures = (serves(this.#options.profile, "former-failures") && publish.formerFailures) || undefined;
     const { accepted } = publish;
     const stored = accepted && ((index: number): void => accepted(targetsOf(plan, index), NONE));
@@ -298,7 +308,15 @@ export class Routing {
     for (const subject of subjects) {
       const routed =
         isMarked || subject !== origin
-          ? { origin, isDeadLetter, failures, releases, formerFailures, isForLevel: this.#graph.isLevel(subject) }
+          ? {
+              origin,
+              isDeadLetter,
+              failures,
+              releases,
+              formerFailures,
+              hiddenKeys: keysFor?.(targetsOf(plan, copy)),
+              isForLevel: this.#graph.isLevel(subject),
+            }
           : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
     }
@@ -479,6 +497,7 @@ function toDelayed(routes: Routes, message: Message, { delays }: Reach): readonl
     keys: routes.map(({ routingKey }) => routingKey),
     origin: message.due?.origin ?? subject,
     isDeadLetter: message.isDeadLetter,
+    hiddenKeys: message.hiddenKeys,
     excluded: message.excluded && [...message.excluded],
   };
   if (dueAt !== undefined) return [{ ...common, exchange, dueAt }];

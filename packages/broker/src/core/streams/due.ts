@@ -270,6 +270,7 @@ export class DueMessages {
         ...content,
         properties,
         due: { origin, hasWaited: delayMs !== undefined, failures: retry?.failures, releases: retry?.releases },
+        hiddenKeys: address.hiddenKeys,
         formerFailures: retry?.formerFailures,
         ...(isDeadLetter && { isDeadLetter }),
         ...(excluded.size > 0 && { excluded }),

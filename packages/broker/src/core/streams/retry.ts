@@ -34,6 +34,7 @@ export async function retryLater(
       keys: [toName(queue.name)],
       origin,
       retry: { queueId: queue.id, failures, releases, formerFailures: delivery.formerFailures },
+      hiddenKeys: delivery.hiddenKeys,
       isDeadLetter: delivery.isDeadLetter || undefined,
     };
     const content = { properties, body: [delivery.body], format: delivery.format };

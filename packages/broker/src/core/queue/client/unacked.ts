@@ -30,6 +30,7 @@ export class UnackedDelivery implements Delivery {
   readonly releases: number;
   readonly isDeadLetter: boolean;
   readonly formerFailures: number | undefined;
+  readonly hiddenKeys: readonly string[] | undefined;
   readonly consumer: number;
   readonly group: string | undefined;
   /** Its part of the memory budget; 0 if it needs no acknowledgement. */
@@ -64,6 +65,7 @@ export class UnackedDelivery implements Delivery {
     this.releases = releases + (message.routed?.releases ?? 0);
     this.isDeadLetter = message.routed?.isDeadLetter === true;
     this.formerFailures = message.routed?.formerFailures;
+    this.hiddenKeys = message.routed?.hiddenKeys;
     this.consumer = consumer;
     this.group = group;
     this.memoryBytes =

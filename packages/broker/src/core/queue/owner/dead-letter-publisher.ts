@@ -16,13 +16,14 @@ import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import type { Route } from "../../ports/virtual-host.ts";
+import { sizeOfKeys } from "../../routing/hidden-keys.ts";
 import type { Routing } from "../../routing/routing.ts";
 
 /** Milliseconds until a dead letter that was not stored is published again. */
 const RETRY_DELAY_MS = 1_000;
 const WARNING_INTERVAL_MS = 60_000;
 
-type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body"> & {
+type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" | "body" | "hiddenKeys"> & {
   readonly isDeadLetter: boolean;
   /** Its failed deliveries in this queue and in earlier ones. */
   readonly formerFailures?: number;
@@ -63,7 +64,9 @@ export class DeadLetterPublisher {
       exchange: message.exchange,
       routingKey: message.routingKey,
     };
-    const fits = (properties: number, body: number): boolean => this.#routing.fits(properties, body);
+    const hiddenKeys = policy.key === undefined ? message.hiddenKeys : undefined;
+    const fits = (properties: number, body: number): boolean =>
+      this.#routing.fits(properties + sizeOfKeys(hiddenKeys), body);
     const letter = this.#codec.toDeadLetter(message, death, policy.key !== undefined, fits);
     if (letter.isShortened) {
       this.#log.warn({ queue: death.queue }, "a dead letter has no room for x-death: sent without it");
@@ -76,6 +79,7 @@ export class DeadLetterPublisher {
       format,
       body: [body],
       isDeadLetter: true,
+      hiddenKeys,
       formerFailures: message.formerFailures,
     } as const;
     const cycle = circles(letter.deaths);
@@ -90,7 +94,8 @@ export class DeadLetterPublisher {
       log: this.#log,
     };
     for (let target = policy; ; target = this.#topology.queue(queue)?.policy?.deadLetter ?? target) {
-      const keys = target.key === undefined ? [message.routingKey, ...letter.copies] : [target.key];
+      const keys =
+        target.key === undefined ? [message.routingKey, ...letter.copies, ...(message.hiddenKeys ?? [])] : [target.key];
       const isTaken = await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: isHeld }, async () => {
         await this.#topology.sync();
         const routes = this.#routesOf(target.exchange, keys);
@@ -119,12 +124,12 @@ export class DeadLetterPublisher {
   async overflowed(
     { name, policy }: Queue,
     route: Route,
-    message: MessageContent & { readonly isDeadLetter?: boolean },
+    message: MessageContent & Pick<Delivery, "isDeadLetter" | "hiddenKeys">,
   ): Promise<void> {
     if (policy?.deadLetter === undefined) return;
-    const { properties, format = "amqp-0-9-1", isDeadLetter = false } = message;
+    const { properties, format = "amqp-0-9-1", isDeadLetter = false, hiddenKeys } = message;
     const address = { exchange: toName(route.exchange), routingKey: route.routingKey };
-    const dying = { ...address, properties, format, isDeadLetter, body: Buffer.concat(message.body) };
+    const dying = { ...address, properties, format, isDeadLetter, hiddenKeys, body: Buffer.concat(message.body) };
     const end = performance.now() + ELECTION_TIMEOUT_MS;
     await this.send(name, policy.deadLetter, dying, "maxlen", () => performance.now() < end);
   }

@@ -62,6 +62,7 @@ export class DyingEntries {
         : own;
       const history = {
         isDeadLetter: routed?.isDeadLetter === true,
+        hiddenKeys: routed?.hiddenKeys,
         formerFailures: (routed?.formerFailures ?? 0) + failures,
       };
       const dying = { ...address, properties, format, body, ...history };
