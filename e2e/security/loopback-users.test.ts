@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { connect } from "amqplib";
 import rhea from "rhea";
 import { afterAll, describe, expect, it } from "vitest";
+import { WebSocket } from "ws";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { startProxy } from "../harness/proxy.ts";
+import { amqp10 } from "./door-probes.ts";
 
 afterAll(releaseAll);
 
@@ -93,6 +95,55 @@ describe("loopback users", () => {
     await expect
       .poll(async () => (await new Http(managementUrl(gateway)).get("status")).troubles)
       .toContainEqual(expect.objectContaining({ kind: "default-password", labels: { user: "guest" } }));
+    await gateway.stop();
+  });
+});
+
+describe("a client that a reverse proxy on this machine names", () => {
+  const NAMED: readonly (readonly [headers: Record<string, string>, isLocal: boolean])[] = [
+    [{}, true],
+    [{ "x-forwarded-for": OTHER }, false],
+    [{ "x-forwarded-for": "::1, 127.0.0.1:80" }, true],
+    [{ "x-forwarded-for": `${OTHER}, 127.0.0.1` }, false],
+    [{ "x-forwarded-for": "127.example" }, false],
+    [{ "x-real-ip": OTHER }, false],
+    [{ forwarded: 'proto=https;For="[2001:db8::7]:80"' }, false],
+    [{ forwarded: "for=unknown" }, false],
+  ];
+  const check = async (isAdmitted: (headers: Record<string, string>) => Promise<boolean>): Promise<void> => {
+    for (const [headers, isLocal] of NAMED) expect([headers, await isAdmitted(headers)]).toEqual([headers, isLocal]);
+  };
+  const overWebSocket = (port: number, login: object) => (headers: Record<string, string>) => {
+    const dial = rhea.create_container().websocket_connect(WebSocket as never);
+    const connection_details = dial(`ws://127.0.0.1:${port}/`, ["amqp"] as never, { headers });
+    return amqp10({ host: "127.0.0.1", port }, login, { connection_details });
+  };
+
+  it("is no loopback user over a WebSocket", async () => {
+    const { port, stop } = await bootGateway({
+      args: ["--profile=rabbitmq", "--user=guest:guest", "--websocket", "--login-delay=0"],
+    });
+    await check(overWebSocket(port, { user: "guest", password: "guest" }));
+    await check(overWebSocket(port, { user: "anonymous" }));
+    await stop();
+  });
+
+  it("cannot reset Service Bus, even on a connection that a local client has used", async () => {
+    const { port, stop } = await bootGateway({ env: { AMQP_SERVICEBUS: "1", AMQP_SERVICEBUS_ADMIN_PORT: "none" } });
+    await check(async (headers) => {
+      const response = await fetch(`http://127.0.0.1:${port}/$reset`, { method: "POST", headers });
+      await response.text();
+      return response.ok;
+    });
+    await stop();
+  });
+
+  it("gets only Service Bus from an emulator", async () => {
+    const env = { AMQP_SERVICEBUS_EMULATOR: "1", AMQP_SERVICEBUS_ADMIN_PORT: "none", AMQP_LOGIN_DELAY: "0" };
+    const gateway = await bootGateway({ env, args: ["--management-port=0"] });
+    const http = new Http(managementUrl(gateway));
+    await check(async (headers) => (await http.ask("GET", "whoami", undefined, headers)).status === 200);
+    await check(overWebSocket(gateway.port, { user: "any", password: "any" }));
     await gateway.stop();
   });
 });

@@ -44,7 +44,12 @@ const STARTS: readonly (readonly [name: string, start: Start, outside: string, i
     `${ANY_LOGIN} key`,
     `${ANY_LOGIN} key`,
   ],
-  ["anonymous access and RabbitMQ's variables", { env: { ...ANONYMOUS, ...RABBITMQ } }, ANY_LOGIN, ANY_LOGIN],
+  [
+    "anonymous access, a mounted Config.json and RabbitMQ's variables",
+    { env: { ...ANONYMOUS, ...RABBITMQ }, mounts: MOUNTED, args: FREE_PAGE },
+    "app page",
+    "app page",
+  ],
   [
     "the emulator's variables",
     { env: { ...EMULATOR, ...PAGE }, mounts: MOUNTED },

@@ -141,6 +141,7 @@ it.each<[string, readonly string[] | undefined, Env?]>([
   ["load_definitions = $(FILE)\nloopback_users = none", []],
   ["default_pass = secret\nloopback_users.guest = true", ["guest"]],
   ["default_user = app\nloopback_users.app = true", ["app", "guest"]],
+  ["loopback_users.ops\\.admin = true", ["ops.admin"]],
   ["", ["a", "b"], { AMQP_LOOPBACK_USERS: "a,b" }],
 ])("in the image, %j sets the loopback users to %j", (conf, names, more = {}) => {
   expect(config([], inImage(conf, more)).loopbackUsers).toEqual(names);
@@ -165,6 +166,22 @@ it.each<[string, string, Env?]>([
   [`${ISSUER}auth_oauth2.resource_servers.1.id = other`, "is not supported"],
   [`${ISSUER}auth_oauth2.algorithms.1 = HS256`, "a shared secret"],
   ["loopback_users.guest = true", "restricts access", { AMQP_ALLOW_ANONYMOUS: "1" }],
+  ['loopback_users."ops" = true', "is not a valid key"],
+  ["loopback_users.a,b = true", "is not a valid key"],
+  ["loopback_users.$(FILE) = true", "is not a valid key"],
+  ["loopback_user.ops = true", "restricts access"],
+  ["auth_backends = ldap", "restricts access"],
+  ["auth_mechanism.1 = EXTERNAL", "restricts access"],
+  ["default_password = secret", "restricts access"],
+  ["default_permissions.wirte = ^$", "restricts access"],
+  [
+    "management.restrictions.quorum_queue_replica_operations.disabled = true\nmanagement.restrictions.new = true",
+    "restrictions.new",
+  ],
+  [`${TLS}trust_store.directory = /trusted`, "restricts access"],
+  [`${TLS}ssl_options.verify = verify-peer`, "cannot be"],
+  [`${TLS}ssl_options.verfy = verify_peer`, "restricts access"],
+  ["management.listener.port = 1\nmanagement.listener.ssl = yes", "cannot be"],
   ["loopback_users = guest", "can only be none"],
   ["definitions.import_backend = https\ndefinitions.https.url = https://a.example", "restricts access"],
   ["management.disable_basic_auth = true", "restricts access"],
@@ -204,4 +221,38 @@ it.each([
 
 it("does not call the backends of an OAuth login unsupported", () => {
   expect(config([], environment(ISSUER)).warnings.join()).not.toContain("not supported");
+});
+
+/** The image without a profile, beside the emulator's Config.json. */
+function besideEntities(conf: string, more: Env = {}): Env {
+  mkdirSync(join(site.folder, "etc"), { recursive: true });
+  file("etc/rabbitmq.conf", conf);
+  const mounts = { ETC_RABBITMQ: join(site.folder, "etc"), EMULATOR_CONFIG: file("Config.json", "{}") };
+  return { AMQP_IMAGE_DEFAULTS: "1", AMQP_HOST: "0.0.0.0", FILE: environment("").FILE ?? "", ...mounts, ...more };
+}
+
+it.each<[string, Env, string]>([
+  ["heartbeat = 30\nloopback_users.guest = false\nlisteners.tcp.default = 5672", {}, "none"],
+  ["", { RABBITMQ_DEFAULT_PASS: "secret" }, "users"],
+  ["", { RABBITMQ_DEFAULT_PASS: "secret", ACCEPT_EULA: "Y", SQL_SERVER: "sql" }, "users"],
+  ["default_pass = secret", {}, "users"],
+  ["default_pass = secret", { AMQP_ALLOW_ANONYMOUS: "1" }, "users"],
+  ["load_definitions = $(FILE)", {}, "users"],
+  [ISSUER, {}, "users"],
+])("beside Config.json, %j with %j has the auth mode %s", (conf, more, kind) => {
+  for (const args of [[], ["--profile=rabbitmq"]])
+    expect(config(args, besideEntities(conf, more)).auth.kind).toBe(kind);
+});
+
+it("beside Config.json, flags close as much as their variables", () => {
+  expect(config(["--servicebus-keys", file("keys.json", "{}")], besideEntities("")).auth.kind).toBe("keys");
+  expect(config(["--servicebus-emulator"], besideEntities("")).auth).toMatchObject({ isLocalOnly: true });
+});
+
+it("applies a mounted restriction beside the gateway's own login, or stops the start", () => {
+  const env = besideEntities("loopback_users.app = true", { AMQP_USER: "app:secret" });
+  expect(config(["--profile=rabbitmq"], env)).toMatchObject({ loopbackUsers: ["app"], management: undefined });
+  expect(error([], env)).toContain("set AMQP_PROFILE=rabbitmq");
+  expect(error(["--profile=hip"], besideEntities("default_pass = secret"))).toContain("set AMQP_PROFILE=rabbitmq");
+  expect(error([], besideEntities("auth_backends.1 = ldap"))).toContain("restricts access");
 });

@@ -166,4 +166,5 @@ export type { LockAction } from "./servicebus/nats/announcements.ts";
 export { RestError } from "./servicebus/rest/errors.ts";
 export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
 export type { RestMessaging } from "./servicebus/rest/messaging.ts";
+export { isLocal } from "./util/is-local.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";

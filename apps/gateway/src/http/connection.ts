@@ -10,12 +10,13 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Protocol, ProtocolConnection, Refusal, Services, SharedProtocol, Transport } from "@amqp/broker/internal";
+import { clientAddress } from "./client-address.ts";
 import { createServer } from "./node-http.ts";
 import { TransportStream } from "./transport-stream.ts";
 
 /** The client of a request. */
 export interface HttpClient {
-  /** `address:port` */
+  /** `address:port`, as a reverse proxy names it. */
   readonly remote: string;
   readonly encrypted: boolean;
   readonly services: Services;
@@ -82,7 +83,7 @@ export class HttpProtocol implements SharedProtocol {
   }
 }
 
-export class HttpConnection implements ProtocolConnection, HttpClient {
+export class HttpConnection implements ProtocolConnection {
   readonly stream: TransportStream;
   readonly transport: Transport;
   readonly services: Services;
@@ -136,7 +137,11 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
       return;
     }
     response.once("close", () => this.#answered());
-    const running = answer(request, response, this).catch((error: unknown) => {
+    const { encrypted, services, ending } = this;
+    // A proxy sends the requests of several clients on one connection.
+    const remote = clientAddress(this.remote, request.headers);
+    const client: HttpClient = { remote, encrypted, services, ending, login: (user, check) => this.login(user, check) };
+    const running = answer(request, response, client).catch((error: unknown) => {
       this.services.log.error({ peer: this.remote, url: request.url, err: error }, "an HTTP request failed");
       if (response.headersSent) this.stream.destroy();
       else response.writeHead(500).end();
@@ -255,9 +260,8 @@ export class HttpConnection implements ProtocolConnection, HttpClient {
 
 /** Wraps the services so that `opened` is called when the client has logged in. */
 function observed(services: Services, opened: () => void): Services {
-  const { id, limits, log, authenticator, version, product, clusterName, profile } = services;
   return {
-    ...{ id, limits, log, authenticator, version, product, clusterName, profile },
+    ...services,
     loginDelay: (atMost, user) => services.loginDelay(atMost, user),
     loginFailed: (credentials) => services.loginFailed(credentials),
     tokenRefused: () => services.tokenRefused?.(),
@@ -268,7 +272,7 @@ function observed(services: Services, opened: () => void): Services {
     },
     ending: (released) => services.ending(released),
     closed: () => services.closed(),
-    refused: (name) => services.refused(name),
+    refused: (name, text) => services.refused(name, text),
     countTraffic: (protocol) => services.countTraffic(protocol),
   };
 }

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { CLOSE_LINGER_MS, type Protocol, type Transport } from "@amqp/broker/internal";
 import { type WebSocket, WebSocketServer } from "ws";
+import { clientAddress } from "./client-address.ts";
 import type { HttpConnection } from "./connection.ts";
 import { STATUS_CODES } from "./node-http.ts";
 import { isAllowedOrigin } from "./origin.ts";
@@ -31,7 +32,8 @@ export function webSockets({ amqp, maxPayload, origins }: WebSocketOptions) {
     handleProtocols: (offered) => SUBPROTOCOLS.find((name) => offered.has(name)) ?? false,
   });
   return (request: IncomingMessage, head: Buffer, connection: HttpConnection): void => {
-    const { services, stream, remote } = connection;
+    const { services, stream } = connection;
+    const remote = clientAddress(connection.remote, request.headers);
     const { origin, host = "" } = request.headers;
     if (origin !== undefined && !isAllowedOrigin(origin, origins, host, connection.encrypted)) {
       services.log.warn({ peer: remote, origin }, "WebSocket refused: add its origin to AMQP_WEBSOCKET_ORIGINS");
@@ -39,7 +41,7 @@ export function webSockets({ amqp, maxPayload, origins }: WebSocketOptions) {
       return;
     }
     server.handleUpgrade(request, stream, head, (socket) => {
-      const amqpConnection = connection.upgrade(amqp, new WebSocketTransport(socket, connection));
+      const amqpConnection = connection.upgrade(amqp, new WebSocketTransport(socket, connection, remote));
       stream.on("drain", () => amqpConnection.drained());
       socket.on("error", () => undefined); // the socket closes then
       socket.on("message", (data, isBinary) => {
@@ -64,10 +66,10 @@ class WebSocketTransport implements Transport {
   readonly #socket: WebSocket;
   readonly #connection: HttpConnection;
 
-  constructor(socket: WebSocket, connection: HttpConnection) {
+  constructor(socket: WebSocket, connection: HttpConnection, remote: string) {
     this.#socket = socket;
     this.#connection = connection;
-    this.remote = connection.remote;
+    this.remote = remote;
     this.encrypted = connection.encrypted;
     this.certificateName = connection.transport.certificateName;
     this.certificate = connection.transport.certificate;

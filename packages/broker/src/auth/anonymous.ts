@@ -5,8 +5,13 @@
  */
 
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
-import { isLocal } from "../util/is-local.ts";
-import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
+import {
+  type AuthenticatedUser,
+  type Authenticator,
+  type Credentials,
+  isLocalClient,
+  type LoginRefused,
+} from "./authenticator.ts";
 import type { Reference } from "./ref-counted.ts";
 
 type Use = Reference<{ readonly virtualHost: VirtualHost }>;
@@ -57,7 +62,7 @@ export function localOnly(anonymous: AnonymousAuthenticator, root: VirtualHost):
   };
   return {
     serviceBusHost: root,
-    authenticate: (credentials) => (isLocal(credentials.peer) ? anonymous.authenticate(credentials) : refusal),
+    authenticate: (credentials) => (isLocalClient(credentials) ? anonymous.authenticate(credentials) : refusal),
     join: (frontEnd) => anonymous.join(frontEnd),
     leave: (frontEnd) => anonymous.leave(frontEnd),
   };

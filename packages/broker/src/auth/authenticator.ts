@@ -4,6 +4,7 @@
  * connection reaches nothing but the virtual host that it is given.
  */
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
+import { isLocal } from "../util/is-local.ts";
 import type { User } from "./users/user.ts";
 
 /** What a client logs in with. `password` is a secret: it is never logged and never sent back. */
@@ -20,6 +21,10 @@ export interface Credentials {
   readonly isCertified?: true;
   /** A stored user is checked against the record that this gateway last saw, without NATS. Such a login may only read health. */
   readonly allowsStale?: boolean;
+}
+
+export function isLocalClient(credentials: Credentials): boolean {
+  return credentials.isLocal ?? isLocal(credentials.peer);
 }
 
 /** Why a login is refused: for the log, never for the client. Holds no secret. */

@@ -1,9 +1,9 @@
 /** Keeps some users on this machine, as RabbitMQ's `loopback_users` does. Every protocol and the HTTP API log in through it. */
-import { isLocal } from "../util/is-local.ts";
 import {
   type AuthenticatedUser,
   type Authenticator,
   type Credentials,
+  isLocalClient,
   isLoginRefused,
   type LoginRefused,
 } from "./authenticator.ts";
@@ -15,7 +15,7 @@ export function withLoopbackUsers(authenticator: Authenticator, names: readonly 
   const authenticate = async (credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> => {
     const answer = await authenticator.authenticate(credentials);
     if (isLoginRefused(answer) || !names.includes(answer.user)) return answer;
-    if (credentials.isLocal ?? isLocal(credentials.peer)) return answer;
+    if (isLocalClient(credentials)) return answer;
     answer.leave();
     return {
       refused: `the user ${answer.user} may log in only from loopback: use another user, or set AMQP_LOOPBACK_USERS=none`,

@@ -1,10 +1,12 @@
 /**
  * Decides what a start of the container image means. The first of these that is present says who may connect:
  *
- *   1. the gateway's own settings: a login, keys, AMQP_ALLOW_ANONYMOUS or a loopback address
- *   2. the emulator's variables (only Service Bus is open), or its mounted Config.json (everything is open)
- *   3. RabbitMQ's variables or mounted files (its default user)
- *   4. `dev`, or the text of Config.json in a variable (everything is open)
+ *   1. the gateway's own logins, or a loopback address
+ *   2. a login in RabbitMQ's variables or mounted files
+ *   3. the gateway's keys, or AMQP_ALLOW_ANONYMOUS
+ *   4. the emulator's variables (only Service Bus is open), or its mounted Config.json (everything is open)
+ *   5. RabbitMQ's other variables or mounted files (its default user)
+ *   6. `dev`, or the text of Config.json in a variable (everything is open)
  *
  * Without any of them, listeners.ts refuses the start.
  */
@@ -15,7 +17,7 @@ import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { DEV, isChosen, withDefaults } from "../presets.ts";
 import { isJsonText } from "../servicebus/service-bus-config.ts";
 import { isLoopback, read } from "../values.ts";
-import { findRabbitMqLogin, findRabbitMqSign, ignoredRabbitMqFiles, withRabbitMqFiles } from "./rabbitmq.ts";
+import { findRabbitMqRules, findRabbitMqSign, ignoredRabbitMqFiles, withRabbitMqFiles } from "./rabbitmq.ts";
 import { withRabbitMqVolume } from "./volume.ts";
 
 type Env = Machine["env"];
@@ -38,11 +40,20 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   const warnings: string[] = [];
   let given = withEmulatorSigns(withRabbitMqVolume(own, warnings), env, warnings);
   const sign = findRabbitMqSign(env);
-  const rabbitMq = findRabbitMqCause(given, env, sign);
+  const { login, restriction } = findRabbitMqRules(env);
+  const rule = restriction ?? login;
+  const rabbitMq = findRabbitMqCause(given, env, sign, rule);
   if (rabbitMq !== undefined) {
     given = withDefaults(given, rabbitMq, { profile: "rabbitmq" });
     env = withRabbitMqFiles(env, warnings);
+  } else if (restriction !== undefined && given.profile?.text === "rabbitmq") {
+    env = withRabbitMqFiles(env, warnings);
   } else {
+    const dropped = isOpenToOthers(given) ? rule : restriction;
+    if (dropped !== undefined)
+      throw new BadSetting(
+        `${dropped} restricts access, and needs the RabbitMQ profile: set AMQP_PROFILE=rabbitmq, or remove it`,
+      );
     warnings.push(...ignoredRabbitMqFiles(env));
     if (sign === undefined) given = withOpenAccess(given, isDev);
   }
@@ -62,9 +73,7 @@ function withEmulatorSigns(own: Gathered, env: Env, warnings: string[]): Gathere
   const { serviceBusConfig: named, serviceBusKeys: keys } = given;
   const path = env.AMQP_SERVICEBUS_CONFIG ? undefined : findEmulatorConfig(env, warnings);
   if (path === undefined) return given;
-  // As in earlier releases, only variables narrow what the mounted file opens.
-  const isEmulator = read(given, "serviceBusEmulator") && (hasVariables || Boolean(env.AMQP_SERVICEBUS_EMULATOR));
-  const isOpen = keys !== undefined && env.AMQP_SERVICEBUS_KEYS ? hasEmulatorKey(keys) : !isEmulator;
+  const isOpen = keys === undefined ? !read(given, "serviceBusEmulator") : hasEmulatorKey(keys);
   const from = "the mounted Config.json";
   const serviceBusConfig = named?.from.startsWith("--") ? named : { text: path, from };
   const defaults = { serviceBusEmulatorKey: "remote", ...(isOpen && { allowAnonymous: "1" }) };
@@ -99,14 +108,25 @@ function hasEmulatorKey(keys: Given): boolean {
 }
 
 /** The variable or file because of which the gateway takes the place of RabbitMQ's image. */
-function findRabbitMqCause(given: Gathered, env: Env, sign: string | undefined): string | undefined {
+function findRabbitMqCause(
+  given: Gathered,
+  env: Env,
+  sign: string | undefined,
+  rule: string | undefined,
+): string | undefined {
   const { profile, names } = given;
   const hasProfile = profile?.text === "rabbitmq";
   if (hasProfile && env.AMQP_PROFILE === "rabbitmq") return profile.from;
   if (!hasProfile && (isChosen(profile) || (isChosen(names) && names?.text === "strict"))) return undefined;
   if (hasOwnLogins(given) || isLoopback(read(given, "host"))) return undefined;
   if (!given.serviceBusKeys && !read(given, "allowAnonymous") && !read(given, "serviceBusEmulator")) return sign;
-  return hasProfile ? findRabbitMqLogin(env) : undefined;
+  return hasProfile || isOpenToOthers(given) ? rule : undefined;
+}
+
+/** Whether other machines get in without a login or a secret key. */
+function isOpenToOthers(given: Gathered): boolean {
+  if (hasOwnLogins(given) || isLoopback(read(given, "host"))) return false;
+  return read(given, "allowAnonymous") || (read(given, "serviceBusEmulator") === true && !given.serviceBusKeys);
 }
 
 function withOpenAccess(given: Gathered, isDev: boolean): Gathered {

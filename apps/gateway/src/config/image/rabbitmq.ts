@@ -5,10 +5,16 @@ import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
 import type { Machine } from "../folders.ts";
 import { BadSetting } from "../gather.ts";
 import { unreadable } from "../named-file.ts";
+import { readConfFiles } from "../rabbitmq/conf.ts";
 
 type Env = Machine["env"];
 
 const LOGIN_VARIABLE = /^RABBITMQ_DEFAULT_(USER|PASS)(_FILE)?$/;
+/** Both match `key=value`. */
+const LOGIN_KEY = /^(default_(user|pass|permission)|(management\.)?load_definitions|definitions\.(local|https))/;
+const RESTRICTING_KEY =
+  /^(auth_(backend|mechanism)|loopback_users\..*=true|listeners\.(tcp=none|.*=(?!0\.0\.0\.0:|:::).+:)|.*\.verify=verify_peer|management\.(disable_basic_auth=true|\w+\.ip=(?!0\.0\.0\.0|::$)))/;
+const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
 /** Only a server reads these. Clients and Kubernetes set others, such as RABBITMQ_URL and RABBITMQ_PORT. */
 const SERVER_VARIABLE =
   /^RABBITMQ_(DEFAULT_\w+|CONFIG_FILES?|NODENAME|NODE_PORT|ERLANG_COOKIE|SERVER_ADDITIONAL_ERL_ARGS)$/;
@@ -21,8 +27,19 @@ const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
 const findVariable = (env: Env, names: RegExp): string | undefined =>
   Object.keys(env).find((name) => names.test(name) && env[name]);
 
-export function findRabbitMqLogin(env: Env): string | undefined {
-  return findVariable(env, LOGIN_VARIABLE);
+/** The first variable or mounted key that defines a login, and the first that restricts access in another way. @throws BadSetting */
+export function findRabbitMqRules(env: Env): Readonly<Record<"login" | "restriction", string | undefined>> {
+  const entries = readConfFiles(withRabbitMqFiles(env, []));
+  const find = (pattern: RegExp): string | undefined =>
+    entries.find(([key, { text }]) => pattern.test(`${key}=${text}`))?.[1].from;
+  const erlang = env[ERLANG_ARGUMENTS] ?? "";
+  return {
+    login:
+      findVariable(env, LOGIN_VARIABLE) ??
+      find(LOGIN_KEY) ??
+      (erlang.includes("load_definitions") ? ERLANG_ARGUMENTS : undefined),
+    restriction: find(RESTRICTING_KEY) ?? (RESTRICTING_TERMS.test(erlang) ? ERLANG_ARGUMENTS : undefined),
+  };
 }
 
 /** A variable or a file that only RabbitMQ's image would be given. */

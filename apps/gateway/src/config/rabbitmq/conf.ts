@@ -1,7 +1,8 @@
 /** Reads the `key = value` files that RABBITMQ_CONFIG_FILE and RABBITMQ_CONFIG_FILES name, with the files that they include. */
 import { existsSync, globSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { decodeText } from "../encoding.ts";
+import type { Machine } from "../folders.ts";
 import { BadSetting, type Given } from "../gather.ts";
 import { toFile, unreadable } from "../named-file.ts";
 
@@ -20,18 +21,27 @@ export function take(conf: Conf, key: string): Given | undefined {
   return value;
 }
 
-/** Takes the keys below a prefix, and returns them without it. */
+/** Takes the keys below a prefix, and returns them without it. A dot within a name is written `\.`. */
 export function takeAll(conf: Conf, prefix: string): readonly (readonly [name: string, value: Given])[] {
   const found = [...conf].filter(([key]) => key.startsWith(prefix));
   for (const [key] of found) conf.delete(key);
-  return found.map(([key, value]) => [key.slice(prefix.length), value]);
+  return found.map(([key, value]) => [key.slice(prefix.length).replaceAll("\\.", "."), value]);
+}
+
+export const FILE_VARIABLES: readonly string[] = ["RABBITMQ_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"];
+
+/** @throws BadSetting */
+export function readConfFiles(env: Machine["env"]): readonly Entry[] {
+  return FILE_VARIABLES.flatMap((from) =>
+    (env[from] ?? "").split(delimiter).flatMap((text) => (text === "" ? [] : readRabbitMqConf({ text, from }))),
+  );
 }
 
 /**
  * Reads a file, whose `.conf` may be omitted, or in alphabetical order a directory's `.conf` files or those that match a pattern.
  * @throws BadSetting
  */
-export function readRabbitMqConf({ text, from }: Given, including: readonly string[] = []): readonly Entry[] {
+function readRabbitMqConf({ text, from }: Given, including: readonly string[] = []): readonly Entry[] {
   const path = !existsSync(text) && existsSync(`${text}.conf`) ? `${text}.conf` : text;
   const readAll = (paths: string[]): readonly Entry[] =>
     paths.sort().flatMap((each) => readRabbitMqConf({ text: each, from }, including));

@@ -3,8 +3,9 @@
  * the file allows, unless one of the gateway's own settings names that port or address.
  */
 import type { Gathered, Given } from "../gather.ts";
+import { choice } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, isLoopback } from "../values.ts";
+import { bad, isLoopback, parseAs, toggle } from "../values.ts";
 import { logsInByCertificate } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 
@@ -55,7 +56,8 @@ class Listeners {
   management(): void {
     const conf = this.#conf;
     const [port, address] = [take(conf, "management.listener.port"), take(conf, "management.listener.ip")];
-    const isLegacyTls = take(conf, "management.listener.ssl")?.text === "true";
+    const legacyTls = take(conf, "management.listener.ssl");
+    const isLegacyTls = legacyTls !== undefined && toggle(legacyTls);
     const secure = take(conf, "management.ssl.port") ?? (isLegacyTls ? port : undefined);
     const [tcpPort, tcpAddress] = [take(conf, "management.tcp.port"), take(conf, "management.tcp.ip")];
     // As in RabbitMQ, the default plain port is closed once there is one with TLS.
@@ -99,7 +101,7 @@ class Listeners {
     return others.some(isTwin) ? { ...first, address: { ...first.port, text: "localhost" } } : first;
   }
 
-  /** Returns the CA if clients need a certificate. Options that are left in the file are checked by rabbitmq-restrictions.ts. */
+  /** Returns the CA if clients need a certificate. Options that are left in the file are checked by restrictions.ts. */
   #tlsOptions(prefix: string, cert: SettingName, key: SettingName, caSetting: SettingName): Given | undefined {
     const option = (name: string): Given | undefined => take(this.#conf, `${prefix}.${name}`);
     const files = [option("certfile"), option("keyfile")];
@@ -109,6 +111,7 @@ class Listeners {
       this.#set(key, files[1] ?? files[0]);
     }
     const [verify, mustHave, ca] = [option("verify"), option("fail_if_no_peer_cert"), option("cacertfile")];
+    if (verify !== undefined) parseAs(choice("verify_peer", "verify_none"), verify);
     // Since Erlang/OTP 26, verify_peer alone requires a certificate.
     const isRequired = mustHave === undefined ? verify?.text === "verify_peer" : mustHave.text !== "false";
     const demand = mustHave ?? verify;

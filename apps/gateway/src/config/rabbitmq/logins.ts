@@ -22,6 +22,9 @@ export function applyLogins(given: Gathered, conf: Conf, context: Context): void
   if (none !== undefined && none.text !== "none")
     throw bad(none, "can only be none", { instead: "write loopback_users.NAME = true" });
   const named = takeAll(conf, "loopback_users.");
+  for (const [name, value] of named)
+    if (/^$|["'\\,]|\$\(/.test(name))
+      throw bad(value, "is not a valid key", { instead: "write one name, without quotes or variables" });
   const local = none === undefined ? named.filter(([, value]) => toggle(value)) : [];
   const guest = named.find(([name]) => name === "guest")?.[1];
   const remoteGuest = none ?? (guest === undefined || toggle(guest) ? undefined : guest);

@@ -3,7 +3,6 @@
  * A key that restricts access is applied, or stops the start.
  */
 
-import { delimiter } from "node:path";
 import type { Machine } from "../folders.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { storesQueueType } from "../profile-settings.ts";
@@ -11,7 +10,7 @@ import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { bad, parseAs, profileHas } from "../values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
-import { type Conf, readRabbitMqConf, readValue, take, takeAll } from "./conf.ts";
+import { type Conf, FILE_VARIABLES, readConfFiles, readValue, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
 import { checkRestrictions, restrictAnonymous, unenforced } from "./restrictions.ts";
@@ -25,7 +24,6 @@ const VARIABLES: Readonly<Record<string, string>> = {
   RABBITMQ_DEFAULT_VHOST: "default_vhost",
   RABBITMQ_NODE_PORT: "listeners.tcp.default",
 };
-const FILE_VARIABLES = ["RABBITMQ_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"];
 const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
 const SUPPORTED: readonly string[] = [...Object.keys(VARIABLES), ...FILE_VARIABLES, ERLANG_ARGUMENTS];
 const LOAD_DEFINITIONS = /-rabbit(?:mq_management)?\s+load_definitions\s+['"\\]*([^'"\\\s]+)['"\\]*/;
@@ -104,11 +102,8 @@ function toNumber(value: Given): number {
 
 function collect(env: Machine["env"], warnings: string[], hasImageDefaults: boolean): Conf {
   const conf: Conf = new Map(hasImageDefaults ? IMAGE_DEFAULTS : []);
-  for (const from of FILE_VARIABLES) {
-    const paths = (env[from] ?? "").split(delimiter).filter((path) => path !== "");
-    for (const [key, { isFinal, ...value }] of paths.flatMap((text) => readRabbitMqConf({ text, from })))
-      conf.set(key, isFinal ? value : interpolate(value, env));
-  }
+  for (const [key, { isFinal, ...value }] of readConfFiles(env))
+    conf.set(key, isFinal ? value : interpolate(value, env));
   for (const [from, text] of Object.entries(env)) {
     // Kubernetes sets RABBITMQ_PORT and RABBITMQ_SERVICE_HOST for a service of that name.
     if (!text || !/^RABBITMQ_(?!PORT|SERVICE_)/.test(from) || [...FILE_VARIABLES, ERLANG_ARGUMENTS].includes(from))

@@ -24,6 +24,12 @@ function hasLogins(given: Gathered): boolean {
   );
 }
 
+const UNKNOWN = "it is not a known key; correct or remove it";
+/** The TLS options that have a row below, and those that keep no client out. */
+const KNOWN_TLS_OPTIONS =
+  "versions|ciphers|password|crl_check|depth|honor_(cipher|ecc)_order|client_renegotiation|secure_renegotiate|reuse_sessions|" +
+  "log_(alert|level)|bypass_pem_cache|hibernate_after|crl_sources|dh|dhfile|backlog|compress|max_\\w+|\\w+_timeout|" +
+  "certfile|keyfile|cacertfile|ip";
 const TLS_PROXY = "remove it, or end TLS in a proxy";
 
 function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathered): readonly Restriction[] {
@@ -34,7 +40,13 @@ function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathere
   });
   return [
     restriction("versions", (values) => values.includes("tlsv1.2"), `TLS 1.2 and 1.3 are served; ${TLS_PROXY}`),
-    restriction("ciphers|psk_identity", never),
+    restriction("ciphers", never),
+    restriction(
+      "verify|fail_if_no_peer_cert",
+      (values, given) => given[ca] !== undefined || values.every((text) => /^(verify_none|false)$/.test(text)),
+      "set its TLS port in rabbitmq.conf too",
+    ),
+    restriction(`(?!(${KNOWN_TLS_OPTIONS}|verify|fail_if_no_peer_cert)\\b)[^.]+`, never, `correct it, ${TLS_PROXY}`),
     restriction("password", never, "use a key without a passphrase"),
     restriction("crl_check|depth", (values, given) => given[ca] === undefined || isOff(values)),
   ];
@@ -64,7 +76,7 @@ const RESTRICTIONS: readonly Restriction[] = [
   },
   { keys: /^credential_validator\./, holds: never, instead: "remove it; passwords are not validated" },
   {
-    keys: /^management\.(disable_basic_auth|restrictions\.operator_policy_changes\.disabled)$/,
+    keys: /^management\.(disable_basic_auth|restrictions\.(?!quorum_queue_replica_operations).+)$/,
     holds: (values, given) => isOff(values) || (given.managementPort?.text === "none" && !given.managementTlsPort),
     instead: "remove it, or set AMQP_MANAGEMENT_PORT=none",
   },
@@ -87,6 +99,17 @@ const RESTRICTIONS: readonly Restriction[] = [
     keys: /^RABBITMQ_PASSWORD(_FILE)?$/,
     holds: (_, given) => given.user?.text !== "guest:guest" || given.user.from.startsWith("RABBITMQ_DEFAULT"),
     instead: "set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS",
+  },
+  {
+    keys: /^trust_store\./,
+    holds: (_, given) => given.tlsCert === undefined,
+    instead: "remove it, and name the clients' CA in ssl_options.cacertfile",
+  },
+  { keys: /^default_users\./, holds: (_, given) => hasLogins(given), instead: "define these users in definitions" },
+  {
+    keys: /^(loopback_|auth_backend(?!s\.)|auth_mechanism(?!s\.)|default_(pass|permission|user(?!s\.))|listeners?\b)/i,
+    holds: never,
+    instead: UNKNOWN,
   },
   ...tlsRestrictions("ssl_options", "tlsCert", "tlsCa"),
   ...tlsRestrictions("management\\.(ssl|listener\\.ssl_opts)", "managementTlsPort", "managementTlsCa"),

@@ -8,7 +8,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
-import { AdministrationError, ExplorerError, NotStored, serves, textIn } from "@amqp/broker/internal";
+import { AdministrationError, ExplorerError, isLocal, NotStored, serves, textIn } from "@amqp/broker/internal";
 import { limitIn } from "@amqp/jetstream/internal";
 import { createCheck } from "../../admin/check.ts";
 import type { HealthWatch } from "../../admin/health/watch.ts";
@@ -24,6 +24,7 @@ import type { Logger } from "../../telemetry/log.ts";
 import { CertificateWatch, readCertificate } from "../../tls/certificate.ts";
 import { readVersion } from "../../version.ts";
 import { reserveBody } from "../body.ts";
+import { clientAddress } from "../client-address.ts";
 import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";
 import { authorize } from "./access.ts";
@@ -267,7 +268,7 @@ export class ManagementListener {
       return answer;
     };
     const allowsStale = isHealthRoute(method, path);
-    const client = { peer, isLocal: isControl || isFromThisMachine(request), allowsStale };
+    const client = { peer, isLocal: isControl || isLocal(clientAddress(peer, headers)), allowsStale };
     const answering = isOperator
       ? this.#sessions.runAsOperator(work)
       : this.#sessions.run(headers.authorization, client, work);
@@ -298,20 +299,6 @@ export class ManagementListener {
     const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
   }
-}
-
-/** A reverse proxy on this machine names its client in a header. A client that forges the header only restricts itself. */
-function isFromThisMachine({ socket, headers }: IncomingMessage): boolean {
-  const forwarded = [...(headers.forwarded ?? "").matchAll(/\bfor="?\[?([^;,"\]]*)/gi)].map(([, address]) => address);
-  const named = [headers["x-forwarded-for"], headers["x-real-ip"]].flatMap((each) => each?.toString().split(",") ?? []);
-  return [socket.remoteAddress, ...forwarded, ...named].every((address = "") =>
-    isLoopback(
-      address
-        .trim()
-        .replace(/^::ffff:/, "")
-        .replace(/^([\d.]+):\d+$/, "$1"),
-    ),
-  );
 }
 
 function respond(response: ServerResponse, method: string, { status, body, headers }: Answer): void {
