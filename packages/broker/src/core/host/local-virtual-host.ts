@@ -199,6 +199,11 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.tenantLeases;
   }
 
+  /** For Service Bus. */
+  get gateways(): Replica["gateways"] {
+    return this.#replica.gateways;
+  }
+
   /** The leases of all gateways, for the tenants. */
   readonly gatewayLeases = (): Iterable<ReplicaRecord> => this.#replica.context.topology.replicas().values();
 

@@ -29,6 +29,7 @@ import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
+import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
@@ -149,6 +150,7 @@ export class Replica {
   readonly clients: Clients;
   readonly exclusiveQueues: ExclusiveQueues;
   readonly claims: Claims;
+  readonly gateways: ReplicaGateways;
   readonly inspector: ReplicaInspector;
   /** Ends the queue's subscription of that name; resolves to whether there was one. Set by `LocalVirtualHost`. */
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
@@ -344,6 +346,7 @@ export class Replica {
     this.#bucket = bucket;
     this.#election = election;
     this.clients = new Clients();
+    this.gateways = new ReplicaGateways(replicas, lease, topology);
     this.claims = new Claims(this.context);
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
@@ -625,6 +628,8 @@ export class Replica {
     switch (question) {
       case "applied":
         return this.context.replicas.applied(revision);
+      case "cache":
+        return this.gateways.answer(details);
       case "uses":
         return this.context.localQueues.report();
       case "summon":

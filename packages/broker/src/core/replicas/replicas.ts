@@ -102,6 +102,12 @@ export class Replicas {
     return isVisitor(this.#topology.replicas().get(this.#self()));
   }
 
+  /** The replicas whose leases expired or were released recently. */
+  get ended(): readonly string[] {
+    const since = performance.now() - EXPIRED_LEASE_RETENTION_MS;
+    return [...this.#ended].flatMap(([id, at]) => (at > since ? id : []));
+  }
+
   get lastExpiry(): number {
     return this.#lastExpiry;
   }

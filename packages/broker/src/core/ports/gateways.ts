@@ -1,0 +1,24 @@
+/** The gateways of a deployment, by the ids of their leases, for a front end that caches records outside the bucket. */
+
+export interface Gateways {
+  /**
+   * This gateway's lease; undefined while it has none. A {@link barrier} does not wait for a gateway without a lease, so a cache is
+   * valid only under the lease with which it was filled.
+   */
+  readonly lease: string | undefined;
+  /** The ids by which others may know this gateway. */
+  readonly own: readonly string[];
+  /** The other gateways that have a lease, without visitors. */
+  readonly others: readonly string[];
+  /** The other gateways whose leases ended recently. They may still run, because an election in NATS can end all leases. */
+  readonly lapsed: readonly string[];
+  /** Receives the changes of a cache, until the returned function is called. */
+  follow(cache: string, apply: (key: string | undefined) => Promise<void>): () => void;
+  /** Whether that gateway follows the cache; undefined if it does not say. */
+  follows(gateway: string, cache: string): Promise<boolean | undefined>;
+  /**
+   * Resolves when every other gateway has applied the change of a key (undefined: of any), or has lost its lease. False if a gateway
+   * is of a release that does not know this call.
+   */
+  barrier(cache: string, key: string | undefined): Promise<boolean>;
+}

@@ -1,0 +1,73 @@
+/** Implements the port `Gateways` on the replicas' leases and calls. */
+
+import type { Topology } from "@amqp/topology";
+import type { Gateways } from "../ports/gateways.ts";
+import type { ReplicaLease } from "./replica-lease.ts";
+import type { Replicas } from "./replicas.ts";
+
+const CALL_TIMEOUT_MS = 1_000;
+
+/** The details of the call `cache`. */
+interface CacheCall {
+  readonly cache: string;
+  readonly change?: { readonly key?: string };
+}
+
+type Apply = Parameters<Gateways["follow"]>[1];
+
+export class ReplicaGateways implements Gateways {
+  readonly #replicas: Replicas;
+  readonly #lease: ReplicaLease;
+  readonly #topology: Topology;
+  readonly #caches: Map<string, Apply> = new Map();
+
+  constructor(replicas: Replicas, lease: ReplicaLease, topology: Topology) {
+    this.#replicas = replicas;
+    this.#lease = lease;
+    this.#topology = topology;
+  }
+
+  get lease(): string | undefined {
+    return this.#lease.held() ? this.#lease.id : undefined;
+  }
+
+  get own(): readonly string[] {
+    const { self, others, ended } = this.#replicas;
+    return [self, ...others, ...ended].filter((id) => this.#lease.isOwn(id));
+  }
+
+  get others(): readonly string[] {
+    return this.#replicas.serving.filter((id) => !this.#lease.isOwn(id) && this.#replicas.presentId(id) === id);
+  }
+
+  get lapsed(): readonly string[] {
+    const replicas = this.#replicas;
+    return replicas.ended.filter((id) => !this.#lease.isOwn(id) && !replicas.owns(id) && !replicas.wasVisitor(id));
+  }
+
+  follow(cache: string, apply: Apply): () => void {
+    this.#caches.set(cache, apply);
+    return () => void (this.#caches.get(cache) === apply && this.#caches.delete(cache));
+  }
+
+  follows(gateway: string, cache: string): Promise<boolean | undefined> {
+    return this.#replicas.ask<boolean>(gateway, "cache", { cache }, CALL_TIMEOUT_MS).catch(() => undefined);
+  }
+
+  async barrier(cache: string, key: string | undefined): Promise<boolean> {
+    // A gateway that takes its lease after this read also fills its cache after the change.
+    await this.#topology.sync();
+    const replicas = this.#replicas;
+    const asked = replicas.others.filter((id) => !this.#lease.isOwn(id) && replicas.presentId(id) === id);
+    const { unresponsive } = await replicas.callAll("cache", { cache, change: { key } }, undefined, asked);
+    return unresponsive.length === 0;
+  }
+
+  /** Answers another replica's call: whether this one follows the cache. */
+  async answer(details: unknown): Promise<boolean> {
+    const { cache, change } = details as CacheCall;
+    const apply = this.#caches.get(cache);
+    if (change !== undefined) await apply?.(change.key);
+    return apply !== undefined;
+  }
+}
