@@ -49,6 +49,8 @@ export interface NodeConnection
     | "idle"
     | "onDetach"
   > {
+  /** Aborts when the client's waiting commands are to be discarded. */
+  readonly signal?: AbortSignal | undefined;
   /** The client's address. */
   readonly remote: string;
   /** The client's `open`; undefined until it has arrived. */

@@ -260,6 +260,7 @@ async function openServiceBus(
     hasLogins: (options.auth?.kind ?? "none") !== "none",
     identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
     virtualHost,
+    gateways: virtualHost.gateways,
     namespaceStreams: { ...tenancy, connect: () => connectTenant(options) },
     stream: serviceBusStream(stream),
     owner: { stream, bucket },

@@ -105,10 +105,13 @@ export interface ServiceBusAdministration {
     rule?: RuleDescription,
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity>;
-  /** Replaces all properties: one that is left out has its default again. Authorization rules stay unless they are given. */
+  /**
+   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones. Authorization
+   * rules stay unless they are given.
+   */
   update(
     path: string,
-    properties: Properties,
+    properties: Properties | ((present: Properties) => Properties),
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity>;
   /** With all its messages; a topic with its subscriptions. */
@@ -126,6 +129,8 @@ export interface ServiceBusAdministration {
   readonly explorer: ServiceBusExplorer;
   /** The same for the namespace that the key of a token has. The key of a single entity is found by `path`. */
   of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
+  /** The same for one client: a change that has written nothing when the signal aborts is discarded. */
+  until(signal: AbortSignal): ServiceBusAdministration;
   /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
   empty(): Promise<void>;
   /** Deletes all entities. */
@@ -158,8 +163,10 @@ export class Administration implements ServiceBusAdministration {
   readonly #namespace: string;
   /** Created by {@link of}: tokens of other namespaces are refused. */
   readonly #isBound: boolean;
+  readonly #signal: AbortSignal | undefined;
 
-  constructor(shared: Shared, namespace?: string) {
+  constructor(shared: Shared, namespace?: string, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#namespace = namespace ?? "";
     this.#shared = shared.of(this.#namespace);
     this.#isBound = namespace !== undefined;
@@ -174,15 +181,20 @@ export class Administration implements ServiceBusAdministration {
     return new Administration(
       this.#shared,
       typeof authorization === "string" ? this.#namespace : authorization.namespace,
+      this.#signal,
     );
   }
 
+  until(signal: AbortSignal): ServiceBusAdministration {
+    return new Administration(this.#shared, this.#isBound ? this.#namespace : undefined, signal);
+  }
+
   get explorer(): ServiceBusExplorer {
-    return new Explorer(this.#shared);
+    return new Explorer(this.#shared, this.#signal);
   }
 
   messaging(path: string): RestMessaging {
-    return new Messaging(this.#shared.entities, this.#shared.store, this.#pathOf(path));
+    return new Messaging(this.#shared.entities, this.#shared.store, this.#pathOf(path), this.#signal);
   }
 
   /** The namespaced path of an entity, from the path that its clients use. */
@@ -197,6 +209,7 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async list(kind: "queue" | "topic", page: Page = {}): Promise<readonly AdministeredEntity[]> {
+    await this.#shared.store.catchUp();
     return pageOf(
       this.#records.filter((each) => each.kind === kind),
       page,
@@ -206,6 +219,7 @@ export class Administration implements ServiceBusAdministration {
   async subscriptions(topic: string, page: Page = {}): Promise<readonly AdministeredEntity[]> {
     const { kind } = await this.#find(topic);
     if (kind !== "topic") throw new AdministrationError("not-found", `'${topic}' is not a topic`);
+    await this.#shared.store.catchUp();
     const subscriptions = pageOf(this.#shared.records.subscriptions(this.#pathOf(topic)), page);
     return subscriptions.map((record) => this.#toAdministered(record));
   }
@@ -267,7 +281,7 @@ export class Administration implements ServiceBusAdministration {
       createdAt: now,
       updatedAt: now,
     };
-    return await this.#checked(async () => {
+    return await this.#inTurn(path, async () => {
       rules.forEach(checkRule);
       const [topic, name] = kind === "subscription" ? (splitSubscription(written) ?? []) : [written];
       checkName(topic);
@@ -292,7 +306,7 @@ export class Administration implements ServiceBusAdministration {
         else if (present !== undefined) {
           const text = `there is a ${present.kind} '${withoutNamespace(present.path)}' already`;
           throw new AdministrationError("already-exists", text);
-        } else if (await records.write(record, undefined)) {
+        } else if (await records.write(record, undefined, this.#signal)) {
           await exchanges.declared(record.path);
           return this.#toAdministered(record);
         }
@@ -303,45 +317,45 @@ export class Administration implements ServiceBusAdministration {
 
   async update(
     path: string,
-    properties: Properties,
+    properties: Properties | ((present: Properties) => Properties),
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity> {
     const { records, entities, exchanges } = this.#shared;
-    return await this.#checked(async () => {
+    const written = await this.#inTurn(path, async () => {
       for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await this.#find(path);
-        const record = { ...changed(present, properties), ...(authorizationRules && { authorizationRules }) };
+        const wanted =
+          typeof properties === "function" ? properties(this.#toAdministered(present).properties) : properties;
+        const record = { ...changed(present, wanted), ...(authorizationRules && { authorizationRules }) };
         this.#checkLimits(record, present);
         await this.#checkTargets(record);
-        if (!(await records.write(record, present))) continue;
-        if (record.kind === "topic") await exchanges.follow();
-        // Later sends should not overtake the messages that a new ForwardTo moves.
-        const { queue } = entities.find(this.#pathOf(path)) ?? {};
-        await atMost(
-          FORWARD_TIMEOUT_MS,
-          Promise.all([queue, queue?.deadLetters].map((each) => each?.forwarding.settled)),
-        );
-        return this.#toAdministered(record);
+        if (await records.write(record, present, this.#signal)) return record;
       }
       throw busy(path);
     });
+    if (written.kind === "topic") await exchanges.follow();
+    // Later sends should not overtake the messages that a new ForwardTo moves.
+    const { queue } = entities.find(this.#pathOf(path)) ?? {};
+    await atMost(FORWARD_TIMEOUT_MS, Promise.all([queue, queue?.deadLetters].map((each) => each?.forwarding.settled)));
+    return this.#toAdministered(written);
   }
 
   async delete(path: string): Promise<void> {
     const { records, store } = this.#shared;
-    if (!(await deleteEntity(this.#pathOf(path), records, store))) throw missing(path);
+    if (!(await deleteEntity(this.#pathOf(path), records, store, { signal: this.#signal }))) throw missing(path);
   }
 
   async empty(): Promise<void> {
-    await purge(this.#records.flatMap(tokensOf), this.#shared.store);
+    await this.#shared.store.catchUp();
+    await purge(this.#records.flatMap(tokensOf), this.#shared.store, undefined, this.#signal);
   }
 
   async clear(): Promise<void> {
-    await this.#shared.namespaces.clear(this.#namespace);
+    await this.#shared.namespaces.clear(this.#namespace, this.#signal);
   }
 
   async reset(): Promise<void> {
-    await this.#checked(() => this.#shared.namespaces.reset(this.#namespace));
+    await this.#checked(() => this.#shared.namespaces.reset(this.#namespace, this.#signal));
     await this.#shared.exchanges.follow();
   }
 
@@ -403,7 +417,12 @@ export class Administration implements ServiceBusAdministration {
   async #rulesOf(subscription: string): Promise<SubscriptionRules> {
     const { kind } = await this.#find(subscription);
     if (kind === "subscription")
-      return new SubscriptionRules(this.#shared.records, this.#pathOf(subscription), this.#shared.store.tier);
+      return new SubscriptionRules(
+        this.#shared.records,
+        this.#pathOf(subscription),
+        this.#shared.store.tier,
+        this.#signal,
+      );
     throw new AdministrationError("not-found", `'${subscription}' is not a subscription`);
   }
 
@@ -436,6 +455,10 @@ export class Administration implements ServiceBusAdministration {
     const { forwardTo, forwardDeadLettersTo } = readOptions(record);
     for (const target of [forwardTo, forwardDeadLettersTo]) if (target !== undefined) await records.read(target);
     checkForwarding(record, records);
+  }
+
+  #inTurn<T>(path: string, change: () => Promise<T>): Promise<T> {
+    return this.#checked(() => this.#shared.records.inTurn(inNamespace(this.#namespace, pathOf(path)), change));
   }
 
   /** Reports an invalid or oversized description as the client's error. */

@@ -156,6 +156,7 @@ export class DueMessages implements DeliverySink {
   /** The copies and the record to store. Undefined if the entity is not in the file any more: the message then comes again. */
   async #plan({ sequence, attempts, subject }: Waiting): Promise<readonly NewMessage[] | undefined> {
     const record = attempts > 1 ? await this.#records.read(sequence) : undefined;
+    await this.#store.catchUp();
     const target = this.#find(subject);
     if (target === undefined) return undefined;
     if (record?.state === "moved") return [];

@@ -2,6 +2,7 @@
 
 import { BootError } from "@amqp/jetstream/internal";
 import { natsNow } from "@amqp/jetstream/util";
+import type { Gateways } from "../core/ports/gateways.ts";
 import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
 import { logWait } from "../util/log-wait.ts";
 import { Stalls } from "../util/stalls.ts";
@@ -18,7 +19,7 @@ import { Namespaces } from "./entities/namespaces.ts";
 import { EntityRecords } from "./entities/records.ts";
 import { Expiry } from "./expiry.ts";
 import { settleHere } from "./lock-requests.ts";
-import { startMaintenance } from "./maintenance.ts";
+import { followRecords, startMaintenance } from "./maintenance.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
 import type { EntityUse } from "./queue/use.ts";
 
@@ -26,6 +27,7 @@ export interface EntityStreamOptions extends StoreOptions {
   /** Applied to each namespace at the start, or at its first use. */
   readonly entities?: EntityFile | undefined;
   readonly entityKeys: EntityKeys;
+  readonly gateways: Gateways;
 }
 
 export class EntityStream {
@@ -50,7 +52,10 @@ export class EntityStream {
       await logWait(options.log, "the entities of Service Bus", openRecords(stream, store, options));
       await entities.startForwarding();
       await stream.#due.open();
-      stream.#timers = startMaintenance({ entities, idle, store, log: options.log });
+      stream.#timers = [
+        ...startMaintenance({ entities, idle, store, log: options.log }),
+        followRecords(stream, options.gateways),
+      ];
       if (options.visits !== true) void stream.#expiry.run();
       return stream;
     } catch (error) {
@@ -132,17 +137,14 @@ async function openRecords(
   options: EntityStreamOptions,
 ): Promise<void> {
   const { log } = options;
-  store.follow({
-    changed: (path) =>
-      records
-        .follow(path)
-        .catch((error: unknown) => log.error({ err: error }, "changes of entities could not be read")),
+  store.follow(options.gateways, {
+    changed: (path) => records.follow(path),
     idle: (path) => idle.idle(path),
     accessedAt: (path) => entities.accessedAt(path),
     isKept: (path) => entities.keepers.has(path),
     settle: (request) => settleHere(entities, request),
   });
-  await records.open();
+  await store.catchUp();
   // Before any send, which must not overtake a write that a crash has interrupted. Maintenance repeats it after a failure.
   await store.journal
     .recover(0)

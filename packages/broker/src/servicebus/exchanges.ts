@@ -29,13 +29,6 @@ export interface TopicExchangesOptions {
   readonly log: Log;
 }
 
-/** A message on its way to its topic. */
-interface Sent {
-  readonly delivery: Delivery;
-  /** One for each subscription that gets it, with the mark that this was done. */
-  readonly copies: readonly NewMessage[];
-}
-
 /** The queue that is bound to the exchanges. */
 const QUEUE = "servicebus-topics";
 /** A routing key that every exchange takes. */
@@ -51,7 +44,7 @@ export class TopicExchanges implements Subscriber {
   readonly #status: TaskStatus;
   readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
   readonly #credit: Credit = new Credit(MAX_WAITING_MESSAGES);
-  #waiting: Sent[] = [];
+  #waiting: Delivery[] = [];
   /** Undefined while no message waits. */
   #copying: Promise<void> | undefined;
   /** Exchanges of which the log has said that they cannot be bound. */
@@ -103,18 +96,13 @@ export class TopicExchanges implements Subscriber {
     await this.#copying;
     // If no leader answers, the subscription ends with this replica's lease.
     await this.#subscription?.cancel().catch(() => undefined);
-    for (const { delivery } of this.#waiting) delivery.settle("release");
+    for (const delivery of this.#waiting) delivery.settle("release");
     await this.#options.virtualHost.closeClient(this.#client);
   }
 
   /** Subscriber. */
   deliver(delivery: Delivery): void {
-    const sent = this.#read(delivery);
-    if (sent === undefined) {
-      this.#end(delivery);
-      return;
-    }
-    this.#waiting.push(sent);
+    this.#waiting.push(delivery);
     this.#copying ??= this.#copy();
   }
 
@@ -129,23 +117,22 @@ export class TopicExchanges implements Subscriber {
     if (!this.#isClosed) this.#credit.grant(1);
   }
 
-  /** Undefined if no subscription gets the message. */
-  #read(delivery: Delivery): Sent | undefined {
+  /** One for each subscription that gets the message, with the mark that this was done. */
+  #copiesOf(delivery: Delivery): readonly NewMessage[] {
     const { entities, store, log } = this.#options;
     const { exchange, routingKey, sequence, time } = delivery;
     const { target, queue, links } = entities.find(pathOf(exchange)) ?? {};
-    if (target === undefined || queue !== undefined) return undefined; // the topic was deleted a moment ago
+    if (target === undefined || queue !== undefined) return []; // the topic was deleted a moment ago
     links?.touch();
     const message = withSubject(withId(readMessage(Buffer.concat(this.#encoder.encode(delivery)))), routingKey);
     const { octets } = message;
     if (octets.length > store.largest) {
       // Only a NATS client can publish this much: AMQP clients have a lower limit.
       log.warn({ exchange, octets: octets.length }, "a message was dropped: it is too large for its topic");
-      return undefined;
+      return [];
     }
     // With the time, because a stream that has lost data assigns sequences again.
-    const copies = copiesOf(target, message, toMark(`${store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS));
-    return copies.length === 0 ? undefined : { delivery, copies };
+    return copiesOf(target, message, toMark(`${store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS));
   }
 
   /** Copies all that wait, in order. */
@@ -155,7 +142,7 @@ export class TopicExchanges implements Subscriber {
       return !this.#isClosed;
     };
     while (this.#waiting.length > 0) {
-      let some: readonly Sent[];
+      let some: readonly Delivery[];
       try {
         some = await retry(() => this.#storeBatch(), { delayMs: RETRY_DELAY_MS, shouldRetry });
       } catch {
@@ -163,35 +150,31 @@ export class TopicExchanges implements Subscriber {
       }
       this.#status.succeeded();
       this.#waiting = this.#waiting.slice(some.length);
-      for (const { delivery } of some) this.#end(delivery);
+      for (const delivery of some) this.#end(delivery);
     }
     this.#copying = undefined;
   }
 
   /** Stores the first waiting messages in one batch, and resolves to them. */
-  async #storeBatch(): Promise<readonly Sent[]> {
-    const batch = this.#waiting.slice(0, this.#fitting());
-    await this.#options.store.append(
-      batch.flatMap(({ copies }) => copies),
-      { isSend: true },
-    );
-    return batch;
-  }
-
-  /** How many of the first waiting messages fit into one batch. */
-  #fitting(): number {
-    let [count, size] = [0, 0];
-    for (const { copies } of this.#waiting) {
+  async #storeBatch(): Promise<readonly Delivery[]> {
+    const { store } = this.#options;
+    await store.catchUp();
+    const batch: (readonly NewMessage[])[] = [];
+    let size = 0;
+    for (const delivery of this.#waiting) {
+      const copies = this.#copiesOf(delivery);
       size += marksOf(copies).length + copies.length;
-      if (count > 0 && size > this.#options.store.maxBatchMessages) break;
-      count++;
+      if (batch.length > 0 && size > store.maxBatchMessages) break;
+      batch.push(copies);
     }
-    return count;
+    if (batch.some(({ length }) => length > 0)) await store.append(batch.flat(), { isSend: true });
+    return this.#waiting.slice(0, batch.length);
   }
 
   async #follow(): Promise<void> {
     const { virtualHost } = this.#options;
     await virtualHost.sync();
+    await this.#options.store.catchUp();
     const state = this.#state;
     const wanted = this.#wanted();
     const present = virtualHost.describeQueue(QUEUE);

@@ -121,6 +121,7 @@ export class Expiry {
 
   /** Resolves to when the page must be read again. */
   async #expireAmong(page: readonly StoredMessage[]): Promise<number> {
+    await this.#store.catchUp();
     const expired = new Map<Node, Expired[]>();
     let nextDueAt = Number.POSITIVE_INFINITY;
     for (const stored of page) {

@@ -1,9 +1,11 @@
 // Periodic background work: binds exchanges declared on other replicas, finishes large writes, recovers stranded messages and deletes idle entities.
 import { TaskStatus } from "@amqp/jetstream/util";
+import type { Gateways } from "../core/ports/gateways.ts";
 import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";
 
+const RECORDS_INTERVAL_MS = 1_000;
 const RECOVERY_INTERVAL_MS = 30_000;
 /** Also the time after which a large write that makes no progress is taken over. */
 const JOURNAL_INTERVAL_MS = 5_000;
@@ -36,6 +38,27 @@ export function startMaintenance({
     every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep())),
     every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS))),
   ];
+}
+
+/** Reads the changes that no announcement has brought: this gateway had no lease, or their writer failed or died. */
+export function followRecords(
+  { records, store }: Pick<Shared, "records" | "store">,
+  gateways: Gateways,
+): NodeJS.Timeout {
+  const status = new TaskStatus({
+    name: "servicebus-records",
+    failure: "changes of entities could not be read",
+    log: store.log,
+  });
+  let seen: readonly string[] = [];
+  const follow = async (): Promise<void> => {
+    await store.catchUp();
+    await records.announceUnconfirmed();
+    const { lapsed } = gateways;
+    if (lapsed.some((lease) => !seen.includes(lease))) await records.open();
+    seen = lapsed;
+  };
+  return every(RECORDS_INTERVAL_MS, () => report(status, follow()));
 }
 
 export function followExchanges({ exchanges, log }: Shared): NodeJS.Timeout {

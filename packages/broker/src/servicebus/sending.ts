@@ -4,7 +4,6 @@ import { ErrorCondition, type Message } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
 import { scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
-import { marksOf } from "./nats/marks.ts";
 import type { Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
 import type { Session } from "./queue/sessions.ts";
@@ -56,19 +55,6 @@ export function refusalOf(
 }
 
 /** Stores a client's message or batch, or none of it if there is no room. @throws QuotaError */
-export function storeSent(store: Store, copies: readonly NewMessage[]): Promise<unknown> {
-  return store.append(copies, { mayWait: true, isSend: true }, (admitted) =>
-    toWrites(admitted, store.maxBatchMessages),
-  );
-}
-
-/** The journal takes any number of copies, but no scheduled messages: too many of these need writes of their own. */
-function toWrites(messages: readonly NewMessage[], maxBatchMessages: number): readonly (readonly NewMessage[])[] {
-  const scheduled = messages.filter(({ headers }) => headers !== undefined);
-  if (scheduled.length === 0 || messages.length + marksOf(messages).length <= maxBatchMessages) return [messages];
-  // Each may have a mark.
-  const size = Math.max(1, maxBatchMessages >> 1);
-  const writes = [messages.filter(({ headers }) => headers === undefined)];
-  for (let at = 0; at < scheduled.length; at += size) writes.push(scheduled.slice(at, at + size));
-  return writes.filter(({ length }) => length > 0);
+export function storeSent(store: Store, copies: readonly NewMessage[], signal?: AbortSignal): Promise<unknown> {
+  return store.append(copies, { mayWait: true, isSend: true, signal });
 }

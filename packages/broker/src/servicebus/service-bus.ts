@@ -31,7 +31,9 @@
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages
+
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";
+import type { Gateways } from "../core/ports/gateways.ts";
 import type { StreamState } from "../core/ports/jetstream.ts";
 import type { VirtualHost } from "../core/ports/virtual-host.ts";
 import { isLocal } from "../util/is-local.ts";
@@ -73,6 +75,7 @@ export interface ServiceBusOptions extends StoreOptions {
   readonly identify: Authorize | undefined;
   /** Its exchanges feed the topics of their names. */
   readonly virtualHost: VirtualHost;
+  readonly gateways: Gateways;
   readonly namespaceStreams: NamespaceStreamsOptions;
 }
 

@@ -12,20 +12,22 @@ import type { EntityRecord, EntityRecords } from "./records.ts";
 const MAX_BLIND_PURGES = 10;
 
 /** Returns false if the entity does not exist, or `mayEnd` rejects its record. */
-export async function deleteEntity(
+export function deleteEntity(
   path: string,
   records: EntityRecords,
   store: Store,
-  mayEnd: (record: EntityRecord) => boolean = () => true,
+  { mayEnd, signal }: { mayEnd?(record: EntityRecord): boolean; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<boolean> {
-  for (;;) {
-    const record = await records.read(path);
-    if (record === undefined || record.isEnding === true || !mayEnd(record)) return false;
-    const ending = { ...record, isEnding: true } as const;
-    if (!(await records.write(ending, record))) continue;
-    await finishDeletion([ending], records, store);
-    return true;
-  }
+  return records.inTurn(path, async () => {
+    for (;;) {
+      const record = await records.read(path);
+      if (record === undefined || record.isEnding === true || mayEnd?.(record) === false) return false;
+      const ending = { ...record, isEnding: true } as const;
+      if (!(await records.write(ending, record, signal))) continue;
+      await finishDeletion([ending], records, store);
+      return true;
+    }
+  });
 }
 
 /** Deletes many entities from their cached records. If they are empty, this takes no more requests than deleting one. */
@@ -33,9 +35,10 @@ export async function deleteEntities(
   present: readonly EntityRecord[],
   records: EntityRecords,
   store: Store,
+  signal?: AbortSignal,
 ): Promise<void> {
   const ending = present.map((record) => ({ ...record, isEnding: true }) as const);
-  const refused = new Set<EntityRecord>(await records.writeAll(ending, present));
+  const refused = new Set<EntityRecord>(await records.writeAll(ending, present, signal));
   await finishDeletion(
     ending.filter((record) => !refused.has(record)),
     records,
@@ -51,6 +54,7 @@ export async function finishDeletion(
   store: Store,
 ): Promise<void> {
   const paths = ending.map(({ path }) => pathOf(path));
+  await store.catchUp();
   const subscriptions = paths.flatMap((path) => records.subscriptions(path));
   if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store);
   const tokens = ending.flatMap(tokensOf);
@@ -65,7 +69,12 @@ export async function finishDeletion(
 }
 
 /** Deletes the contents of entities; with `before`, only below that sequence. */
-export async function purge(tokens: readonly string[], store: Store, before?: number): Promise<void> {
+export async function purge(
+  tokens: readonly string[],
+  store: Store,
+  before?: number,
+  signal?: AbortSignal,
+): Promise<void> {
   const below = before ?? (await store.state()).lastSequence + 1;
   let holding = tokens;
   if (tokens.length > MAX_BLIND_PURGES) {
@@ -73,6 +82,7 @@ export async function purge(tokens: readonly string[], store: Store, before?: nu
     const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
     holding = tokens.filter((token) => present.has(token));
   }
+  signal?.throwIfAborted();
   await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, below)));
 }
 

@@ -54,7 +54,9 @@ export class IdleEntities {
       const known = Math.max(this.#since.get(path) ?? now(), entities.usedAt(path, now()) ?? 0);
       this.#since.set(path, known);
       if (now() - known < limit || !(await this.#isIdle(path, limit))) continue;
-      const isDeleted = await deleteEntity(path, records, this.#options.store, ({ updatedAt }) => updatedAt <= changed);
+      const isDeleted = await deleteEntity(path, records, this.#options.store, {
+        mayEnd: ({ updatedAt }) => updatedAt <= changed,
+      });
       if (isDeleted)
         log.info(
           { path },

@@ -1,8 +1,13 @@
 // This replica's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
 
-import { errorOf, type Link } from "@amqp/engine10";
+import { type ErrorInput, errorOf, type Link } from "@amqp/engine10";
 import { toNatsTime } from "@amqp/jetstream/util";
 import type { Right } from "../descriptions/authorization-rules.ts";
+
+/** The handler of a link that has deliveries to answer before the gateway detaches it. */
+export interface Revocable {
+  revoke?(error: ErrorInput): void;
+}
 
 export class EntityLinks {
   /** The latest {@link touch}, in milliseconds since the epoch; 0 for never. */
@@ -41,7 +46,9 @@ export class EntityLinks {
   /** Detaches the links that use `right`, or all links if it is omitted. */
   end(condition: string, text: string, right?: Right): void {
     for (const [link, own] of this.#links) {
-      if (right === undefined || own === right) link.detach(errorOf(condition, text));
+      if (right !== undefined && own !== right) continue;
+      (link.context as Revocable | undefined)?.revoke?.(errorOf(condition, text));
+      link.detach(errorOf(condition, text));
     }
     this.#prune();
   }

@@ -78,19 +78,22 @@ export class Namespaces {
   }
 
   /** Deletes all entities. A named namespace starts from the file again at its next use. */
-  async clear(namespace: string): Promise<void> {
-    await deleteEntities(this.#records.within(namespace), this.#records, this.#store);
+  async clear(namespace: string, signal?: AbortSignal): Promise<void> {
+    await this.#store.catchUp();
+    await deleteEntities(this.#records.within(namespace), this.#records, this.#store, signal);
     if (namespace !== "") await this.#store.purge(this.#markerOf(namespace));
   }
 
   /** Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the entity. */
-  async reset(namespace: string): Promise<void> {
+  async reset(namespace: string, signal?: AbortSignal): Promise<void> {
     const [records, store] = [this.#records, this.#store];
     // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
     const before = (await store.state()).lastSequence + 1;
     const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
     const tokens = [...new Set(subjects.map((subject) => tokenIn(store.root, subject)))];
     const own = tokens.filter((token) => isTokenOf(namespace, token));
+    await store.catchUp();
+    signal?.throwIfAborted();
     await Promise.all(own.map((token) => store.purge(`${store.root}.${token}.>`, before)));
     const wanted = new Map(this.#entitiesOf(namespace).map((entity) => [pathOf(entity.path), entity]));
     for (;;) {

@@ -5,7 +5,9 @@
 import type { StoredMessage } from "@amqp/jetstream";
 import { compileSelector } from "@amqp/selector";
 import type { Subscription } from "../../amqp10/nodes.ts";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
+import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { AuthorizationRule } from "../descriptions/authorization-rules.ts";
 import { type EntityDescription, type EntityKind, type Properties, readOptions } from "../descriptions/description.ts";
@@ -52,6 +54,10 @@ export class EntityRecords implements Described {
   /** The paths of each topic's subscriptions. */
   readonly #byTopic: Map<string, Set<string>> = new Map<string, Set<string>>();
   #version = 0;
+  readonly #turns: KeyedMutex = new KeyedMutex();
+  /** Counts the writes and announcements that failed, and so may have left a record that other replicas do not know. */
+  #failures = 0;
+  #announcedFailures = 0;
   /** Called with the path, in lower case, of each entity that was made, changed or deleted, here or elsewhere. */
   changed: (path: string) => void = () => undefined;
 
@@ -82,8 +88,8 @@ export class EntityRecords implements Described {
       if (stored.length === 0) break;
     }
     // Reads singly the records that a lagging follower did not return, and those that were deleted.
-    for (const path of missing) await this.read(path);
-    for (const path of this.#byPath.keys()) if (!paths.has(path)) await this.read(path);
+    for (const path of missing) await this.#read(path);
+    for (const path of this.#byPath.keys()) if (!paths.has(path)) await this.#read(path);
   }
 
   /** Rises with every change that is known here. */
@@ -121,8 +127,41 @@ export class EntityRecords implements Described {
     return [...this.#byPath.values()].flatMap(({ record }) => (record.isEnding === true ? record : []));
   }
 
-  /** As the stream has it now, also one that is being deleted. */
+  /**
+   * As the stream has it now, also one that is being deleted. A client may rely on the answer, so a record that is new here is
+   * announced: its writer may have died before it could do so.
+   */
   async read(path: string): Promise<EntityRecord | undefined> {
+    await this.announceUnconfirmed();
+    const before = this.#byPath.get(path)?.record;
+    if ((await this.#read(path)) !== before) await this.#announce(path);
+    return this.#byPath.get(path)?.record;
+  }
+
+  /** After a failed change, has all replicas read the records again. */
+  async announceUnconfirmed(): Promise<void> {
+    const failures = this.#failures;
+    if (failures === this.#announcedFailures) return;
+    await this.open();
+    await this.#store.announce(undefined);
+    this.#announcedFailures = failures;
+  }
+
+  /** Runs a change of a record after this replica's earlier ones, with which it would only conflict. */
+  inTurn<T>(path: string, change: () => Promise<T>): Promise<T> {
+    return this.#turns.run(path, change);
+  }
+
+  async #announce(path: string | undefined): Promise<void> {
+    try {
+      await this.#store.announce(path);
+    } catch (error) {
+      this.#failures++;
+      throw error;
+    }
+  }
+
+  async #read(path: string): Promise<EntityRecord | undefined> {
     for (;;) {
       const before = this.#byPath.get(path)?.sequence;
       const stored = await this.#store.get({ last_by_subj: this.#subjectOf(path) });
@@ -139,19 +178,19 @@ export class EntityRecords implements Described {
 
   /** Another replica says that the record of a path has changed; undefined: any may have. */
   async follow(path: string | undefined): Promise<void> {
-    await (path === undefined ? this.open() : this.read(path));
+    await (path === undefined ? this.open() : this.#read(path));
   }
 
   /** Replaces the record `before`. Returns false if that is no longer current: read it again. */
-  async write(record: EntityRecord, before: EntityRecord | undefined): Promise<boolean> {
+  async write(record: EntityRecord, before: EntityRecord | undefined, signal?: AbortSignal): Promise<boolean> {
     const path = pathOf(record.path);
     const kept = this.#byPath.get(path);
     if (kept?.record !== before) return false;
-    const sequence = await this.#append([record], [toMessage(this.#subject, record, kept?.sequence ?? 0)]);
+    const sequence = await this.#append([record], [toMessage(this.#subject, record, kept?.sequence ?? 0)], signal);
     if (sequence === undefined) return false;
     this.#keep({ record, sequence });
     this.changed(path);
-    await this.#store.announce(path);
+    await this.#announce(path);
     return true;
   }
 
@@ -162,6 +201,7 @@ export class EntityRecords implements Described {
   async writeAll(
     records: readonly EntityRecord[],
     before: readonly (EntityRecord | undefined)[] = [],
+    signal?: AbortSignal,
   ): Promise<readonly EntityRecord[]> {
     const refused: EntityRecord[] = [];
     for (let from = 0, size = this.#store.maxBatchMessages; from < records.length; from += size) {
@@ -174,7 +214,7 @@ export class EntityRecords implements Described {
           kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0,
         );
       });
-      const last = await this.#append(some, messages);
+      const last = await this.#append(some, messages, from === 0 ? signal : undefined);
       if (last === undefined) {
         for (const [index, record] of some.entries()) {
           if (!(await this.write(record, before[from + index]))) refused.push(record);
@@ -184,7 +224,7 @@ export class EntityRecords implements Described {
       for (const [index, record] of some.entries()) this.#keep({ record, sequence: last - some.length + 1 + index });
       for (const { path } of some) this.changed(pathOf(path));
     }
-    if (records.length > 0) await this.#store.announce(undefined);
+    if (records.length > 0) await this.#announce(undefined);
     return refused;
   }
 
@@ -202,7 +242,7 @@ export class EntityRecords implements Described {
       }),
     );
     const [path, ...others] = removed.flat();
-    if (path !== undefined) await this.#store.announce(others.length === 0 ? path : undefined);
+    if (path !== undefined) await this.#announce(others.length === 0 ? path : undefined);
   }
 
   #subjectOf(path: string): string {
@@ -237,10 +277,18 @@ export class EntityRecords implements Described {
   }
 
   /** @throws TooManyEntities */
-  #append(records: readonly EntityRecord[], messages: NewMessage[]): Promise<number | undefined> {
+  #append(
+    records: readonly EntityRecord[],
+    messages: NewMessage[],
+    signal: AbortSignal | undefined,
+  ): Promise<number | undefined> {
     const counted = records.filter(({ kind }) => kind !== "topic").map(({ path }) => this.#subjectOf(pathOf(path)));
     // The write is conditional and relies on no lock, so it may wait for NATS.
-    const append = (): Promise<number | undefined> => this.#store.append(messages, { mayWait: true });
+    const append = (): Promise<number | undefined> =>
+      this.#store.append(messages, { mayWait: true, signal }).catch((error: unknown) => {
+        if (isUnanswered(error)) this.#failures++;
+        throw error;
+      });
     const refuse = (limit: string): never => {
       throw new TooManyEntities(`the limit ${limit} is reached: raise it, or delete some`);
     };

@@ -1,4 +1,5 @@
-// Changes the rules in a subscription's record. Concurrent changes are retried, so none undoes another.
+// Changes the rules in a subscription's record. Changes take turns here, and are retried after those of other replicas, so
+// none undoes another.
 
 import { natsNow } from "@amqp/jetstream/util";
 import { splitSubscription } from "../descriptions/addresses.ts";
@@ -13,9 +14,11 @@ export class SubscriptionRules {
   readonly #records: EntityRecords;
   readonly #path: string;
   readonly #tier: string | undefined;
+  readonly #signal: AbortSignal | undefined;
 
   /** @param path of the subscription, in lower case */
-  constructor(records: EntityRecords, path: string, tier: string | undefined) {
+  constructor(records: EntityRecords, path: string, tier: string | undefined, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#tier = tier;
     this.#records = records;
     this.#path = path;
@@ -33,16 +36,16 @@ export class SubscriptionRules {
 
   /** False where there is one of that name. @throws SelectorError | DescriptionError */
   async add(rule: RuleDescription): Promise<boolean> {
-    this.#check(rule);
-    return await this.#change((rules) =>
-      rules.some(({ name }) => isNamed(rule, name)) ? undefined : [...rules, rule],
-    );
+    return await this.#change((rules) => {
+      this.#check(rule);
+      return rules.some(({ name }) => isNamed(rule, name)) ? undefined : [...rules, rule];
+    });
   }
 
   /** False where there is none of that name. @throws SelectorError | DescriptionError */
   async replace(rule: RuleDescription): Promise<boolean> {
-    this.#check(rule);
     return await this.#change((rules) => {
+      this.#check(rule);
       const before = rules.find(({ name }) => isNamed(rule, name));
       const after = { ...rule, createdAt: before?.createdAt ?? rule.createdAt };
       return before === undefined ? undefined : rules.map((each) => (each === before ? after : each));
@@ -68,14 +71,16 @@ export class SubscriptionRules {
     );
   }
 
-  async #change(change: Change): Promise<boolean> {
-    for (;;) {
-      await this.#records.read(this.#path);
-      const record = this.#records.get(this.#path);
-      const rules = record === undefined ? undefined : change(record.rules);
-      if (record === undefined || rules === undefined) return false;
-      if (await this.#records.write({ ...record, rules, updatedAt: natsNow() }, record)) return true;
-    }
+  #change(change: Change): Promise<boolean> {
+    return this.#records.inTurn(this.#path, async () => {
+      for (;;) {
+        await this.#records.read(this.#path);
+        const record = this.#records.get(this.#path);
+        const rules = record === undefined ? undefined : change(record.rules);
+        if (record === undefined || rules === undefined) return false;
+        if (await this.#records.write({ ...record, rules, updatedAt: natsNow() }, record, this.#signal)) return true;
+      }
+    });
   }
 }
 

@@ -64,8 +64,10 @@ interface Streams {
 
 export class Explorer implements ServiceBusExplorer {
   readonly #streams: Streams;
+  readonly #signal: AbortSignal | undefined;
 
-  constructor(streams: Streams) {
+  constructor(streams: Streams, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#streams = streams;
   }
 
@@ -95,7 +97,7 @@ export class Explorer implements ServiceBusExplorer {
 
   async send(path: string, message: RestMessage): Promise<void> {
     const { entities, store } = await this.#find(path);
-    await new Messaging(entities, store, pathOf(path)).send([message]).catch(rethrow);
+    await new Messaging(entities, store, pathOf(path), this.#signal).send([message]).catch(rethrow);
   }
 
   async match(topic: string, message: RestMessage): Promise<readonly SubscriptionMatch[]> {
@@ -110,6 +112,7 @@ export class Explorer implements ServiceBusExplorer {
 
   async #find(path: string): Promise<ExploredStream & { readonly node: Node }> {
     const { entities, records, store } = await this.#streams.of(namespaceOf(pathOf(path)));
+    await store.catchUp();
     const node = pathOf(path) === "" ? undefined : await entities.read(pathOf(path));
     if (node === undefined) throw new ExplorerError("not-found", missing(path));
     return { entities, records, store, node };

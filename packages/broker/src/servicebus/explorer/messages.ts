@@ -126,6 +126,7 @@ export class EntityExplorer implements QueueExplorer {
 
   async #transfer(queue: Queue, batch: readonly Entry[], plan: Planner, tally: MoveTally): Promise<void> {
     const before = performance.now() + BATCH_TIMEOUT_MS;
+    await this.#store.catchUp();
     const steps = batch.flatMap((entry) => {
       const copies = plan(entry);
       return typeof copies === "object" ? { ...entry, copies } : [];

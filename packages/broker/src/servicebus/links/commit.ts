@@ -82,6 +82,11 @@ function appendFenced(store: Store, messages: readonly StateWrite[], terms: Term
 
 export function committer(store: Store, entities: Entities, log: Log): Commit<Write, HeldMessage> {
   return async (writes, settlements) => {
+    try {
+      if (writes.length > 0) await store.catchUp();
+    } catch {
+      return "refused";
+    }
     const messages = route(writes, store.root, entities);
     return "condition" in messages ? messages : await commit(store, log, withoutOverwritten(messages), settlements);
   };

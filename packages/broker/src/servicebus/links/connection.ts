@@ -379,7 +379,9 @@ export class ServiceBusConnection implements ConnectionNodes {
     else {
       const own = inNamespace(this.#authorizations.namespace ?? "", path);
       const isDirect = via === undefined && transfer === undefined;
-      this.#attachPublisher(link, isDirect ? target : sentVia(through, transfer, target, own), links);
+      const isServed = (): boolean =>
+        this.#find(path) === node && (transfer !== undefined || allows(settings.options.status, "Send"));
+      this.#attachPublisher(link, isDirect ? target : sentVia(through, transfer, target, own), links, isServed);
     }
   }
 
@@ -417,11 +419,12 @@ export class ServiceBusConnection implements ConnectionNodes {
     else this.#attachEntity(link, node, path, { via });
   }
 
-  #attachPublisher(link: Receiver, target: Target, links: EntityLinks): void {
+  #attachPublisher(link: Receiver, target: Target, links: EntityLinks, isServed: () => boolean): void {
     const { store } = this.#shared;
     const destination = lookup(link.peer?.properties, DESTINATION);
     const publisher = new Publisher(link, target, store, this.#transactions, this.#connection);
     link.context = publisher;
+    publisher.isServed = isServed;
     publisher.onUsed = () => links.touch();
     // The Python client requests settle mode `second`, but then does not settle.
     link.accept({

@@ -209,7 +209,7 @@ export class JmsEntities {
     const present = await records.read(this.#stored(path));
     if (present?.isEnding === true) await finishDeletion([present], records, store);
     else if (present !== undefined) return present;
-    if (await records.write(record, undefined)) {
+    if (await records.write(record, undefined, this.#connection.signal)) {
       if (wanted.isTemporary !== true) this.#audit("PUT", path);
       await exchanges.declared(record.path);
       return record;
@@ -222,7 +222,12 @@ export class JmsEntities {
   async #delete(path: string, except?: Link): Promise<void> {
     this.#require(path, "Manage");
     if (await this.#isKept(path, except)) throw inUse(path);
-    if (await deleteEntity(this.#stored(path), this.#shared.records, this.#shared.store)) this.#audit("DELETE", path);
+    if (
+      await deleteEntity(this.#stored(path), this.#shared.records, this.#shared.store, {
+        signal: this.#connection.signal,
+      })
+    )
+      this.#audit("DELETE", path);
   }
 
   /** @param key orders the entity's deletion behind its creation */

@@ -5,7 +5,7 @@ import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { Log } from "../../logger.ts";
 import type { Authorizations } from "../auth/authorizations.ts";
 import { inNamespace } from "../descriptions/addresses.ts";
-import { allows, DISABLED, disabled, type Node } from "../entities/entities.ts";
+import { allows, DISABLED, disabled, missing, type Node } from "../entities/entities.ts";
 import type { EntityRecords } from "../entities/records.ts";
 import { SubscriptionRules } from "../entities/subscription-rules.ts";
 import { findOrRelay, toAction } from "../lock-requests.ts";
@@ -68,6 +68,8 @@ export function openManagement(options: ManagementOptions): RequestNode {
       try {
         return await run(request, options);
       } catch (error) {
+        if (options.connection.signal?.aborted === true)
+          return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };
         if (error instanceof BadArgument || error instanceof CodecError) {
           return { status: 400, description: error.message, condition: "com.microsoft:argument-error" };
         }
@@ -95,6 +97,10 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       condition: "amqp:not-implemented",
     };
   }
+  const { signal } = connection;
+  if (operation.moves !== undefined || operation === enumerateRules) await store.catchUp();
+  if (records.get(inNamespace(authorizations.namespace ?? "", path).replace(/\/\$.*$/s, "")) === undefined)
+    return { status: 404, description: missing(path), condition: ErrorCondition.NOT_FOUND };
   const refused = authorizations.check(path, operation.right);
   if (refused !== undefined) return { status: 401, description: refused, condition: "amqp:unauthorized-access" };
   const { status } = node.settings.options;
@@ -119,6 +125,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       ...action,
     });
   const entity: Entity = {
+    signal,
     store,
     target,
     options: node.settings.options,
@@ -129,7 +136,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
         const error = enlist(transactions, transaction, writes, store);
         if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
       }),
-    rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription, store.tier),
+    rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription, store.tier, signal),
     session: (id) =>
       entity.sessions.heldBy(connection).find((session) => session.id.toLowerCase() === id.toLowerCase()),
     hasLostSession: (id) =>

@@ -2,13 +2,14 @@
 // credit replaced, only when JetStream has stored all of its messages.
 
 import { CodecError, ErrorCondition } from "@amqp/codec10";
-import { errorOf, type IncomingDelivery, type Receiver, type StateInput } from "@amqp/engine10";
+import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver, type StateInput } from "@amqp/engine10";
 import type { IncomingLink } from "../../amqp10/link-connection.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/links/confirms.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import type { PublishSink } from "../../core/ports/jetstream.ts";
 import { refuse } from "../../refusals.ts";
+import type { Revocable } from "../entities/links.ts";
 import { messagesOf } from "../message.ts";
 import { storedBytes } from "../nats/admission.ts";
 import { QuotaError } from "../nats/quota.ts";
@@ -40,9 +41,11 @@ class EntityConfirms extends Confirms {
   }
 }
 
-export class Publisher implements IncomingLink {
+export class Publisher implements IncomingLink, Revocable {
   /** Called at each send, and when the link has ended. */
   onUsed: () => void = () => undefined;
+  /** False once the entity was deleted or disabled. */
+  isServed: () => boolean = () => true;
   readonly #confirms: Confirms;
   readonly #target: Target;
   readonly #store: Store;
@@ -50,6 +53,8 @@ export class Publisher implements IncomingLink {
   readonly #transactions: EntityTransactions;
   /** Deliveries that wait for an atomic batch. Later deliveries must not overtake them. */
   #pendingBatches = 0;
+  /** Deliveries that wait until the gateway's records are up to date. */
+  #unrouted: (readonly [IncomingDelivery, release: () => void])[] = [];
 
   constructor(
     link: Receiver,
@@ -71,6 +76,35 @@ export class Publisher implements IncomingLink {
   }
 
   delivery(delivery: IncomingDelivery): void {
+    const isFirst = this.#unrouted.length === 0;
+    // The messages of a transaction are routed at its commit.
+    const isRouted = delivery.state?.type !== "transactional-state";
+    const catchingUp = isRouted && isFirst ? this.#store.catchUp() : undefined;
+    if (isRouted && (!isFirst || catchingUp !== undefined))
+      this.#unrouted.push([delivery, this.#connection.input.hold(delivery.size)]);
+    else this.#accept(delivery);
+    if (catchingUp !== undefined) this.#connection.finish(this.#acceptAfter(catchingUp));
+  }
+
+  /** Microsoft's clients wait for an outcome even after a detach. */
+  revoke(error: ErrorInput): void {
+    for (const [delivery, release] of this.#unrouted.splice(0)) {
+      this.#confirms.reject(delivery, error);
+      release();
+    }
+  }
+
+  async #acceptAfter(catchingUp: Promise<void>): Promise<void> {
+    const [{ status }] = await Promise.allSettled([catchingUp]);
+    const unrouted = this.#unrouted.splice(0);
+    for (const [delivery] of unrouted) {
+      if (status === "fulfilled" && this.isServed()) this.#accept(delivery);
+      else this.#confirms.reject(delivery, UNCONFIRMED);
+    }
+    for (const [, release] of unrouted) release();
+  }
+
+  #accept(delivery: IncomingDelivery): void {
     const { size, message: whole, link } = delivery;
     this.onUsed();
     if (whole.length < size) {
@@ -93,7 +127,6 @@ export class Publisher implements IncomingLink {
     }
     const { state } = delivery;
     const isTransactional = state?.type === "transactional-state";
-    // The messages of a transaction are routed at its commit.
     const copies = isTransactional ? [] : messages.flatMap(toCopies);
     const { traffic } = this.#connection;
     traffic.received += messages.length;

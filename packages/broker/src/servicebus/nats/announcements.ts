@@ -1,9 +1,9 @@
-// Announces changes to the other replicas and waits until they have applied them, so an entity created through one replica is
-// usable through any other at once. It also asks them how long an entity was idle, and about their locks. A replica learns of the
-// others from their messages, and forgets one that stops answering.
+// Announces changes of entities to the other gateways, through core's barrier, and asks them about idle times and locks. Core's
+// leases say whose answers to await. The questions are broadcast, because a gateway keeps its locks while it replaces its lease.
 import { randomBytes } from "node:crypto";
 import { atMost } from "@amqp/jetstream/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
+import type { Gateways } from "../../core/ports/gateways.ts";
 import type { Log } from "../../logger.ts";
 
 /** The operations of Azure Service Bus's REST interface on a locked message. */
@@ -36,12 +36,17 @@ export interface HeldSequences {
   readonly isComplete: boolean;
 }
 
+interface Sender {
+  readonly from: string;
+  /** See {@link Gateways.own}. Earlier releases do not name their leases. */
+  readonly leases?: readonly string[];
+}
+
 /**
  * `here`, `gone`: a replica joins or leaves. `changed`: the entity at `path` changed, or any without one. `idle`: asks its idle
  * time.
  */
-interface Announcement {
-  readonly from: string;
+interface Announcement extends Sender {
   readonly says: "here" | "gone" | "changed" | "idle" | "lock" | "holders";
   readonly holders?: HoldersQuery;
   readonly lock?: LockRequest;
@@ -50,8 +55,7 @@ interface Announcement {
   readonly path?: string;
 }
 
-interface Answer {
-  readonly from: string;
+interface Answer extends Sender {
   /** Milliseconds; absent where it was never used there. */
   readonly idle?: number;
   /** Beside `idle`: whether a link keeps the entity there. */
@@ -65,6 +69,7 @@ interface Answer {
 }
 
 interface Waiting {
+  /** The leases whose holders have not answered. */
   readonly missing: Set<string>;
   readonly answers: Answer[];
   readonly resolve: () => void;
@@ -86,19 +91,27 @@ export interface Follower {
 const SUBJECT = "amqp-sb-changed";
 /** A replica's own requests to NATS take no longer. */
 const REPLY_TIMEOUT_MS = 2_500;
+/** A gateway that has not answered by then is asked whether it serves this stream at all. */
+const PROBE_AFTER_MS = 50;
 
 export class Announcements {
   readonly #connection: NatsConnection;
   readonly #subject: string;
   readonly #id: string = randomBytes(9).toString("hex");
-  readonly #others: Set<string> = new Set<string>();
+  readonly #gateways: Gateways;
+  /** The leases of gateways that have left, do not serve this stream, or missed a question. Changes still wait for them. */
+  readonly #excused: Set<string> = new Set<string>();
+  readonly #unfollow: () => void;
+  #greetings = 0;
   readonly #inbox: string = createInbox();
   readonly #waiting: Map<string, Waiting> = new Map<string, Waiting>();
   readonly #follower: Follower;
   readonly #subscriptions: readonly Subscription[];
   #latest = 0;
 
-  constructor(connection: NatsConnection, follower: Follower, log: Log, subject: string = SUBJECT) {
+  constructor(connection: NatsConnection, gateways: Gateways, follower: Follower, log: Log, subject: string = SUBJECT) {
+    this.#gateways = gateways;
+    this.#unfollow = gateways.follow(subject, (path) => follower.changed(path));
     this.#subject = subject;
     this.#connection = connection;
     this.#follower = follower;
@@ -117,17 +130,27 @@ export class Announcements {
 
   /** There is no other replica. */
   get isAlone(): boolean {
-    return this.#others.size === 0;
+    return this.#awaited().length === 0;
   }
 
-  /** Makes itself known, and learns who else is there. */
+  #awaited(): readonly string[] {
+    const all = [...this.#gateways.others, ...this.#gateways.lapsed];
+    for (const lease of this.#excused) if (!all.includes(lease)) this.#excused.delete(lease);
+    return all.filter((lease) => !this.#excused.has(lease));
+  }
+
+  /** Tells the others to await this gateway's answers. */
   greet(): void {
     this.#say({ from: this.#id, says: "here" }, `${this.#inbox}.0`);
   }
 
-  /** Resolves when all other replicas have applied the change. */
+  /** Resolves when every other gateway has applied the change, or has lost its lease. */
   async announce(path: string | undefined): Promise<void> {
-    await this.#ask({ from: this.#id, says: "changed", ...(path !== undefined && { path }) });
+    const isKnownToAll = await this.#gateways.barrier(this.#subject, path);
+    // Gateways of earlier releases hear only the broadcast.
+    const announcement = { from: this.#id, says: "changed", ...(path !== undefined && { path }) } as const;
+    if (isKnownToAll) this.#say(announcement);
+    else await this.#ask(announcement);
   }
 
   /** Each other replica's idle time for an entity, in milliseconds; undefined if one of them does not answer. */
@@ -162,12 +185,16 @@ export class Announcements {
   /** The sequences that other replicas hold, as far as they answer in time. */
   async held(holders: HoldersQuery, timeoutMs: number): Promise<HeldSequences> {
     const answers: Answer[] = [];
-    const asked = this.#others.size;
-    await atMost(timeoutMs, this.#ask({ from: this.#id, says: "holders", holders }, answers));
-    return { held: answers.flatMap(({ held }) => held ?? []), isComplete: answers.length >= asked };
+    let isComplete = false;
+    const asking = this.#ask({ from: this.#id, says: "holders", holders }, answers).then((all) => {
+      isComplete = all !== undefined;
+    });
+    await atMost(timeoutMs, asking);
+    return { held: answers.flatMap(({ held }) => held ?? []), isComplete };
   }
 
   close(): void {
+    this.#unfollow();
     if (!this.#connection.isClosed()) this.#say({ from: this.#id, says: "gone" });
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     for (const { resolve } of this.#waiting.values()) resolve();
@@ -176,29 +203,56 @@ export class Announcements {
   /** Undefined where one of them does not answer. */
   async #ask(announcement: Announcement, answers: Answer[] = []): Promise<readonly Answer[] | undefined> {
     const number = `${++this.#latest}`;
-    const missing = new Set(this.#others);
-    const answered = new Promise<void>((resolve) => this.#waiting.set(number, { missing, answers, resolve }));
+    const { promise: answered, resolve } = Promise.withResolvers<void>();
+    const waiting = { missing: new Set(this.#awaited()), answers, resolve };
     this.#say(announcement, `${this.#inbox}.${number}`);
-    if (missing.size > 0) await atMost(REPLY_TIMEOUT_MS, answered);
+    if (isAnswered(waiting)) return answers;
+    this.#waiting.set(number, waiting);
+    const probe = setTimeout(() => {
+      for (const lease of waiting.missing) void this.#probe(lease);
+    }, PROBE_AFTER_MS);
+    await atMost(REPLY_TIMEOUT_MS, answered);
+    clearTimeout(probe);
     this.#waiting.delete(number);
-    for (const id of missing) this.#others.delete(id);
-    return missing.size === 0 ? answers : undefined;
+    if (isAnswered(waiting)) return answers;
+    // An answer of an earlier release may be that of any live gateway.
+    const unsure = answers.some(({ leases }) => leases === undefined) ? this.#gateways.others : [];
+    for (const lease of waiting.missing) if (!unsure.includes(lease)) this.#excused.add(lease);
+    return undefined;
+  }
+
+  async #probe(lease: string): Promise<void> {
+    const greetings = this.#greetings;
+    const follows = await this.#gateways.follows(lease, this.#subject);
+    if (follows === false && greetings === this.#greetings) this.#excuse(lease);
+  }
+
+  #excuse(lease: string): void {
+    this.#excused.add(lease);
+    for (const waiting of this.#waiting.values())
+      if (waiting.missing.delete(lease) && isAnswered(waiting)) waiting.resolve();
+  }
+
+  #expect({ leases = this.#gateways.others }: Sender): void {
+    for (const lease of leases) this.#excused.delete(lease);
   }
 
   #say(announcement: Announcement, reply?: string): void {
-    this.#connection.publish(this.#subject, JSON.stringify(announcement), reply === undefined ? {} : { reply });
+    const text = JSON.stringify({ ...announcement, leases: this.#gateways.own });
+    this.#connection.publish(this.#subject, text, reply === undefined ? {} : { reply });
   }
 
   async #heard(message: Msg): Promise<void> {
-    const { from, says, path, extendedLock, lock = extendedLock, holders } = parse<Announcement>(message);
+    const announcement = parse<Announcement>(message);
+    const { from, leases, says, path, extendedLock, lock = extendedLock, holders } = announcement;
     if (from === this.#id) return;
     if (says === "gone") {
-      this.#others.delete(from);
-      for (const number of this.#waiting.keys()) this.#note(number, { from });
+      for (const lease of leases ?? []) this.#excuse(lease);
       return;
     }
-    this.#others.add(from);
-    if (says === "changed") await this.#follower.changed(path);
+    if (says === "here") this.#greetings++;
+    this.#expect(announcement);
+    if (says === "changed" && leases === undefined) await this.#follower.changed(path);
     const idle = says === "idle" && path !== undefined ? this.#follower.idle(path) : undefined;
     const isKept = says === "idle" && path !== undefined ? this.#follower.isKept?.(path) : undefined;
     const accessedAt = says === "idle" && path !== undefined ? this.#follower.accessedAt?.(path) : undefined;
@@ -217,21 +271,23 @@ export class Announcements {
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
     const answer: Answer = { from: this.#id, settled, held, isKept, accessedAt, ...(idle !== undefined && { idle }) };
-    message.respond(JSON.stringify(answer));
+    message.respond(JSON.stringify({ ...answer, leases: this.#gateways.own }));
   }
 
   #answered(message: Msg): void {
     const answer = parse<Answer>(message);
-    this.#others.add(answer.from);
-    this.#note(message.subject.slice(this.#inbox.length + 1), answer);
-  }
-
-  #note(number: string, answer: Answer): void {
-    const waiting = this.#waiting.get(number);
-    if (waiting === undefined || !waiting.missing.delete(answer.from)) return;
+    this.#expect(answer);
+    const waiting = this.#waiting.get(message.subject.slice(this.#inbox.length + 1));
+    if (waiting === undefined) return;
+    for (const lease of answer.leases ?? []) waiting.missing.delete(lease);
     waiting.answers.push(answer);
-    if (waiting.missing.size === 0) waiting.resolve();
+    if (isAnswered(waiting)) waiting.resolve();
   }
+}
+
+/** The answers of earlier releases can only be counted. */
+function isAnswered({ missing, answers }: Waiting): boolean {
+  return missing.size <= answers.filter(({ leases }) => leases === undefined).length;
 }
 
 /** Any NATS client can publish on these subjects. @throws Error if the message does not name a replica */

@@ -26,6 +26,13 @@ export interface NewMessage {
   readonly marks?: readonly NewMessage[];
   /** Shared by all copies of a message that is forwarded. Makes them anew if a target is full: see admission.ts. */
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
+  /** Receives its sequence. Not called for a duplicate, nor if another replica or an unanswered attempt has stored it. */
+  readonly onStored?: (sequence: number) => void;
+}
+
+/** Whether the message expects a last sequence on a subject. */
+export function isConditional({ headers }: NewMessage): boolean {
+  return headers?.["Nats-Expected-Last-Subject-Sequence"] !== undefined;
 }
 
 /** Reserves room for forwarded copies in the entity that has this subject; false if they do not fit. */
@@ -54,6 +61,8 @@ export interface Terms {
   readonly isSend?: boolean;
   /** They are stored after earlier sends, and after earlier writes with this flag. */
   readonly isOrdered?: boolean;
+  /** They are discarded if it aborts before they are written. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface BatchesOptions {
@@ -78,6 +87,9 @@ interface Unit {
   /** {@link Terms.before} */
   readonly before: number;
   readonly isSend: boolean;
+  readonly signal: AbortSignal | undefined;
+  /** Reads the unit's marks, and resolves to the messages that remain to be stored. */
+  readonly withoutDuplicates: (() => Promise<readonly NewMessage[]>) | undefined;
   /** With the sequence of the last one; undefined where a message expects another last sequence on its subject. */
   readonly resolve: (last: number | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -144,13 +156,14 @@ export class Batches {
   /** See {@link Store.append}. */
   append(
     messages: readonly NewMessage[],
-    { mayWait = false, isSend = false, before = Number.POSITIVE_INFINITY }: Terms,
+    { mayWait = false, isSend = false, before = Number.POSITIVE_INFINITY, signal }: Terms,
+    withoutDuplicates?: Unit["withoutDuplicates"],
   ): Promise<number | undefined> {
     if (messages.length > MAX_BATCH_MESSAGES) throw new RangeError(`a batch of ${messages.length} messages`);
     if (messages.length === 0) throw new RangeError("a batch of no messages");
     return new Promise((resolve, reject) => {
       const deadline = mayWait || this.isRepeated ? performance.now() + this.#options.timeout : 0;
-      const unit = { messages, deadline, before, isSend, resolve, reject };
+      const unit = { messages, deadline, before, isSend, signal, withoutDuplicates, resolve, reject };
       if (messages.length === 1 && !mayWait && !this.#options.stream.mayDrop) {
         void this.#store([unit]);
         return;
@@ -187,8 +200,11 @@ export class Batches {
 
   #next(): readonly Unit[] {
     let [units, count, octets] = [0, 0, 0];
+    // NATS refuses a batch that has the same mark twice.
+    const marked = new Set<string>();
     for (const { messages } of this.#waiting) {
       if (
+        messages.some(({ subject }) => marked.has(subject)) ||
         units === this.#maxUnits ||
         octets >= TARGET_BATCH_BYTES ||
         (units > 0 && count + messages.length > this.#maxSharedMessages)
@@ -196,31 +212,33 @@ export class Batches {
         break;
       units++;
       count += messages.length;
-      for (const { payload } of messages) octets += payload.length;
+      for (const { payload, marks } of messages) {
+        octets += payload.length;
+        if (marks !== undefined) for (const { subject } of marks) marked.add(subject);
+      }
     }
     return this.#waiting.splice(0, units);
   }
 
   /** Stores the units in one batch, or puts them back at the head of the queue. Never rejects. */
   async #store(all: readonly Unit[]): Promise<void> {
-    const now = performance.now();
-    for (const { before, reject } of all) if (before <= now) reject(late());
-    const units = all.filter(({ before }) => before > now);
+    const units = rejectUnwanted(all);
     if (units.length === 0) return;
     let again = units;
     try {
       if (!this.#options.knowsLocks() && units.some(({ deadline }) => deadline === 0)) throw disconnected();
       const answer = await this.#write(units, this.#options.stream.requests.isClustered ? this.#barrier : undefined);
       let last = typeof answer === "number" ? answer : undefined;
-      if (last !== undefined || units.length === 1) {
+      const remaining = last === undefined ? await dropDuplicates(units) : undefined;
+      if (remaining !== undefined) again = remaining;
+      else if (last !== undefined || units.length === 1) {
         this.#maxUnits = Math.min(MAX_BATCH_MESSAGES, Math.max(this.#maxUnits, 2 * units.length));
         for (const { messages, resolve } of [...units].reverse()) {
           resolve(last);
           if (last !== undefined) last -= messages.length;
         }
         return;
-      }
-      this.#maxUnits = units.length >> 1;
+      } else this.#maxUnits = units.length >> 1;
     } catch (error) {
       const { code, timeout, message } = error as JetStreamError;
       if (!timeout && isBatchTemporary(code, message)) {
@@ -311,6 +329,28 @@ export class Batches {
     this.#maxSharedMessages = Math.min(this.#maxSharedMessages, batchLimitOf(description));
     throw new JetStreamError(description, { code, timeout: false });
   }
+}
+
+/** Rejects the units whose locks have ended or whose clients have gone, and returns the others. */
+function rejectUnwanted(all: readonly Unit[]): Unit[] {
+  const now = performance.now();
+  const units: Unit[] = [];
+  for (const unit of all) {
+    if (unit.before <= now) unit.reject(late());
+    else if (unit.signal?.aborted === true) unit.reject(unit.signal.reason);
+    else units.push(unit);
+  }
+  return units;
+}
+
+/** Answers the units that have only duplicates, and resolves to the rest in their order. Undefined if there is no duplicate. */
+async function dropDuplicates(units: readonly Unit[]): Promise<Unit[] | undefined> {
+  const revised = await Promise.all(
+    units.map(async (unit) => ({ ...unit, messages: (await unit.withoutDuplicates?.()) ?? unit.messages })),
+  );
+  if (revised.every(({ messages }, at) => messages.length === units[at]?.messages.length)) return undefined;
+  for (const { messages, resolve } of revised) if (messages.length === 0) resolve(0);
+  return revised.filter(({ messages }) => messages.length > 0);
 }
 
 function late(): JetStreamError {

@@ -8,12 +8,13 @@ interface Index {
   readonly payloads: readonly (readonly [ownBytes: number, sharedBytes: number])[];
   /** Positions in the lists above. */
   readonly messages: readonly (readonly [subject: number, payload: number, ...marks: number[]])[];
+  /** Those of each message, if any has some. */
+  readonly headers?: readonly (NewMessage["headers"] | null)[];
 }
 
 const LENGTH_BYTES = 4;
 const EMPTY = new Uint8Array(0);
 
-/** The messages have no headers. */
 export function encodeJournal(messages: readonly NewMessage[]): Buffer {
   const [subjects, payloads, marks] = [
     new Map<string, number>(),
@@ -34,6 +35,7 @@ export function encodeJournal(messages: readonly NewMessage[]): Buffer {
     marks: [...marks.keys()].map(({ subject, headers = {} }) => ({ subject, headers })),
     payloads: pieces.map(({ own, sharedBytes }) => [own.length, sharedBytes]),
     messages: rows,
+    ...(messages.some(({ headers }) => headers) && { headers: messages.map(({ headers }) => headers ?? null) }),
   };
   const json = Buffer.from(JSON.stringify(index));
   const length = Buffer.alloc(LENGTH_BYTES);
@@ -52,9 +54,10 @@ export function decodeJournal(bytes: Buffer): readonly NewMessage[] {
     return previous;
   });
   const marks = index.marks.map((mark): NewMessage => ({ ...mark, payload: EMPTY }));
-  return index.messages.map(([subject, payload, ...own]) => ({
+  return index.messages.map(([subject, payload, ...own], at) => ({
     subject: index.subjects[subject] as string,
     payload: payloads[payload] as Uint8Array,
+    ...(index.headers?.[at] && { headers: index.headers[at] }),
     ...(own.length > 0 && { marks: own.map((mark) => marks[mark] as NewMessage) }),
   }));
 }

@@ -8,7 +8,7 @@ import { JetStreamError } from "@amqp/jetstream";
 import { natsNow, retry } from "@amqp/jetstream/util";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { storedBytes } from "./admission.ts";
-import { MAX_BATCH_MESSAGES, type NewMessage, replacing, type Terms } from "./batches.ts";
+import { isConditional, MAX_BATCH_MESSAGES, type NewMessage, replacing, type Terms } from "./batches.ts";
 import { decodeJournal, encodeJournal } from "./journal-format.ts";
 import { marksOf } from "./marks.ts";
 
@@ -21,6 +21,7 @@ interface JournalStore {
   get(which: { readonly last_by_subj: string }): Promise<StoredMessage | undefined>;
   subjects(filter: string): Promise<ReadonlyMap<string, number>>;
   purge(subject: string, before: number): Promise<void>;
+  catchUp(): Promise<void> | undefined;
   remove(sequence: number): Promise<boolean>;
 }
 
@@ -42,6 +43,9 @@ export class BatchOverflowError extends RangeError {}
 const MAX_BATCH_BYTES: number = 32 * 1024 * 1024;
 const STEP_BYTES: number = 4 * 1024 * 1024;
 const RETRY_DELAY_MS = 100;
+/** Hides a journal from earlier releases, which would store its messages without their headers. */
+const WITH_HEADERS = ".headers";
+const CURSOR_SUBJECT = /\.\$journal\.[^.]+(\.headers)?$/;
 
 export class Journal {
   /** False for the subject of an entity that was deleted since the write. */
@@ -65,8 +69,9 @@ export class Journal {
   /** As `Store.append`. Resolves when every copy is stored. @throws BatchOverflowError */
   async append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const { root, largest, maxBatchMessages } = this.#store;
-    const subject = `${root}.$journal.${randomBytes(12).toString("hex")}`;
     const copies = messages.filter(isCopy);
+    const suffix = copies.some(({ headers }) => headers) ? WITH_HEADERS : "";
+    const subject = `${root}.$journal.${randomBytes(12).toString("hex")}${suffix}`;
     const bytes = encodeJournal(copies);
     const parts = Array.from({ length: Math.ceil(bytes.length / largest) }, (_, part) => ({
       subject: `${subject}.${part}`,
@@ -91,9 +96,11 @@ export class Journal {
 
   /** Finishes the writes whose cursors have not moved for that long, because their replica has died or given up. */
   async recover(idleMs: number): Promise<void> {
-    for (const subject of (await this.#store.subjects(`${this.#store.root}.$journal.*`)).keys()) {
+    for (const subject of (await this.#store.subjects(`${this.#store.root}.$journal.>`)).keys()) {
+      if (!CURSOR_SUBJECT.test(subject)) continue;
       const stored = this.#writing.has(subject) ? undefined : await this.#store.get({ last_by_subj: subject });
       if (stored === undefined || (idleMs > 0 && natsNow() - stored.time < idleMs)) continue;
+      await this.#store.catchUp();
       const cursor = toCursor(stored);
       const parts = await Promise.all(
         partsOf(subject, cursor).map(async (part) => (await this.#store.get({ last_by_subj: part }))?.payload ?? []),
@@ -113,7 +120,9 @@ export class Journal {
       const end = this.#endOfStep(copies, from);
       const next = { ...cursor, stored: end === copies.length ? null : end };
       const step = async (): Promise<Cursor> => {
-        const served = copies.slice(from, end).filter((copy) => this.isServed(copy.subject));
+        const served = copies
+          .slice(from, end)
+          .filter(({ subject, headers }) => this.isServed(headers?.["Nats-Scheduler"] ?? subject));
         const batch = [...(await this.#withoutOwnMarks(served, copies[from - 1])), toMessage(subject, next)];
         const version = await this.#appendBatch(batch, { mayWait: true });
         return version === undefined ? await this.#readCursor(subject, first.parts) : { ...next, version };
@@ -138,15 +147,20 @@ export class Journal {
     throw new JetStreamError("the stream's leader does not know a journal", { code: 0, timeout: true });
   }
 
-  /** The position after the copies that fit into one batch with their marks and the cursor. */
+  /**
+   * The position after the copies that fit into one batch with their marks and the cursor. The copies of one message stay together if
+   * they fit: its mark suppresses a repeated message, so later messages would overtake its remaining copies.
+   */
   #endOfStep(copies: readonly NewMessage[], from: number): number {
     const marks = new Set<NewMessage>();
     let bytes = 0;
+    let boundary = from;
     for (let end = from; end < copies.length; end++) {
       const copy = copies[end] as NewMessage;
+      if (copy.marks?.some((mark) => marks.has(mark)) !== true) boundary = end;
       for (const mark of copy.marks ?? []) marks.add(mark);
       const isFull = bytes >= STEP_BYTES || end - from + 1 + marks.size >= this.#store.maxBatchMessages;
-      if (isFull && end > from) return end;
+      if (isFull && end > from) return boundary > from ? boundary : end;
       bytes += copy.payload.length;
     }
     return copies.length;
@@ -169,9 +183,12 @@ export class Journal {
   }
 }
 
-/** Records, schedules and session states have headers. Their conditions decide whether the write is stored at all. */
-function isCopy({ headers }: NewMessage): boolean {
-  return headers === undefined;
+/** Whether a later step may store the message. Records and session states decide whether the write is stored at all. */
+function isCopy(message: NewMessage): boolean {
+  const { headers } = message;
+  return (
+    headers === undefined || "Nats-Schedule" in headers || ("Nats-Scheduler" in headers && !isConditional(message))
+  );
 }
 
 /** Gives each mark a payload by which every replica tells it from the mark of another message with the same id. */

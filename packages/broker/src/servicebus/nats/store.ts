@@ -23,6 +23,7 @@ import {
   unguarded,
 } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
+import type { Gateways } from "../../core/ports/gateways.ts";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
 import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
 import type { Log } from "../../logger.ts";
@@ -33,8 +34,9 @@ import { WatchedStream } from "../../nats/watched-stream.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
-import { Batches, type NewMessage, type Terms } from "./batches.ts";
+import { Batches, isConditional, type NewMessage, type Terms } from "./batches.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
+import { Freshness } from "./freshness.ts";
 import { Holders } from "./holders.ts";
 import { Journal } from "./journal.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
@@ -79,8 +81,6 @@ const MAX_BATCH_HEADER_BYTES = 200;
 /** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
 const DELIVERY_TURN_BYTES: number = 256 * 1024;
 const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
-/** Makes a write conditional on the last sequence of its subject. */
-const EXPECTED_SEQUENCE_HEADER = "Nats-Expected-Last-Subject-Sequence";
 
 export class Store {
   /** The prefix of every subject. */
@@ -113,8 +113,7 @@ export class Store {
   /** Called after a standalone server has restarted, and so has forgotten which messages are held. */
   restarted: () => void = () => undefined;
   restarts: number = 0;
-  /** Called after a reconnect. */
-  #follow: () => void = () => undefined;
+  #freshness: Freshness | undefined;
   #announcements: Announcements | undefined;
 
   constructor(options: StoreOptions) {
@@ -125,7 +124,8 @@ export class Store {
     const rollback =
       rolledBack && new RollbackGuard({ connection: unguarded(delivering), stream: name, domain, rolledBack, log });
     const reconnected = (isRestarted: boolean): void => {
-      this.#follow();
+      this.#announcements?.greet();
+      this.#freshness?.invalidate();
       if (!isRestarted || this.isClustered) for (const listener of this.consumers.reconnectListeners) listener();
     };
     this.#connections = new Connections(
@@ -200,6 +200,7 @@ export class Store {
 
   async close(): Promise<void> {
     this.#announcements?.close();
+    this.#freshness?.close();
     this.#stream.close();
     this.#schedules?.close();
     this.#pings.close();
@@ -305,26 +306,14 @@ export class Store {
    * Stores messages atomically, through the journal if they exceed one batch. Resolves to the last sequence, or to undefined if an expected subject
    * sequence did not match. Clients' sends are stored in call order. Without `mayWait`, a write was decided under a
    * lock, so it is stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
-   *
-   * @param divide makes several writes of a send that has been admitted as a whole
    */
-  async append(
-    messages: readonly NewMessage[],
-    terms: Terms = {},
-    divide?: (admitted: readonly NewMessage[]) => readonly (readonly NewMessage[])[],
-  ): Promise<number | undefined> {
+  async append(messages: readonly NewMessage[], terms: Terms = {}): Promise<number | undefined> {
     const { restarts } = this;
     const store = async (admitted: readonly NewMessage[]): Promise<number | undefined> => {
       if (admitted.length === 0) return 0;
       if (terms.mayWait !== true && restarts !== this.restarts)
         throw new JetStreamError("NATS was restarted", { code: Code.noResponders, timeout: false });
-      const [first = admitted, ...others] = divide?.(admitted) ?? [];
-      let last = await this.#appendAdmitted(first, terms);
-      for (const write of others)
-        last = await this.#appendAdmitted(write, { ...terms, isSend: false }).catch((cause: unknown) => {
-          throw new JetStreamError("a part of a large batch was stored", { code: 0, timeout: true, cause });
-        });
-      return last;
+      return await this.#appendAdmitted(admitted, terms);
     };
     const { isSend = false, isOrdered = isSend } = terms;
     if (!(isOrdered || messages.some(({ reroute }) => reroute) || this.journal.isNeededFor(messages)))
@@ -362,18 +351,25 @@ export class Store {
 
   async #appendUnmarked(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     let left = withoutRepeated(messages);
-    for (let marks = marksOf(left); marks.length > 0; marks = marksOf(left)) {
-      const last = await this.#batches.append([...marks, ...left], terms);
-      if (last !== undefined) return last;
-      const present = await Promise.all(marks.map(async ({ subject }) => (await this.#has(subject)) && subject));
-      const known = new Set(present.filter((subject) => subject !== false));
+    const withoutDuplicates = async (): Promise<readonly NewMessage[]> => {
+      const present = await Promise.all(
+        marksOf(left).map(async ({ subject }) => ((await this.#has(subject)) ? subject : [])),
+      );
+      left = withoutMarked(left, new Set(present.flat()));
+      return [...marksOf(left), ...left];
+    };
+    for (;;) {
+      const marks = marksOf(left);
+      const last = await (marks.length === 0
+        ? this.#batches.append(left, terms)
+        : this.#batches.append([...marks, ...left], terms, withoutDuplicates));
+      if (last !== undefined) {
+        for (const [at, { onStored }] of left.entries()) onStored?.(last - left.length + 1 + at);
+        return last;
+      }
       // Without a conditional message, the conflict was a concurrent mark, which the next pass sees.
-      if (known.size === 0 && left.some(({ headers }) => headers?.[EXPECTED_SEQUENCE_HEADER] !== undefined))
-        return undefined;
-      left = withoutMarked(left, known);
-      if (left.length === 0) return 0;
+      if (marks.length === 0 || left.some(isConditional)) return undefined;
     }
-    return await this.#batches.append(left, terms);
   }
 
   /** Announces a change of one entity (undefined: of any); resolves when the other replicas have applied it. */
@@ -406,15 +402,19 @@ export class Store {
     return await this.#announcements?.relay(request);
   }
 
+  /** Must precede each decision by the cached records of entities. See {@link Freshness.catchUp}. */
+  catchUp(): Promise<void> | undefined {
+    return this.#freshness?.catchUp();
+  }
+
   /** Subscribes to the announcements of other replicas. */
-  follow(follower: Follower): void {
-    this.#follow = (): void => {
-      this.#announcements?.greet();
-      void follower.changed(undefined);
-    };
+  follow(gateways: Gateways, follower: Follower): void {
+    const freshness = new Freshness(gateways, follower.changed, this.timeout);
+    this.#freshness = freshness;
     this.#announcements = new Announcements(
       this.#connections.publishing.client,
-      { ...follower, held: (query) => this.holders.heldHere(query) },
+      gateways,
+      { ...follower, changed: (path) => freshness.apply(path), held: (query) => this.holders.heldHere(query) },
       this.log,
       this.#options.tenant?.announcements,
     );

@@ -25,14 +25,22 @@ export const receiveBySequenceNumber: Operation = {
   async run(body, entity) {
     const isLocked = body.number("receiver-settle-mode") === SETTLE_MODE_SECOND;
     const received: Received[] = [];
-    const giveUp = (answer: Answer): Answer => {
+    const release = (): void => {
       for (const { held } of received) held.queue.settlement.release(held);
-      return answer;
     };
-    for (const sequence of body.numbers("sequence-numbers")) {
-      const each = await receive(entity, sequence, isLocked);
-      if ("status" in each) return giveUp(each);
-      received.push(each);
+    try {
+      for (const sequence of body.numbers("sequence-numbers")) {
+        const each = await receive(entity, sequence, isLocked);
+        if ("status" in each) {
+          release();
+          return each;
+        }
+        received.push(each);
+      }
+      entity.signal?.throwIfAborted();
+    } catch (error) {
+      release();
+      throw error;
     }
     const messages = (isLocked ? received : await deleteAll(received)).map(
       ({ octets, token }): Value =>

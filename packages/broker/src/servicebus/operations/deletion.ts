@@ -16,13 +16,13 @@ export const batchDeleteMessages: Operation = {
   right: "Listen",
   moves: "Listen",
   isFinal: true,
-  async run(body, { receivedFrom }) {
+  async run(body, { receivedFrom, signal }) {
     const most = Math.min(body.number("message-count", 1), MAX_DELETE_MESSAGES);
     const latest = body.has("enqueued-time-utc") ? body.number("enqueued-time-utc") : Number.POSITIVE_INFINITY;
     const queue = receivedFrom(body.text("session-id"));
     if (queue === undefined) return LOST;
     await queue.open();
-    const count = await deleteOldest(queue, most, latest);
+    const count = await deleteOldest(queue, most, latest, signal);
     if (count === 0) return { status: 204, description: "there are no messages that can be deleted" };
     return { ...OK, body: [["message-count", count]] };
   },
@@ -33,7 +33,12 @@ export const batchDeleteMessages: Operation = {
  *
  * @param latest only messages stored until then are deleted, in milliseconds since the epoch
  */
-async function deleteOldest(queue: Queue, most: number, latest: number): Promise<number> {
+async function deleteOldest(
+  queue: Queue,
+  most: number,
+  latest: number,
+  signal: AbortSignal | undefined,
+): Promise<number> {
   const fetch = new Fetch<Delivery>(
     (sink) => queue.pull(sink),
     (stray) => queue.settlement.requeue(stray),
@@ -42,6 +47,9 @@ async function deleteOldest(queue: Queue, most: number, latest: number): Promise
   try {
     while (count < most) {
       const { messages, reason } = await fetch.request(Math.min(MAX_FETCH_MESSAGES, most - count));
+      // After an outage, the pull brings messages that were sent since the client left.
+      if (signal?.aborted === true) await queue.requeueAll(messages);
+      signal?.throwIfAborted();
       const old = messages.filter(({ time }) => time <= latest);
       for (const message of messages) if (message.time > latest) queue.settlement.requeue(message);
       const deleted = await Promise.all(old.map((message) => remove(queue, message)));

@@ -24,6 +24,8 @@ export interface Entity {
   readonly store: Store;
   readonly options: EntityOptions;
   readonly isTopic: boolean;
+  /** Aborts when the client has gone. An operation checks it before its first write. */
+  readonly signal: AbortSignal | undefined;
   /** Adds writes to the request's transaction; undefined outside of one. @throws BadArgument */
   readonly enlist: ((writes: readonly Write[]) => void) | undefined;
   /** Undefined where nobody can send to it. */

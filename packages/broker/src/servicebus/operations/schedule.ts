@@ -2,15 +2,17 @@
 import { arrayOf, ErrorCondition } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
 import { scheduledTime, toStored } from "../message.ts";
-import { findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
-import { refusalOf } from "../sending.ts";
+import type { NewMessage } from "../nats/batches.ts";
+import type { Store } from "../nats/store.ts";
+import { cancelAll, findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
+import { refusalOf, storeSent } from "../sending.ts";
 import type { Answer } from "./operation.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
 export const scheduleMessage: Operation = {
   right: "Send",
   moves: "Send",
-  async run(body, { target, store, enlist }) {
+  async run(body, { target, store, enlist, signal }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
     const messages = body.each("messages").map((each) => {
       const message = toStored(each.binary("message"));
@@ -26,30 +28,45 @@ export const scheduleMessage: Operation = {
     }
     const refused = refusalOf(target, messages, store);
     if (refused !== undefined) return { status: 400, ...refused };
-    const sequences: number[] = [];
-    try {
-      for (const { message, at } of messages) {
-        if (enlist === undefined) {
-          // A duplicate has no number: nothing is scheduled, and nothing can be cancelled.
-          sequences.push((await store.append(toScheduled(target, message, at), { mayWait: true, isSend: true })) ?? 0);
-        } else {
-          const sequence = await reserveSequence(store);
-          enlist([{ target, message, scheduled: toScheduled(target, message, at, sequence) }]);
-          sequences.push(sequence);
-        }
-      }
-    } catch (error) {
-      // All or none.
-      await Promise.allSettled(sequences.map((sequence) => store.remove(sequence)));
-      throw error;
-    }
+    const sequences = await (enlist === undefined
+      ? storeNumbered(
+          store,
+          messages.flatMap(({ message, at }) => toScheduled(target, message, at)),
+          signal,
+        )
+      : Promise.all(messages.map(() => reserveSequence(store))));
+    enlist?.(
+      messages.map(({ message, at }, index) => ({
+        target,
+        message,
+        scheduled: toScheduled(target, message, at, sequences[index]),
+      })),
+    );
     return { ...OK, body: [["sequence-numbers", arrayOf("long", sequences.map(BigInt))]] };
   },
 };
 
+/** Stores all messages or none, and resolves to their sequences. A duplicate gets 0, because nothing can be cancelled. */
+async function storeNumbered(
+  store: Store,
+  messages: readonly NewMessage[],
+  signal: AbortSignal | undefined,
+): Promise<readonly number[]> {
+  const known = new Map<string, number>();
+  const numbered = messages.map(
+    (each): NewMessage => ({ ...each, onStored: (sequence) => known.set(each.subject, sequence) }),
+  );
+  await storeSent(store, numbered, signal);
+  return await Promise.all(
+    messages.map(
+      async ({ subject }) => known.get(subject) ?? (await store.get({ last_by_subj: subject }))?.sequence ?? 0,
+    ),
+  );
+}
+
 export const cancelScheduledMessage: Operation = {
   right: "Send",
-  async run(body, { target, store, enlist }) {
+  async run(body, { target, store, enlist, signal }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
     const messages: StoredMessage[] = [];
     // All or none.
@@ -62,9 +79,8 @@ export const cancelScheduledMessage: Operation = {
       enlist(messages.map((message) => toCancellation(store, message)));
       return OK;
     }
-    let late: number | undefined;
-    for (const { sequence } of messages) if (!(await store.remove(sequence))) late ??= sequence;
-    return late === undefined ? OK : notScheduled(late);
+    const late = await cancelAll(store, messages, signal);
+    return late === undefined ? OK : notScheduled(late.sequence);
   },
 };
 

@@ -188,6 +188,7 @@ export class Forwarding {
 
   /** False if the message's record has changed meanwhile. If several replicas try, only one stores the copies. */
   async #replace(sequence: number): Promise<boolean> {
+    await this.#store.catchUp();
     // Read the record first, because it is deleted after the message.
     const record = await this.#queue.records.read(sequence);
     // Browsing may read from a lagging follower; the leader knows whether the message still exists.

@@ -425,6 +425,13 @@ export class Queue implements Target {
     );
     this.#holders.set(sequence, held);
     if (this.deadLetters !== undefined && (isExpired || deliveryCount >= maxDeliveryCount)) {
+      const catchingUp = this.#store.catchUp();
+      if (catchingUp !== undefined) {
+        // The limit may have been raised meanwhile.
+        this.#holders.delete(sequence);
+        this.runInBackground(catchingUp.finally(() => this.#isStale(since) || this.settlement.requeue(pulled)));
+        return undefined;
+      }
       // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
       this.runInBackground(
         isExpired ? this.settlement.expire(held, record) : this.settlement.deadLetterExhausted(held, record),

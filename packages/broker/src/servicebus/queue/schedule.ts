@@ -4,8 +4,9 @@ import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream/internal";
 import { cancelling } from "@amqp/jetstream/internal";
+import { natsNow } from "@amqp/jetstream/util";
 import { MessageState } from "../annotations.ts";
-import { withState } from "../message.ts";
+import { readMessage, scheduledTime, withState } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
@@ -31,9 +32,10 @@ export function toScheduled(
  * stored. It becomes the `id` of {@link toScheduled}.
  */
 export async function reserveSequence(store: Store): Promise<number> {
-  const sequence = await store.append([
-    { subject: `${store.root}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY },
-  ]);
+  const sequence = await store.append(
+    [{ subject: `${store.root}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY }],
+    { mayWait: true },
+  );
   if (sequence === undefined) throw new Error("JetStream refused an unconditional write");
   return sequence;
 }
@@ -48,6 +50,34 @@ export async function findScheduled(
   return message?.subject.startsWith(scheduled) === true
     ? message
     : await store.get({ last_by_subj: `${scheduled}.${sequence}` });
+}
+
+/** Cancels schedules in one write. Resolves to one that may have fired first, if any. */
+export async function cancelAll(
+  store: Store,
+  schedules: readonly StoredMessage[],
+  signal: AbortSignal | undefined,
+): Promise<StoredMessage | undefined> {
+  const isDue = ({ payload }: StoredMessage): boolean => (scheduledTime(readMessage(payload)) ?? 0) <= natsNow();
+  if (schedules.length > 1) {
+    const fits = schedules.length <= store.maxBatchMessages;
+    const writes = schedules
+      .map((each) => toCancellation(store, each))
+      .map((each) => (fits ? each : withoutCondition(each)));
+    // After a failure the deletions below finish the work. They need no room in the stream.
+    const last = await store.append(writes, { mayWait: true, signal }).catch(() => undefined);
+    if (last !== undefined) return fits ? undefined : schedules.find(isDue);
+  }
+  signal?.throwIfAborted();
+  const removed = await Promise.all(schedules.map(({ sequence }) => store.remove(sequence)));
+  // A schedule that is gone before its time was cancelled, as by an attempt whose answer was lost.
+  return schedules.find((each, at) => removed[at] === false && isDue(each));
+}
+
+/** The journal takes no conditions. */
+function withoutCondition({ headers = {}, ...message }: NewMessage): NewMessage {
+  const kept = Object.entries(headers).filter(([name]) => !name.startsWith("Nats-Expected-"));
+  return { ...message, headers: Object.fromEntries(kept) };
 }
 
 /** A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled. */

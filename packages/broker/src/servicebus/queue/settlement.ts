@@ -376,6 +376,7 @@ export class Settlement implements Settler {
   ): Promise<readonly NewMessage[]> {
     const { deadLetters } = this.#queue;
     if (deadLetters === undefined) throw new Error("a dead-letter queue has none of its own");
+    await this.#store.catchUp();
     const stored = await this.#store.getOrProveGone(sequence);
     if (stored === undefined) return [];
     const { reason: DeadLetterReason, description: DeadLetterErrorDescription, changed = [] } = why;

@@ -33,9 +33,11 @@ export class Messaging implements RestMessaging {
   readonly #entities: Entities;
   readonly #store: Store;
   readonly #path: string;
+  readonly #signal: AbortSignal | undefined;
 
   /** @param path in lower case, with its namespace */
-  constructor(entities: Entities, store: Store, path: string) {
+  constructor(entities: Entities, store: Store, path: string, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#entities = entities;
     this.#store = store;
     this.#path = path;
@@ -54,7 +56,7 @@ export class Messaging implements RestMessaging {
       if (size > target.maxMessageSize) throw tooLarge(size, target.maxMessageSize);
       const refused = refusalOf(target, sent, this.#store);
       if (refused !== undefined) throw new RestError(400, refused.description);
-      await storeSent(this.#store, sent.flatMap(toCopies));
+      await storeSent(this.#store, sent.flatMap(toCopies), this.#signal);
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);
       if (error instanceof JetStreamError && error.code === Code.tooLarge) throw new RestError(413, error.message);
@@ -98,6 +100,7 @@ export class Messaging implements RestMessaging {
   }
 
   async #find(right: "Send" | "Listen" | undefined): Promise<Node> {
+    if (right !== undefined) await this.#store.catchUp();
     const node = await this.#entities.read(this.#path);
     if (node === undefined) throw new RestError(410, missing(this.#path));
     const { status } = node.settings.options;

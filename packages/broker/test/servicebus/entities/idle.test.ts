@@ -4,6 +4,7 @@ import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../../../e2e/harness/owned.ts";
+import type { Gateways } from "../../../src/core/ports/gateways.ts";
 import { pathOf } from "../../../src/servicebus/descriptions/addresses.ts";
 import { Entities } from "../../../src/servicebus/entities/entities.ts";
 import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../../src/servicebus/entities/idle.ts";
@@ -23,6 +24,26 @@ let nats: NatsServer;
 let now = 1_000_000;
 let replicas: [Replica, Replica];
 
+const running = new Map<string, EntityRecords>();
+
+/** Leases that never lapse. */
+function gatewaysOf(lease: string): Gateways {
+  return {
+    lease,
+    own: [lease],
+    get others() {
+      return [...running.keys()].filter((other) => other !== lease);
+    },
+    lapsed: [],
+    follow: () => () => running.delete(lease),
+    follows: async () => true,
+    async barrier(_, path) {
+      await Promise.all(this.others.map((other) => running.get(other)?.follow(path)));
+      return true;
+    },
+  };
+}
+
 async function open(): Promise<Replica> {
   const [publishing, delivering] = [await connect({ servers: nats.url }), await connect({ servers: nats.url })];
   const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 30_000, log });
@@ -31,7 +52,9 @@ async function open(): Promise<Replica> {
   const entities = new Entities(records, { store, log });
   const idle = new IdleEntities({ entities, records, store, log, now: () => now });
   records.changed = (path) => entities.update(path);
-  store.follow({ changed: (path) => records.follow(path), idle: (path) => idle.idle(path) });
+  const lease = crypto.randomUUID();
+  running.set(lease, records);
+  store.follow(gatewaysOf(lease), { changed: (path) => records.follow(path), idle: (path) => idle.idle(path) });
   await records.open();
   const close = async (): Promise<void> => {
     entities.close();

@@ -105,7 +105,7 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
       parse(only(v.entriesFromList(known, v.optional(text))), given);
       const isNew = present === undefined || kind !== undefined;
       if (isNew) await open(api).create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
-      else await open(api).update(entity, { ...present.properties, ...given });
+      else await open(api).update(entity, (current) => ({ ...current, ...given }));
       return stored(isNew);
     },
   }),

@@ -1,0 +1,77 @@
+// Knows whether this gateway's cached records include every confirmed change. A change waits for each gateway that has a lease, so
+// they do if they were read under the present lease, and every change since then was applied.
+import { Code, JetStreamError } from "@amqp/jetstream";
+import { atMost, atMostUntil } from "@amqp/jetstream/util";
+import type { Gateways } from "../../core/ports/gateways.ts";
+
+/** A gateway that needs longer for a change stops routing, so that the change need not wait for it. */
+const APPLY_TIMEOUT_MS = 2_500;
+
+/** Reads one record, or all. */
+type Read = (path: string | undefined) => Promise<void>;
+
+export class Freshness {
+  readonly #gateways: Pick<Gateways, "lease">;
+  readonly #read: Read;
+  readonly #timeoutMs: number;
+  #readUnder: string | undefined;
+  #invalidations = 0;
+  #catchingUp: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(gateways: Pick<Gateways, "lease">, read: Read, timeoutMs: number) {
+    this.#gateways = gateways;
+    this.#read = read;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  get #isFresh(): boolean {
+    return this.#readUnder !== undefined && this.#readUnder === this.#gateways.lease;
+  }
+
+  /** Undefined if the records are up to date; otherwise resolves when they are. Concurrent calls share the work. */
+  catchUp(): Promise<void> | undefined {
+    if (this.#catchingUp !== undefined || this.#isFresh) return this.#catchingUp;
+    this.#catchingUp = this.#readAll().finally(() => {
+      this.#catchingUp = undefined;
+    });
+    // The next call repeats a failed attempt.
+    this.#catchingUp.catch(() => undefined);
+    return this.#catchingUp;
+  }
+
+  /** A change may have been missed. */
+  invalidate(): void {
+    this.#readUnder = undefined;
+    this.#invalidations++;
+    void this.catchUp();
+  }
+
+  /** Resolves when nothing is routed by the record's earlier version any more. Never rejects. */
+  async apply(path: string | undefined): Promise<void> {
+    let isApplied = false;
+    const reading = this.#read(path).then(
+      () => {
+        isApplied = true;
+      },
+      () => undefined,
+    );
+    await atMost(APPLY_TIMEOUT_MS, reading);
+    if (!isApplied) this.invalidate();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #readAll(): Promise<void> {
+    while (!this.#isFresh) {
+      await atMostUntil(this.#timeoutMs, () => this.#isClosed || this.#gateways.lease !== undefined);
+      const [{ lease }, invalidations] = [this.#gateways, this.#invalidations];
+      if (lease === undefined || this.#isClosed)
+        throw new JetStreamError("this gateway has no lease", { code: Code.noResponders, timeout: false });
+      await this.#read(undefined);
+      if (invalidations === this.#invalidations) this.#readUnder = lease;
+    }
+  }
+}
