@@ -32,10 +32,10 @@ function setLogin(next: string | undefined): void {
 
 /** Calls `onChange` when another tab has logged this one in or out. */
 export function shareLogin(onChange: () => void): void {
-  tabs.onmessage = ({ data }: MessageEvent<{ asks?: true; offers?: string; ends?: string }>) => {
+  tabs.onmessage = ({ data }: MessageEvent<{ asks?: true; offers?: string; ends?: string; renews?: string }>) => {
     const stored = sessionStorage.getItem(LOGIN_STORAGE_KEY);
     if (data.asks && stored !== null) tabs.postMessage({ offers: stored });
-    if (!(isAsking && data.offers !== undefined) && data.ends !== stored) return;
+    if (!(isAsking && data.offers !== undefined) && (data.ends ?? data.renews) !== stored) return;
     setLogin(data.offers);
     onChange();
   };
@@ -49,16 +49,27 @@ export function logOut(): void {
   setLogin(undefined);
 }
 
-/** @throws Error that says why not */
+/** Replaces a token, also in the other tabs that have it. */
+export function renewLogin(token: string): void {
+  if (login === undefined) return;
+  tabs.postMessage({ renews: login, offers: token });
+  setLogin(token);
+}
+
+/** Without a user, the password may be a token. @throws Error that says why not */
 export async function logIn(user: string, password: string): Promise<void> {
   const octets = new TextEncoder().encode(`${user}:${password}`);
-  login = btoa(String.fromCharCode(...octets));
+  const isToken = user === "" && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
+  login = isToken ? password : btoa(String.fromCharCode(...octets));
   try {
     await get("whoami");
     setLogin(login);
   } catch (error) {
     setLogin(undefined);
-    throw error instanceof NotLoggedIn ? new Error("This user and password are not accepted.") : error;
+    const text = isToken
+      ? "This token is not accepted, or has no management tag."
+      : "This user and password are not accepted.";
+    throw error instanceof NotLoggedIn ? new Error(text) : error;
   }
 }
 
@@ -71,7 +82,8 @@ async function request(path: string, init: RequestInit, accept: string = "applic
     ...init,
     // Else the browser would ask for a password itself.
     credentials: "omit",
-    headers: { authorization: `Basic ${login}`, accept },
+    // A token has dots, which base64 has not.
+    headers: { authorization: `${login?.includes(".") ? "Bearer" : "Basic"} ${login}`, accept },
   }).catch((error: unknown) => {
     throw init.signal?.aborted === true ? error : new Error("The gateway does not answer.");
   });

@@ -1,9 +1,9 @@
 /**
- * Bundles the page into the folder that the argument names: one script and one style sheet with the libraries in them, so that users have no build step and
+ * Bundles the page into the folder that the argument names: scripts and a style sheet with the libraries in them, so that users have no build step and
  * the page loads nothing from elsewhere. The gateway's build runs it. Plain JavaScript, as all scripts.
  */
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { copyFileSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -11,7 +11,8 @@ const here = (name) => fileURLToPath(new URL(name, import.meta.url));
 const out = (name) => resolve(process.argv[2], name);
 
 await build({
-  entryPoints: [here("page.tsx"), here("page.css")],
+  entryPoints: [here("page.tsx"), here("page.css"), here("sign-on.ts")],
+  external: ["./sign-on.js"],
   outdir: out(""),
   bundle: true,
   minify: true,
@@ -25,7 +26,10 @@ await build({
 for (const name of ["index.html", "icon.svg"]) copyFileSync(here(name), out(name));
 
 // The libraries' licences require these notices.
-const notices = ["preact", "uplot"].map(
-  (name) => `${name}\n\n${readFileSync(here(`node_modules/${name}/LICENSE`), "utf8")}`,
-);
+const folderOf = (name) => realpathSync(here(`node_modules/${name}`));
+const folders = [
+  ...["preact", "uplot", "oidc-client-ts"].map(folderOf),
+  resolve(folderOf("oidc-client-ts"), "../jwt-decode"),
+];
+const notices = folders.map((folder) => `${basename(folder)}\n\n${readFileSync(resolve(folder, "LICENSE"), "utf8")}`);
 writeFileSync(out("notices.txt"), notices.join("\n\n"));

@@ -174,6 +174,20 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
           none={noneOf(channels, "It has opened none.")}
         />
       </section>
+      {data.ssl_protocol !== undefined && (
+        <section>
+          <h2>TLS</h2>
+          <p>
+            {data.ssl_protocol}, {data.ssl_cipher}
+          </p>
+          {data.peer_cert_subject !== undefined && (
+            <p class="words">
+              Certificate of {data.peer_cert_subject}, issued by {data.peer_cert_issuer}, valid{" "}
+              {data.peer_cert_validity}
+            </p>
+          )}
+        </section>
+      )}
       <section>
         <h2>What the client says of itself</h2>
         <pre>{json(properties) === "" ? "Nothing." : JSON.stringify(properties, undefined, 2)}</pre>

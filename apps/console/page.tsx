@@ -15,25 +15,38 @@ import { Policies } from "./policies.tsx";
 import { QueuePage, Queues } from "./queues.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { Entities, EntityPage } from "./servicebus.tsx";
+import { endSession, resumeSession, signOn } from "./session.ts";
 import { Shovels } from "./shovels.tsx";
+import type { SignOnClient } from "./sign-on.ts";
 import { Storage } from "./storage.tsx";
 import { Trouble, Waiting } from "./table.tsx";
 
+interface Auth {
+  readonly mode: string;
+  readonly sign_on?: { readonly hasPasswords: boolean; readonly clients: readonly SignOnClient[] };
+}
+
+const failedSignOn = (failure: Error): string => `The single sign-on has failed. ${failure.message}`;
+let signOnError = await resumeSession().then(() => undefined, failedSignOn);
+
 function App(): JSX.Element {
   const [isIn, setIn] = useState(isLoggedIn());
-  const leave = (): void => {
+  const leave = (isAsked: boolean): void => {
+    signOnError = undefined;
+    void endSession(isAsked);
     logOut();
     setIn(false);
   };
-  onLeave(leave);
+  onLeave(() => leave(false));
   useEffect(() => shareLogin(() => setIn(isLoggedIn())), []);
-  return isIn ? <Shell leave={leave} /> : <Login enter={() => setIn(true)} />;
+  return isIn ? <Shell leave={() => leave(true)} /> : <Login enter={() => setIn(true)} />;
 }
 
 function Login({ enter }: { readonly enter: () => void }): JSX.Element {
-  const [error, setError] = useState<string>();
+  const [error, setError] = useState(signOnError);
   const [isBusy, setBusy] = useState(false);
-  const { data: auth } = useLive<{ readonly mode: string }>("auth", 0);
+  const { data: auth } = useLive<Auth>("auth", 0);
+  const { hasPasswords = true, clients = [] } = auth?.sign_on ?? {};
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const fields = new FormData(event.currentTarget as HTMLFormElement);
@@ -52,19 +65,32 @@ function Login({ enter }: { readonly enter: () => void }): JSX.Element {
         <h1>
           <img src="icon.svg" alt="" width="32" height="32" /> amqp
         </h1>
-        <label>
-          User
-          <input name="user" autocomplete="username" autofocus />
-        </label>
-        <label>
-          Password
-          <input name="password" type="password" autocomplete="current-password" />
-        </label>
-        <button type="submit" disabled={isBusy}>
-          Log in
-        </button>
+        {clients.map((client) => (
+          <button
+            key={client.id}
+            type="button"
+            onClick={() => void signOn(client).catch((failure) => setError(failedSignOn(failure)))}
+          >
+            {clients.length === 1 ? "Single sign-on" : `Single sign-on: ${client.label}`}
+          </button>
+        ))}
+        {hasPasswords && (
+          <>
+            <label>
+              User
+              <input name="user" autocomplete="username" autofocus />
+            </label>
+            <label>
+              Password
+              <input name="password" type="password" autocomplete="current-password" />
+            </label>
+            <button type="submit" disabled={isBusy}>
+              Log in
+            </button>
+          </>
+        )}
         <Trouble error={error} />
-        {auth !== undefined && (
+        {auth !== undefined && hasPasswords && (
           <p>{auth.mode === "none" ? "Any user and password are accepted." : "The same as for AMQP clients."}</p>
         )}
       </form>

@@ -2,12 +2,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
 import { Http, managementUrl } from "../../e2e/harness/http.ts";
-import { residentKib } from "../processes.ts";
+import { KeyServer, now, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { cpuSeconds, residentKib } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs } from "../targets.ts";
 
 const MESSAGES = 90_000;
 const MAX_COST_RATIO = 1.05;
+const MAX_SCOPES_RATIO = 1.2;
 const USERS = 500;
 const MAX_GROWTH_MIB = 50;
 const SETTLE_MS = 2_000;
@@ -88,4 +90,42 @@ const MEMORY: OwnRow = {
   },
 };
 
-export const RESTRICTED_USERS: readonly OwnRow[] = [COST, MEMORY];
+const SCOPES: OwnRow = {
+  name: "restricted users: publish with 100 scopes against one",
+  must: `at most ${MAX_SCOPES_RATIO} of its CPU per message`,
+  measure: async (_, { rounds, scale }): Promise<Finding> => {
+    const key = await signing("k");
+    const issuer = await KeyServer.start(key.jwk);
+    const ours = await startOurs({
+      env: { ...PROFILE, AMQP_OAUTH: JSON.stringify({ resource_server_id: "amqp", jwks_uri: issuer.url }) },
+    });
+    // The keys take turns, and only the last scope permits them.
+    const cost = async (length: number): Promise<number> => {
+      const scope = Array.from({ length }, (_, at) => `amqp.write:%2F/amq.topic/team${length - at}.*`);
+      const connection = await connect(
+        `amqp://any:${await token(key, { scope, exp: now() + 3600 })}@127.0.0.1:${ours.port}`,
+      );
+      const channel = await connection.createConfirmChannel();
+      const before = cpuSeconds([ours.gateway.pid]);
+      for (let sent = 1; sent <= MESSAGES * scale; sent++) {
+        channel.publish("amq.topic", `team1.${sent % 10}`, Buffer.alloc(16));
+        if (sent % 500 === 0) await channel.waitForConfirms();
+      }
+      await connection.close();
+      return cpuSeconds([ours.gateway.pid]) - before;
+    };
+    const ratios: number[] = [];
+    try {
+      for (let round = 0; round < 4 * rounds; round++) ratios.push((await cost(100)) / (await cost(1)));
+    } finally {
+      await Promise.all([ours.stop(), issuer.stop()]);
+    }
+    const ratio = median(ratios.slice(rounds));
+    return {
+      lines: [`100 scopes : 1 scope = ${ratio.toFixed(2)} in the gateway's CPU per message`],
+      met: ratio <= MAX_SCOPES_RATIO,
+    };
+  },
+};
+
+export const RESTRICTED_USERS: readonly OwnRow[] = [COST, MEMORY, SCOPES];

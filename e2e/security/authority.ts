@@ -1,7 +1,7 @@
 // A certificate authority for one test: issues certificates for servers and clients with the system's openssl, into a
 // folder that goes with the test.
 import { execFileSync, spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "../harness/owned.ts";
 
@@ -30,9 +30,10 @@ export class Authority {
   readonly #key: string = join(this.folder, "ca.key");
   #issued = 0;
 
-  constructor(name = "test authority") {
+  constructor(name = "test authority", parent?: Authority) {
     const constraints = ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign"];
     const to = ["-keyout", this.#key, "-out", this.ca];
+    if (parent !== undefined) to.push("-CA", parent.ca, "-CAkey", parent.#key);
     openssl("req", "-x509", ...EC, "-nodes", "-days", "2", "-subj", `/CN=${name}`, ...constraints, ...to);
   }
 
@@ -61,7 +62,19 @@ export class Authority {
   #issue(name: string, subject: string | undefined, signing: (request: string) => readonly string[]): Pair {
     const at = join(this.folder, `${++this.#issued}-${name}`);
     const [cert, key, request, extensions] = [`${at}.pem`, `${at}.key`, `${at}.csr`, `${at}.ext`];
-    openssl("req", "-new", ...EC, "-nodes", "-subj", subject ?? `/CN=${name}`, "-keyout", key, "-out", request);
+    openssl(
+      "req",
+      "-new",
+      "-utf8",
+      ...EC,
+      "-nodes",
+      "-subj",
+      subject ?? `/CN=${name}`,
+      "-keyout",
+      key,
+      "-out",
+      request,
+    );
     writeFileSync(
       extensions,
       "subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\nextendedKeyUsage=serverAuth,clientAuth\n",
@@ -69,6 +82,11 @@ export class Authority {
     openssl(...signing(request), "-extfile", extensions, "-out", cert);
     return { cert, key };
   }
+}
+
+/** The contents of PEM files, one after the other. */
+export function pem(...files: readonly string[]): string {
+  return files.map((file) => readFileSync(file, "utf8")).join("");
 }
 
 const EC = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-pkeyopt", "ec_param_enc:named_curve"] as const;

@@ -16,10 +16,10 @@ import { isFullRun } from "../harness/full-run.ts";
 import { Http } from "../harness/http.ts";
 import { ownStop, releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { connectTo, openSender, send } from "../harness/rhea/links.ts";
+import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
 import { openManagement } from "../harness/rhea/management-links.ts";
 import { AmqpSocket } from "../harness/socket.ts";
-import { Authority } from "./authority.ts";
+import { Authority, pem } from "./authority.ts";
 
 const KEYS = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const JSON_TYPE = { "content-type": "application/json" };
@@ -181,7 +181,72 @@ describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (
     const ended = once(connection, "connection_error");
     const short = token({ scope: "mq.write:*/*", exp: Math.ceil(Date.now() / 1000) + 5 });
     expect((await (await openManagement(connection))("PUT", "/auth/tokens", Buffer.from(short))).status).toBe(204);
-    await ended;
+    expect((await ended)[0].error.condition).toBe("amqp:unauthorized-access");
+  });
+
+  it.runIf(broker === "the gateway")("a narrower token ends only the consumers that needed the right", async () => {
+    const [wide, narrow] = [scoped("configure:*/*", "write:*/*", "read:*/*"), scoped("write:*/*", "read:*/kept")];
+    const connection = await login(port, { password: wide });
+    const channel = await channelOf(connection);
+    const seen: string[] = [];
+    for (const queue of ["old", "kept"]) {
+      await channel.assertQueue(queue);
+      await channel.consume(queue, (message) => seen.push(`${queue} ${message?.content ?? "cancelled"}`));
+    }
+    const other = await connectTo(port, { username: "any", password: wide });
+    const links = [
+      await openReceiver(other, "/queues/old"),
+      await openReceiver(other, { source: { address: "/queues/old", distribution_mode: "copy" } }),
+    ];
+    const ended = Promise.all(links.map(({ receiver }) => once(receiver, "receiver_error")));
+    await connection.updateSecret(Buffer.from(narrow), "renewal");
+    expect((await (await openManagement(other))("PUT", "/auth/tokens", Buffer.from(narrow))).status).toBe(204);
+    for (const [{ receiver }] of await ended) expect(receiver.error.condition).toBe("amqp:unauthorized-access");
+    for (const queue of ["old", "kept"])
+      expect(await send(await openSender(other, `/queues/${queue}`), { body: "m" })).toBe("accepted");
+    await expect.poll(() => seen).toEqual(["old cancelled", expect.stringMatching(/^kept .*m$/s)]);
+    expect(await channel.checkQueue("old")).toMatchObject({ messageCount: 1, consumerCount: 0 });
+  });
+
+  it.runIf(broker === "the gateway").each([
+    ["no token", "nonsense"],
+    ["no scope for the virtual host", scoped("read:shop/*")],
+  ])("a renewal with %s ends the connection as unauthorized", async (_, secret) => {
+    const connection = await login(port, { password: scoped("read:*/*") });
+    connection.updateSecret(Buffer.from(secret), "").catch(() => undefined);
+    expect(await closing(connection)).toMatchObject({ code: 530 });
+    const other = await connectTo(port, { username: "any", password: scoped("read:*/*") });
+    const ended = once(other, "connection_error");
+    expect((await (await openManagement(other))("PUT", "/auth/tokens", Buffer.from(secret))).status).toBe(204);
+    expect((await ended)[0].error.condition).toBe("amqp:unauthorized-access");
+  });
+
+  it("spells a subject with escapes and numbers, and shows it with the connection", async () => {
+    const name = "CN=a\\7Eb,2.5.4.97=NTRDE-1,2.5.4.17=80331,L=M\\C3\\BCnchen";
+    await admin.ask("PUT", `users/${encodeURIComponent(name)}`, { password_hash: "", tags: "" }, JSON_TYPE);
+    await admin.ask(
+      "PUT",
+      `permissions/%2F/${encodeURIComponent(name)}`,
+      { configure: "", write: "", read: "" },
+      JSON_TYPE,
+    );
+    const { cert, key } = authority.issue(
+      "client",
+      "/L=München/postalCode=80331/organizationIdentifier=NTRDE-1/CN=a~b",
+    );
+    const tls = { cert: pem(cert), key: pem(key), ca: pem(authority.ca) };
+    const connection = await connect(`amqps://localhost:${tlsPort}`, { ...tls, credentials: credentials.external() });
+    expect(
+      await until(
+        async () => (await admin.get("connections")).find(({ user }: { user: string }) => user === name) ?? false,
+      ),
+    ).toMatchObject({
+      peer_cert_subject: name,
+      peer_cert_issuer: "CN=test authority",
+      peer_cert_validity: expect.stringMatching(/^[\d-]+T[\d:]+Z - [\d-]+T[\d:]+Z$/),
+      ...{ ssl_protocol: "tlsv1.3", ssl_key_exchange: "any", ssl_cipher: "aes_256_gcm", ssl_hash: "aead" },
+    });
+    await connection.close();
   });
 
   it("gives a certificate the permissions of the user that its subject names", async () => {

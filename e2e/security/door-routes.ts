@@ -8,7 +8,7 @@ export const OPS_ROUTES: readonly string[] = [
   "/metrics/per-object",
   "/metrics/detailed",
 ];
-export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/page.css", "/icon.svg", "/notices.txt"];
+export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/sign-on.js", "/page.css", "/icon.svg", "/notices.txt"];
 
 /** Exists only with the development identity, and needs its secret: development-identity.slow.test.ts tries it. */
 export const IDENTITY_ROUTE = "/msi/token";

@@ -252,11 +252,14 @@ describe("under the profile, on three servers", () => {
     await other.assertExchange("work", "fanout");
     await other.bindQueue("work", "work", "");
     const connection = await login(second.port, await addUser("worker", { read: "^work$" }));
-    const closed = closing(connection);
     const received: string[] = [];
-    await (await channelOf(connection)).consume("work", (message) => received.push(`${message?.content}`), {
-      noAck: true,
-    });
+    await (await channelOf(connection)).consume(
+      "work",
+      (message) => received.push(`${message?.content ?? "cancelled"}`),
+      {
+        noAck: true,
+      },
+    );
     const expected = ["0", "1", "2", "3", "4"];
     for (const text of expected) {
       await grant("worker", { read: "^(work|more)$", write: "^work$" });
@@ -268,7 +271,7 @@ describe("under the profile, on three servers", () => {
     await expect.poll(() => received).toEqual(expected);
     await grant("worker", {});
     await publish(other, "work", "", "late");
-    expect((await closed).message).toContain(refused("read access to queue 'work'", "worker"));
+    await expect.poll(() => received).toEqual([...expected, "cancelled"]);
     expect(await drain(other, "work")).toEqual(["late"]);
   });
 

@@ -7,6 +7,7 @@ export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";
 export { BootError } from "./boot-error.ts";
 export type { AuthConfig } from "./config/auth/auth-config.ts";
+export type { SignOn } from "./config/auth/sign-on.ts";
 export type { BusConfig } from "./config/bus-config.ts";
 export type { Config, LogLevel } from "./config/config.ts";
 export type { Machine } from "./config/folders.ts";

@@ -246,13 +246,13 @@ describe("management", () => {
   it("changes apply to open connections and HTTP sessions", async () => {
     const user = await addUser("/", ALL, "management");
     const connection = await login(port, user);
-    const first = closing(connection);
+    const first = Promise.withResolvers<unknown>();
     expect((await user.http.ask("PUT", "queues/%2F/mine", {})).status).toBe(201);
-    await (await channelOf(connection)).consume("mine", () => undefined);
+    await (await channelOf(connection)).consume("mine", first.resolve);
     expect((await api.ask("PUT", `permissions/%2F/${user.user}`, NONE)).status).toBe(204);
-    expect((await first).message).toContain("permissions have changed");
+    expect(await first.promise, "the consumer is cancelled").toBeNull();
     expect((await user.http.ask("DELETE", "queues/%2F/mine")).status).toBe(403);
-    const second = closing(await login(port, user));
+    const second = closing(connection);
     await api.ask("PUT", `users/${user.user}`, { password: "other" });
     expect((await user.http.ask("GET", "whoami")).status).toBe(401);
     await api.ask("DELETE", `users/${user.user}`);

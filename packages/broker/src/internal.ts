@@ -20,6 +20,7 @@ export {
 } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
+export { discoveryUrlOf } from "./auth/users/oauth.ts";
 export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";
 export { checkRight } from "./auth/users/rights.ts";
 export type { Users } from "./auth/users/store.ts";
@@ -143,6 +144,7 @@ export { RABBITMQ_VERSION } from "./server/identity.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort } from "./server/server.ts";
+export { clientCertificateFault, toSecureContext } from "./server/tls.ts";
 export { CLOSE_LINGER_MS, CLOSE_LINGER_MS as LINGER, type Transport } from "./server/transport.ts";
 export {
   type AdministeredEntity,

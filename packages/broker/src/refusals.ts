@@ -282,7 +282,7 @@ export const REFUSALS = {
   "login-expired": {
     code: 320,
     scope: "connection",
-    text: "the login's token has expired; connect with a new one, or renew it earlier with connection.update-secret",
+    text: "the login's token has expired; connect with a new one, or renew it earlier",
   },
   "secret-refused": {
     code: 530,

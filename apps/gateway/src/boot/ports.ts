@@ -113,7 +113,10 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
         );
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
   const anonymousAsGuest =
-    serves(config.profile, "anonymous-guest") && broker.users !== undefined && !config.refusesAnonymousGuest;
+    serves(config.profile, "anonymous-guest") &&
+    broker.users !== undefined &&
+    !config.refusesAnonymousGuest &&
+    config.mechanisms?.includes("ANONYMOUS") !== false;
   const shown: Listening[] = [];
   const listen = async (port: number, setting: string, secured: ListenOptions["tls"]): Promise<number> => {
     const tlsOptional = setting !== TLS_PORT_SETTING;
@@ -125,6 +128,7 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
       protocols,
       tlsOptional,
       anonymousAsGuest,
+      mechanisms: config.mechanisms,
       certificateLogin: config.certificateLogin,
     };
     const open = (address: string, wanted: number) =>

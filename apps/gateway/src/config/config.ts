@@ -7,7 +7,9 @@ import type { CertificateLogin, Keep, Limits, NameRule, OAuthOptions, Profile } 
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
 import { readCertificateLogin } from "./auth/certificates.ts";
 import { readLoopbackUsers } from "./auth/loopback.ts";
+import { readMechanisms } from "./auth/mechanisms.ts";
 import { readOAuth } from "./auth/oauth.ts";
+import { readSignOn, type SignOn } from "./auth/sign-on.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, unknownVariables } from "./gather.ts";
@@ -76,6 +78,10 @@ export interface Config {
   readonly loopbackUsers?: readonly string[];
   /** Which part of a client's certificate names its user. Absent: certificates log nobody in. */
   readonly certificateLogin?: CertificateLogin;
+  /** Only these SASL mechanisms log users in. Absent: all. */
+  readonly mechanisms?: readonly string[] | undefined;
+  /** Single sign-on for the management page. */
+  readonly signOn?: SignOn;
   /** The tokens that are accepted beside the users. */
   readonly oauth?: OAuthOptions;
   /** Undefined: no clients of Azure Service Bus are served. */
@@ -171,6 +177,7 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
   const management = readManagement(given, tls);
   requireProfileForLogin(given, auth, machine.env);
   const { host, warnings } = readHost(given, auth, port, management);
+  const tokens = readOAuth(given, auth);
   const sync = readSync(given, nats.kind);
   const syncWarnings = sync === "always" && nats.kind === "servers" ? [EXTERNAL_SYNC_WARNING] : [];
   return {
@@ -190,7 +197,9 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     ...(!read(given, "anonymousAsGuest") && { refusesAnonymousGuest: true }),
     ...readLoopbackUsers(given, auth),
     ...readCertificateLogin(given, auth, tls),
-    ...readOAuth(given, auth),
+    ...readMechanisms(given),
+    ...tokens,
+    ...readSignOn(given, tokens.oauth, settingWarnings),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
     webSocket: readWebSocket(given),
     stream: read(given, "stream"),

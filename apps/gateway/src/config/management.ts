@@ -3,6 +3,7 @@
 import type { Gathered } from "./gather.ts";
 import { toFile } from "./named-file.ts";
 import type { TlsConfig } from "./tls-config.ts";
+import { readTlsOptions } from "./tls-options.ts";
 import { bad, read, required } from "./values.ts";
 
 /** The listener of the management API. */
@@ -17,6 +18,10 @@ export interface ManagementConfig {
   readonly isTlsOnly?: boolean;
   /** The origin at which a proxy serves the API, such as `https://mq.example`. */
   readonly url?: string;
+  /** Everything is also served below this path, such as `/mq`. */
+  readonly pathPrefix?: string;
+  /** Only a `Bearer` with a token logs in. */
+  readonly isTokensOnly?: boolean;
 }
 
 /** Where RabbitMQ serves HTTPS. */
@@ -47,12 +52,14 @@ export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined):
     ...(tls && { tls }),
     ...(isTlsOnly && { isTlsOnly }),
     ...(url && { url }),
+    ...readPathPrefix(given),
+    ...(read(given, "managementTokensOnly") && { isTokensOnly: true }),
   };
 }
 
 function readHttps(given: Gathered, amqpTls: TlsConfig | undefined): TlsConfig | undefined {
   const { managementTlsPort: port, managementTlsCert: cert, managementTlsKey: key, managementTlsCa: ca } = given;
-  const source = port ?? cert ?? key ?? ca;
+  const source = port ?? cert ?? key ?? ca ?? given.managementTlsOptions;
   const number = read(given, "managementTlsPort") ?? HTTPS_PORT;
   if (source === undefined || number === "none") return undefined;
   const files = cert && key ? { cert: toFile(cert), key: toFile(key) } : (cert ?? key) ? undefined : amqpTls;
@@ -64,9 +71,18 @@ function readHttps(given: Gathered, amqpTls: TlsConfig | undefined): TlsConfig |
     port: number,
     cert: files.cert,
     key: files.key,
+    ...(files === amqpTls && readTlsOptions(given.tlsOptions, "ssl_options.")),
+    ...readTlsOptions(given.managementTlsOptions, "management.ssl."),
     ca: ca && toFile(ca),
     verify: ca !== undefined,
   };
+}
+
+function readPathPrefix({ managementPathPrefix: given }: Gathered): Pick<ManagementConfig, "pathPrefix"> {
+  const path = given?.text.replace(/^\/|\/$/g, "") ?? "";
+  if (given === undefined || path === "") return {};
+  if (/^(\/[\w~-][\w.~-]*)+$/.test(`/${path}`)) return { pathPrefix: `/${path}` };
+  throw bad(given, "is not a path", { instead: "write /mq, with letters, digits and . _ ~ -" });
 }
 
 function readUrl({ managementUrl: given }: Gathered): string | undefined {

@@ -146,6 +146,14 @@ export const SETTINGS = {
       value: "FILE",
       about: "CA file used to verify client certificates (PEM)",
     },
+    tlsOptions: {
+      env: "AMQP_TLS_OPTIONS",
+      flag: "--tls-options",
+      value: "JSON",
+      secret: true,
+      about:
+        'versions, ciphers, passphrase and depth, by the ssl_options keys of rabbitmq.conf: {"versions.1":"tlsv1.3"}',
+    },
     tlsDevelopment: {
       env: "AMQP_TLS_DEVELOPMENT",
       flag: "--tls-development",
@@ -253,6 +261,33 @@ export const SETTINGS = {
       value: "FILE",
       about: "requires client certificates from this CA on the management API (PEM)",
     },
+    managementTlsOptions: {
+      env: "AMQP_MANAGEMENT_TLS_OPTIONS",
+      flag: "--management-tls-options",
+      value: "JSON",
+      secret: true,
+      about: "as AMQP_TLS_OPTIONS, for the management API",
+    },
+    managementPathPrefix: {
+      env: "AMQP_MANAGEMENT_PATH_PREFIX",
+      flag: "--management-path-prefix",
+      value: "PATH",
+      about: "serves the page and the API below this path too, such as /mq",
+    },
+    managementTokensOnly: {
+      env: "AMQP_MANAGEMENT_TOKENS_ONLY",
+      flag: "--management-tokens-only",
+      type: SWITCH,
+      about: "1 refuses Basic authentication on the management API",
+    },
+    managementOauth: {
+      env: "AMQP_MANAGEMENT_OAUTH",
+      flag: "--management-oauth",
+      value: "JSON",
+      secret: true,
+      about:
+        'single sign-on for the page, by the management.oauth_ keys of rabbitmq.conf: {"enabled":true,"client_id":"…"}',
+    },
     managementUrl: {
       env: "AMQP_MANAGEMENT_URL",
       flag: "--management-url",
@@ -325,6 +360,18 @@ export const SETTINGS = {
       value: "JSON",
       about:
         'accepts OAuth 2 tokens beside the users, by the auth_oauth2 keys of rabbitmq.conf: {"resource_server_id":"rabbitmq","issuer":"https://…"}',
+    },
+    oauthOnly: {
+      env: "AMQP_OAUTH_ONLY",
+      flag: "--oauth-only",
+      type: SWITCH,
+      about: "1 accepts only OAuth 2 tokens, and no stored user",
+    },
+    authMechanisms: {
+      env: "AMQP_AUTH_MECHANISMS",
+      flag: "--auth-mechanisms",
+      value: "NAME,...",
+      about: "SASL mechanisms that AMQP clients may use, of PLAIN, AMQPLAIN, ANONYMOUS and EXTERNAL; default: all",
     },
     vhosts: {
       env: "AMQP_VHOSTS",

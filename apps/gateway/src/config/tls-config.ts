@@ -1,8 +1,10 @@
 /** Reads the settings of AMQP over TLS. */
 import { join, resolve } from "node:path";
+import type { TlsOptions } from "@amqp/broker";
 import { dataFolder, type Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
+import { readTlsOptions } from "./tls-options.ts";
 import { bad, list, quoted, read, required } from "./values.ts";
 
 /** A port with TLS. The files are PEM. */
@@ -16,6 +18,12 @@ export interface TlsConfig {
   readonly verify: boolean;
   /** Clients are asked for such a certificate, and may connect without one. */
   readonly isOptional?: true;
+  /** Without `ca`: certificates that complete the chain of `cert`. */
+  readonly chain?: NamedFile | undefined;
+  /** Of `key`. */
+  readonly passphrase?: string | undefined;
+  /** Versions, ciphers and the like. */
+  readonly rules?: Omit<TlsOptions, "cert" | "key">;
   /** The gateway makes the certificate itself. */
   readonly development?: DevelopmentTls;
 }
@@ -41,7 +49,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
   const mode = read(given, "tlsVerify");
   const asks = mode === "require" || mode === "optional";
   if (cert === undefined || key === undefined) {
-    const alone = cert ?? key ?? ca ?? port ?? (asks ? verify : undefined);
+    const alone = cert ?? key ?? ca ?? port ?? given.tlsOptions ?? (asks ? verify : undefined);
     if (alone === undefined) return undefined;
     throw bad(alone, "is for TLS, which needs a certificate and its key", {
       instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
@@ -60,6 +68,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
     cert: toFile(cert),
     key: toFile(key),
     ca: ca && toFile(ca),
+    ...readTlsOptions(given.tlsOptions, "ssl_options."),
     verify: mode === "require",
     ...(mode === "optional" && { isOptional: true }),
     ...(development && { development: development.tls }),

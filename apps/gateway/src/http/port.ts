@@ -2,10 +2,12 @@
 import { once } from "node:events";
 import { lstatSync, rmSync } from "node:fs";
 import type { RequestListener, Server } from "node:http";
-import type { Server as SecureServer, ServerOptions } from "node:https";
+import type { Server as SecureServer } from "node:https";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
+import type { TLSSocket } from "node:tls";
 import type { TlsOptions } from "@amqp/broker";
+import { clientCertificateFault, toSecureContext } from "@amqp/broker/internal";
 import { codeOf } from "../listen-error.ts";
 import { createServer } from "./node-http.ts";
 
@@ -19,16 +21,25 @@ export interface HttpPortLimits {
 export class HttpPort {
   readonly #server: Server | SecureServer;
   readonly #sockets: Set<Duplex> = new Set<Duplex>();
+  #tls: TlsOptions | undefined;
 
   constructor({ connections, requestTimeout }: HttpPortLimits, answer: RequestListener, tls?: TlsOptions) {
     const options = { requestTimeout, headersTimeout: requestTimeout };
-    const secured = tls && { ...toContext(tls), requestCert: tls.requireClientCertificate === true };
+    const secured = tls && { ...toSecureContext(tls), requestCert: tls.requireClientCertificate === true };
+    this.#tls = tls;
+    const checked: RequestListener = (request, response) => {
+      if (this.#tls && clientCertificateFault(request.socket as TLSSocket, this.#tls)) request.socket.destroy();
+      else answer(request, response);
+    };
     this.#server =
       secured === undefined
         ? createServer(options, answer)
         : process
             .getBuiltinModule("node:https")
-            .createServer({ ...options, ...secured, handshakeTimeout: requestTimeout }, answer);
+            .createServer(
+              { ...options, ...secured, handshakeTimeout: requestTimeout },
+              secured.requestCert ? checked : answer,
+            );
     // Unlike `closeAllConnections`, this includes those in their TLS handshake.
     this.#server.on("connection", (socket: Duplex) => {
       this.#sockets.add(socket);
@@ -63,7 +74,8 @@ export class HttpPort {
 
   /** New connections get this certificate. */
   renew(tls: TlsOptions): void {
-    if ("setSecureContext" in this.#server) this.#server.setSecureContext(toContext(tls));
+    if ("setSecureContext" in this.#server) this.#server.setSecureContext(toSecureContext(tls));
+    this.#tls = tls;
   }
 
   get number(): number {
@@ -78,8 +90,4 @@ export class HttpPort {
     for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
-}
-
-function toContext({ cert, key, ca }: TlsOptions): ServerOptions {
-  return { cert, key, ca, minVersion: "TLSv1.2" };
 }

@@ -75,6 +75,10 @@ class WebSocketTransport implements Transport {
     this.certificate = connection.transport.certificate;
   }
 
+  get tls(): Transport["tls"] {
+    return this.#connection.transport.tls;
+  }
+
   get bufferedOctets(): number {
     return this.#connection.stream.writableLength + this.#connection.transport.bufferedOctets;
   }

@@ -17,28 +17,30 @@ const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
 
 /** Reads the certificate's files. @throws BootError with the setting that names the file, and the remedy */
 export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
+  const authority = files.ca ?? files.chain;
   const [cert, key, ca] = await Promise.all([
     readNamedFile(files.cert),
     readNamedFile(files.key),
-    files.ca && readNamedFile(files.ca),
+    authority && readNamedFile(authority),
   ]);
   const leaf = parse(files.cert, "certificate", "-----BEGIN CERTIFICATE-----", () => {
     return new X509Certificate(cert);
   });
-  const fits = parse(files.key, "private key without a passphrase", "openssl pkey writes one", () => {
-    return leaf.checkPrivateKey(createPrivateKey(key));
-  });
-  if (!fits) {
+  const { passphrase } = files;
+  const kind = passphrase === undefined ? "private key without a passphrase" : "private key with the given passphrase";
+  const privateKey = parse(files.key, kind, "openssl pkey writes one", () => createPrivateKey({ key, passphrase }));
+  if (!leaf.checkPrivateKey(privateKey)) {
     const { key, cert } = files;
     const what = `the key in ${key.path} (${key.from}) does not match the certificate in ${cert.path} (${cert.from})`;
     throw new BootError(what, "use the matching key, and put the server certificate first in its file");
   }
-  if (ca !== undefined && files.ca !== undefined) {
-    parse(files.ca, "certificate", "-----BEGIN CERTIFICATE-----", () => new X509Certificate(ca));
+  if (ca !== undefined && authority !== undefined) {
+    parse(authority, "certificate", "-----BEGIN CERTIFICATE-----", () => new X509Certificate(ca));
   }
   return {
+    ...files.rules,
     cert,
-    key,
+    key: passphrase === undefined ? key : privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
     requireClientCertificate: files.verify,
     ...(files.isOptional && { requestClientCertificate: true }),
     ...(ca === undefined ? {} : { ca }),
@@ -132,7 +134,7 @@ export class CertificateWatch {
 }
 
 /** A value that changes when a file is written or replaced, or its symlink changes. */
-async function fingerprint({ cert, key, ca }: TlsConfig): Promise<string> {
+async function fingerprint({ cert, key, chain, ca = chain }: TlsConfig): Promise<string> {
   const files = [cert, key, ...(ca === undefined ? [] : [ca])];
   const states = await Promise.all(files.map(({ path }) => stat(path).catch(() => undefined)));
   return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");

@@ -218,6 +218,14 @@ groups:
           summary: "Logins on {{ $labels.instance }} are refused"
           description: "A client has wrong credentials, or somebody guesses them. The log names the addresses."
 
+      - alert: AmqpIssuerUnavailable
+        expr: max by (job, namespace, issuer) (amqp_trouble{kind="issuer-unavailable"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The keys for tokens cannot be read from {{ $labels.issuer }}"
+          description: "Tokens with an unknown key are refused. Start the issuer, let the gateways reach it, or correct its URL or CA."
+
       - alert: AmqpDefaultPassword
         expr: max by (job, namespace, user) (amqp_trouble{kind="default-password"})
         for: 1m

@@ -32,7 +32,7 @@ import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
-import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
+import { certificateUser, Login, type LoginOwner, offersExternal } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
@@ -258,7 +258,11 @@ export class Connection
     return this.#transport.remote;
   }
 
-  get certificateUser(): string | undefined {
+  get offersExternal(): boolean {
+    return offersExternal(this.services, this.#transport);
+  }
+
+  get certificateUser(): ReturnType<typeof certificateUser> {
     return certificateUser(this.services, this.#transport);
   }
 

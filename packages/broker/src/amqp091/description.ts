@@ -31,6 +31,7 @@ export function describing(connection: Describable, transport: Transport): Descr
       peer: connection.remote,
       local: transport.local,
       isEncrypted: transport.encrypted,
+      tls: transport.tls,
       mechanism: connection.login.mechanism,
       protocol: "AMQP 0-9-1",
       clientProperties: tableToJson(connection.clientProperties),

@@ -9,11 +9,11 @@
 
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
 import { Deadline } from "@amqp/jetstream/util";
-import type { LoginRefused } from "../auth/authenticator.ts";
+import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
-import type { Login } from "../server/login.ts";
+import { allowedMechanisms, type Login, NO_CERTIFICATE } from "../server/login.ts";
 import type { Services } from "../server/protocol.ts";
 import type { Outcome } from "./channel/command-queue.ts";
 import type { Outbox } from "./outbox.ts";
@@ -25,8 +25,9 @@ export interface HandshakeConnection {
   readonly login: Login;
   /** The client's address and port. */
   readonly remote: string;
-  /** Who the client is by its certificate; undefined: EXTERNAL is not offered. */
-  readonly certificateUser: string | undefined;
+  /** Who the client is by its certificate. */
+  readonly certificateUser: Omit<Credentials, "peer"> | undefined;
+  readonly offersExternal: boolean;
   warn(fields: object, text: string): void;
   /** While the authenticator is asked, or a virtual host is opened, nothing is received. */
   pauseLogin(): void;
@@ -97,7 +98,7 @@ export class Handshake {
 
   /** The protocol header was received: answers with connection.start. */
   start(): void {
-    const { outbox, services, certificateUser } = this.#connection;
+    const { outbox, services } = this.#connection;
     this.#state = "starting";
     const capabilities = serves(services.profile, "routed-bindings") ? PROFILE_CAPABILITIES : CAPABILITIES;
     const serverProperties: FieldTable = [
@@ -112,11 +113,7 @@ export class Handshake {
       versionMajor: 0,
       versionMinor: 9,
       serverProperties,
-      mechanisms: [
-        MECHANISMS,
-        ...(this.#offersAnonymous ? ["ANONYMOUS"] : []),
-        ...(certificateUser === undefined ? [] : ["EXTERNAL"]),
-      ].join(" "),
+      mechanisms: this.#mechanisms.join(" "),
       locales: "en_US",
     });
   }
@@ -124,9 +121,9 @@ export class Handshake {
   /** The client's properties and its login, which the authenticator decides about. */
   startOk({ clientProperties, mechanism, response }: FieldsOf<"connection.start-ok">): Outcome {
     if (this.#state !== "starting") return this.unexpected();
-    const { login, remote, certificateUser } = this.#connection;
-    const isAnonymous = mechanism === "ANONYMOUS" && this.#offersAnonymous;
-    const credentials = isAnonymous ? ANONYMOUS_LOGIN : readCredentials(mechanism, response, certificateUser);
+    const { login, remote } = this.#connection;
+    const isOffered = this.#mechanisms.includes(mechanism);
+    const credentials = isOffered ? readCredentials(mechanism, response, this.#connection) : undefined;
     if (credentials === "malformed") {
       login.failed();
       return refuse("login-malformed", { wanted: mechanism });
@@ -136,7 +133,7 @@ export class Handshake {
     this.#connection.pauseLogin();
     if (credentials === undefined) {
       login.failed();
-      return this.#loginRefused(mechanism, "this mechanism is not offered");
+      return this.#loginRefused(mechanism, isOffered ? NO_CERTIFICATE : "this mechanism is not offered");
     }
     const decided = (refused: LoginRefused | undefined): Refusal | undefined =>
       refused === undefined ? this.#authenticated() : this.#loginRefused(mechanism, refused.refused);
@@ -144,7 +141,6 @@ export class Handshake {
       ...credentials,
       mechanism,
       peer: remote,
-      ...(mechanism === "EXTERNAL" && { isCertified: true }),
     });
     return answer instanceof Promise ? answer.then(decided) : decided(answer);
   }
@@ -181,6 +177,13 @@ export class Handshake {
   end(): void {
     this.#state = "over";
     this.#timer.cancel();
+  }
+
+  /** AMQPLAIN is what php-amqplib sends. */
+  get #mechanisms(): readonly string[] {
+    const { services, offersExternal } = this.#connection;
+    const others = [...(this.#offersAnonymous ? ["ANONYMOUS"] : []), ...(offersExternal ? ["EXTERNAL"] : [])];
+    return allowedMechanisms(services, ["PLAIN", "AMQPLAIN", ...others]);
   }
 
   get #offersAnonymous(): boolean {
@@ -270,23 +273,21 @@ function oneLine(field: FieldValue | undefined): string {
   return field.value.replace(/\p{Cc}/gu, " ").slice(0, 100);
 }
 
-/** SASL mechanisms that are always offered, as connection.start lists them. AMQPLAIN is what php-amqplib sends. */
-const MECHANISMS = "PLAIN AMQPLAIN";
-
 /** `password` is a secret. */
 interface UserAndPassword {
   readonly user: string;
   readonly password: string;
 }
 
-/** The login that a response carries; `undefined` for a mechanism that is not offered. */
+/** The login that a response carries; `undefined` if there is none. */
 function readCredentials(
   mechanism: string,
   response: Buffer,
-  certificateUser: string | undefined,
+  connection: HandshakeConnection,
 ): UserAndPassword | "malformed" | undefined {
   // Another identity that the response asks for is ignored, as in RabbitMQ.
-  if (mechanism === "EXTERNAL" && certificateUser !== undefined) return { user: certificateUser, password: "" };
+  if (mechanism === "EXTERNAL") return connection.certificateUser;
+  if (mechanism === "ANONYMOUS") return ANONYMOUS_LOGIN;
   if (mechanism === "PLAIN") return readPlain(response);
   if (mechanism === "AMQPLAIN") return readAmqplain(response);
   return undefined;

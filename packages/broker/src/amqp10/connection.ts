@@ -18,7 +18,7 @@ import { type Refusal, refuse, refuseByOperator, textIn } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
-import { certificateUser, Login, type LoginOwner } from "../server/login.ts";
+import { allowedMechanisms, certificateUser, Login, type LoginOwner, NO_CERTIFICATE } from "../server/login.ts";
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
@@ -145,9 +145,12 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       onDetach: (link, cleanUp) => this.onDetach(link, cleanUp),
       failTransaction: (txnId, reason) => this.failTransaction(txnId, reason),
     });
-    const mechanisms = ["PLAIN", ...(isAnonymous ? ["ANONYMOUS", ...(nodes?.mechanisms ?? [])] : [])];
+    // Proton chooses EXTERNAL whenever it is offered, so a client without a certificate sees it only if PLAIN is off.
+    const isExternal =
+      certificateUser(services, transport) !== undefined || services.mechanisms?.includes("PLAIN") === false;
+    const logins = allowedMechanisms(services, isExternal ? ["EXTERNAL", "PLAIN"] : ["PLAIN"]);
+    const mechanisms = [...logins, ...(isAnonymous ? ["ANONYMOUS", ...(nodes?.mechanisms ?? [])] : [])];
     if (!isAnonymous && services.anonymousAsGuest === true) mechanisms.push("ANONYMOUS");
-    if (certificateUser(services, transport) !== undefined) mechanisms.unshift("EXTERNAL");
     this.#engine = new Engine({
       containerId: clusterName,
       server: { mechanisms, saslOptional: isAnonymous },
@@ -297,9 +300,12 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   async renewLogin(secret: string): Promise<boolean> {
     const refused = await this.#login.renew(secret);
-    if (refused !== undefined)
-      this.#services.log.warn({ ...this.#fields(), reason: refused.refused }, "new secret refused");
-    return refused === undefined;
+    if (refused === undefined) return true;
+    this.#services.log.warn({ ...this.#fields(), reason: refused.refused }, "new secret refused");
+    if (!serves(this.#services.profile, "rabbitmq-errors")) return false;
+    // RabbitMQ answers the request as usual, and then closes the connection.
+    setImmediate(() => this.fail(refuse("secret-refused")));
+    return true;
   }
 
   get socketCredit(): Credit {
@@ -437,7 +443,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#mechanism = mechanism;
     const credentials = readCredentials(mechanism, response, certificateUser(this.#services, this.#transport));
     if (credentials === undefined) this.#login.failed();
-    const refused = credentials === undefined ? "its response is malformed" : await this.#logIn(credentials);
+    const fault = mechanism === "EXTERNAL" ? NO_CERTIFICATE : "its response is malformed";
+    const refused = credentials === undefined ? fault : await this.#logIn(credentials);
     if (refused !== undefined)
       this.#services.log.warn({ ...this.#fields(), mechanism, reason: refused }, "login refused");
     // Clients retry after a temporary failure, but not after bad credentials.
@@ -497,7 +504,15 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#handshake.cancel();
     const { virtualHost } = this.#login;
     const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
-    const opened = { vhost, user: this.user, peer, local, isEncrypted, mechanism: this.#mechanism };
+    const opened = {
+      vhost,
+      user: this.user,
+      peer,
+      local,
+      isEncrypted,
+      tls: this.#transport.tls,
+      mechanism: this.#mechanism,
+    };
     const isAsRabbitMq = serves(virtualHost.profile, "rabbitmq-errors");
     const close = (reason: string): void =>
       this.fail(isAsRabbitMq ? refuseByOperator(`Connection forced: ${reason}`) : refuse("forced", { text: reason }));
@@ -618,10 +633,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 function readCredentials(
   mechanism: string,
   response: Uint8Array | undefined,
-  external: string | undefined,
+  external: Omit<Credentials, "peer"> | undefined,
 ): Omit<Credentials, "peer"> | undefined {
-  if (mechanism === "EXTERNAL" && external !== undefined)
-    return { mechanism, user: external, password: "", isCertified: true };
+  if (mechanism === "EXTERNAL") return external;
   if (mechanism !== "PLAIN") return ANONYMOUS;
   if (response === undefined) return undefined;
   // authorization identity NUL user NUL password (RFC 4616)

@@ -17,7 +17,7 @@ interface Consuming {
 export function describing(
   engine: Engine,
   traffic: Traffic,
-  opened: Pick<ConnectionDescription, "vhost" | "user" | "peer" | "local" | "isEncrypted" | "mechanism">,
+  opened: Pick<ConnectionDescription, "vhost" | "user" | "peer" | "local" | "isEncrypted" | "tls" | "mechanism">,
   close: (reason: string) => void,
   login: { readonly blockedReason: string | undefined; readonly isServiceBusOnly: boolean },
 ): DescribedConnection {

@@ -18,6 +18,8 @@ const BY_CODE: ReadonlyMap<number, Condition> = new Map<number, Condition>([
 
 const BY_NAME: Partial<Record<RefusalName, Condition>> = {
   "exclusive-use": ErrorCondition.RESOURCE_LOCKED,
+  "login-expired": ErrorCondition.UNAUTHORIZED_ACCESS,
+  "secret-refused": ErrorCondition.UNAUTHORIZED_ACCESS,
   "no-subject": ErrorCondition.INVALID_FIELD,
   "jetstream-silent": ErrorCondition.INTERNAL_ERROR,
 };

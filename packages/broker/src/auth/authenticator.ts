@@ -19,6 +19,8 @@ export interface Credentials {
   readonly isLocal?: boolean;
   /** `user` is the name in a certificate that the port has verified, and there is no password. */
   readonly isCertified?: true;
+  /** Other spellings of that name. A stored user with one of them is preferred. */
+  readonly aliases?: readonly string[];
   /** A stored user is checked against the record that this gateway last saw, without NATS. Such a login may only read health. */
   readonly allowsStale?: boolean;
 }

@@ -2,20 +2,32 @@
  * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token names an
  * unknown key (rotation).
  */
+import { createPublicKey, type KeyObject } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
-import type { JWTVerifyGetKey } from "jose";
+import type { JSONWebKeySet, JWTVerifyGetKey } from "jose";
 import type { Log } from "../logger.ts";
+import { type IssuerTrust, requestJson } from "./issuer-request.ts";
 
 /** Keys from a URL are fetched again at this age. */
 const MAX_KEY_AGE_MS = 10 * 60_000;
 /** The minimum time between fetches caused by unknown keys, since any client can name any key. */
 const FETCH_COOLDOWN_MS = 10_000;
+/** The same while there are no keys yet. */
+const FIRST_FETCH_COOLDOWN_MS = 1_000;
 /** Shorter than the handshake's timeout. */
 const FETCH_TIMEOUT_MS = 5_000;
 /** The minimum time between checks of the key file. */
 const FILE_POLL_INTERVAL_MS = 1_000;
 
-export interface KeysOptions {
+/** For each issuer's URL, a function that says why its last fetch failed, and starts the next one if that is due. */
+export type Issuers = Map<string, () => string | undefined>;
+
+export interface KeysOptions extends IssuerTrust {
+  readonly issuers?: Issuers;
+  /** Clients have other logins too, so the start does not wait for a URL. */
+  readonly isOptional?: boolean;
+  /** The URL is that of an OpenID configuration, which names the key set. */
+  readonly isDiscovery?: boolean;
   readonly log: Log;
   /** Milliseconds between two fetches that unknown keys ask for; 10,000 by default. */
   readonly cooldown?: number;
@@ -29,58 +41,88 @@ export function openKeys(source: string, options: KeysOptions): Promise<JWTVerif
   return /^https?:/i.test(source) ? remoteKeys(source, options) : fileKeys(source, options);
 }
 
-/** The URL of the key set that an issuer's OpenID configuration names. Rejects as {@link openKeys} does. */
-export async function discoverKeys(issuer: string): Promise<string> {
-  const source = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
-  try {
-    const response = await fetch(source, { redirect: "error", signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) });
-    if (!response.ok) throw new Error(`status ${response.status}`);
-    const url = new URL(((await response.json()) as { readonly jwks_uri: string }).jwks_uri);
-    // Keys that can be altered in transit cannot be trusted.
-    if (url.protocol === "https:" || url.origin === new URL(issuer).origin) return url.href;
-    throw new Error("its jwks_uri is not an https URL");
-  } catch (error) {
-    throw unreadable(source, error, "start the issuer, or correct its URL");
+/** Adds keys from PEM files, by their ids. `defaultId` stands for a token without one. Rejects as {@link openKeys} does. */
+export async function withFixedKeys(
+  others: JWTVerifyGetKey | undefined,
+  files: Readonly<Record<string, string>>,
+  defaultId: string | undefined,
+): Promise<JWTVerifyGetKey> {
+  const fixed = new Map<string | undefined, KeyObject>();
+  for (const [id, path] of Object.entries(files)) {
+    try {
+      fixed.set(id, createPublicKey(await readFile(path, "utf8")));
+    } catch (error) {
+      throw unreadable(path, error, "name a PEM file with a public key or a certificate");
+    }
   }
+  return (header, token) => {
+    const kid = header.kid ?? defaultId;
+    const key = fixed.get(kid) ?? others?.(kid === undefined ? header : { ...header, kid }, token);
+    if (key === undefined) throw new Error("it names none of the signing keys");
+    return key;
+  };
 }
 
-async function remoteKeys(
-  source: string,
-  { log, cooldown = FETCH_COOLDOWN_MS }: KeysOptions,
-): Promise<JWTVerifyGetKey> {
+async function fetchKeys(source: URL, options: KeysOptions): Promise<JSONWebKeySet> {
+  const signal = AbortSignal.timeout(FETCH_TIMEOUT_MS);
+  let answer = (await requestJson(source, options, signal)) as Partial<JSONWebKeySet & { jwks_uri: string }> | null;
+  if (options.isDiscovery === true) {
+    const url = URL.parse(answer?.jwks_uri ?? "");
+    // Keys that can be altered in transit cannot be trusted.
+    if (url === null || (url.protocol !== "https:" && url.origin !== source.origin))
+      throw new Error("its jwks_uri is not an https URL");
+    answer = (await requestJson(url, options, signal)) as typeof answer;
+  }
+  if (!Array.isArray(answer?.keys) || !answer.keys.some((key) => key?.kty)) throw new Error("the answer has no keys");
+  return { keys: answer.keys };
+}
+
+async function remoteKeys(source: string, options: KeysOptions): Promise<JWTVerifyGetKey> {
+  const { log, cooldown = FETCH_COOLDOWN_MS, caFile } = options;
   const url = new URL(source);
   // A fetch error would reveal the login.
   if (url.username !== "" || url.password !== "") {
     throw new Error("the key set's URL must not contain a login: correct AMQP_JWT_JWKS");
   }
-  const { createRemoteJWKSet, errors } = await import("jose");
-  // Reloads are scheduled below: jose would discard old keys during an outage, and repeat a failed fetch for every token.
-  const keys = createRemoteJWKSet(url, {
-    cacheMaxAge: Number.POSITIVE_INFINITY,
-    cooldownDuration: Number.POSITIVE_INFINITY,
-    timeoutDuration: FETCH_TIMEOUT_MS,
-  });
-  try {
-    await keys.reload();
-  } catch (error) {
-    throw unreadable(source, error, "start the issuer, or correct the URL");
-  }
-  let loadedAt = Date.now();
-  let triedAt = loadedAt;
-  let reloading = Promise.resolve();
-  const reload = (): Promise<void> => {
-    if (Date.now() - triedAt < cooldown) return reloading;
-    triedAt = Date.now();
-    reloading = keys.reload().then(
-      () => {
-        loadedAt = Date.now();
-      },
-      (error: unknown) => warnOfStaleKeys(log, error),
+  if (caFile !== undefined)
+    await readFile(caFile).catch((error: unknown) =>
+      Promise.reject(unreadable(source, error, "correct the path of its CA")),
     );
+  const { createLocalJWKSet, errors } = await import("jose");
+  // jose's remote key set would discard old keys during an outage, and repeat a failed fetch for every token.
+  let keys: JWTVerifyGetKey | undefined;
+  let failure: unknown;
+  let [loadedAt, triedAt] = [0, 0];
+  let reloading: Promise<void> | undefined;
+  const load = async (): Promise<void> => {
+    try {
+      keys = createLocalJWKSet(await fetchKeys(url, options));
+      [loadedAt, failure] = [Date.now(), undefined];
+    } catch (error) {
+      if (keys !== undefined) warnOfStaleKeys(log, error);
+      else if (options.isOptional === true && failure === undefined)
+        log.warn({}, unreadable(source, error, "its tokens are refused until it answers").message);
+      failure = error;
+    }
+    [triedAt, reloading] = [Date.now(), undefined];
+  };
+  const reload = (): Promise<void> | undefined => {
+    if (Date.now() - triedAt >= (keys === undefined ? Math.min(cooldown, FIRST_FETCH_COOLDOWN_MS) : cooldown))
+      reloading ??= load();
     return reloading;
   };
+  const isOld = (): boolean => Date.now() - loadedAt >= MAX_KEY_AGE_MS;
+  const first = reload();
+  if (options.isOptional !== true) await first;
+  if (failure !== undefined) throw unreadable(source, failure, "start the issuer, or correct the URL");
+  const earlier = options.issuers?.get(source);
+  options.issuers?.set(source, () => {
+    if (failure !== undefined || isOld()) void reload();
+    return earlier?.() ?? (failure === undefined ? undefined : messageOf(failure));
+  });
   return async (header, token) => {
-    if (Date.now() - loadedAt >= MAX_KEY_AGE_MS) await reload();
+    if (isOld()) await reload();
+    if (keys === undefined) throw new Error(`the issuer's keys cannot be read (${messageOf(failure)})`);
     try {
       return await keys(header, token);
     } catch (error) {
@@ -142,5 +184,7 @@ function unreadable(source: string, error: unknown, remedy: string): Error {
 function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { cause } = error;
-  return cause instanceof Error && cause.message !== "" ? `${error.message}: ${cause.message}` : error.message;
+  return cause instanceof Error && cause.message !== ""
+    ? `${error.message}: ${cause.message}`
+    : error.message || `${(error as NodeJS.ErrnoException).code}`;
 }

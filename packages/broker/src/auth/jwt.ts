@@ -51,7 +51,7 @@ export interface Bearer {
 }
 
 /** How far the issuer's clock may be ahead of ours. A token is often used in the second in which it was issued. */
-const CLOCK_TOLERANCE_SECONDS = 5;
+const CLOCK_TOLERANCE_SECONDS = 300;
 
 /** An absent issuer or audience is not checked. */
 type Checks = { readonly [Rule in Exclude<keyof TokenRules, "orgClaim">]?: TokenRules[Rule] | undefined } & {
@@ -68,13 +68,17 @@ export async function verify(
   { issuer, audience, algorithms = ALGORITHMS, requiredClaims = ["exp", "sub"] }: Checks,
 ): Promise<{ readonly claims: JWTPayload; readonly expiresAt: number } | { readonly refused: string }> {
   // Imported lazily, here and in jwks.ts, so that brokers without tokens start faster.
-  const { errors, jwtVerify } = await import("jose");
+  const { compactVerify, decodeJwt, errors, UnsecuredJWT } = await import("jose");
   let claims: JWTPayload;
   try {
-    const verified = await jwtVerify(token, keys, {
+    await compactVerify(token, keys, {
+      algorithms: algorithms.filter((name) => (ALGORITHMS as readonly string[]).includes(name)),
+    });
+    // The claims are checked without `iat`, which nothing uses and some issuers write as a text.
+    const { iat: _, ...signed } = decodeJwt(token);
+    const verified = UnsecuredJWT.decode(new UnsecuredJWT(signed).encode(), {
       ...(issuer !== undefined && { issuer }),
       ...(audience !== undefined && { audience: [...audience] }),
-      algorithms: algorithms.filter((name) => (ALGORITHMS as readonly string[]).includes(name)),
       requiredClaims,
       clockTolerance: CLOCK_TOLERANCE_SECONDS,
     });

@@ -5,14 +5,13 @@
 
 import { BootError } from "@amqp/jetstream/internal";
 import type { Authenticator } from "../auth/authenticator.ts";
-import { discoverKeys, openKeys } from "../auth/jwks.ts";
+import type { Issuers } from "../auth/jwks.ts";
 import { keysOnly } from "../auth/keys.ts";
 import type { LoginVirtualHost } from "../auth/nats.ts";
 import { RefCounted } from "../auth/ref-counted.ts";
 import { type OpenPermitted, UsersAuthenticator } from "../auth/users/authenticator.ts";
-import type { Enforcer } from "../auth/users/enforcement.ts";
 import { GuardedVirtualHost } from "../auth/users/guarded-virtual-host.ts";
-import { type OAuthOptions, type ReadToken, tokenReader } from "../auth/users/oauth.ts";
+import { openTokens } from "../auth/users/oauth.ts";
 import { Rights } from "../auth/users/rights.ts";
 import { UserStore, type Users } from "../auth/users/store.ts";
 import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
@@ -23,7 +22,6 @@ import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import type { Need } from "../core/ports/needs.ts";
 import { toNamespace } from "../core/storage/namespace.ts";
-import type { Log } from "../logger.ts";
 import { AuthCallout } from "../nats/logins/callout.ts";
 import { NatsPermissions } from "../nats/logins/permissions.ts";
 import { openLogin } from "./open-login.ts";
@@ -37,6 +35,7 @@ export interface UsersOptions {
   readonly root: LocalVirtualHost;
   readonly virtualHosts: VirtualHosts;
   readonly broker: Pick<OpenOptions, "callout" | "lacksCallout" | "oauth">;
+  readonly issuers: Issuers;
   readonly auth: AuthOptions & { readonly kind: "users" };
 }
 
@@ -58,7 +57,13 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const users = new UserStore(bucket, root, enforcer);
   const close = async (): Promise<void> => undefined;
   if (visits === true) return { authenticator: keysOnly(root), users, close };
-  const readToken = broker.oauth && (await openTokens(broker.oauth, enforcer, storage.virtualHost.log));
+  const { oauth } = broker;
+  if (oauth !== undefined && enforcer !== "gateway")
+    throw new BootError("OAuth 2 tokens need the RabbitMQ profile: set AMQP_PROFILE=rabbitmq");
+  const tokens = oauth && {
+    read: await openTokens(oauth, { log: storage.virtualHost.log, issuers: options.issuers }),
+    isExclusive: oauth.isExclusive,
+  };
   await configure(users, options);
 
   const usage = new Usage(root.inspector);
@@ -85,16 +90,10 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const disclosed = async (): Promise<readonly string[]> =>
     serves(root.profile, "rabbitmq-errors") ? await virtualHosts.names() : [];
   return {
-    authenticator: new UsersAuthenticator(root, users, { open: logins.open, disclosed }, readToken),
+    authenticator: new UsersAuthenticator(root, users, { open: logins.open, disclosed }, tokens),
     users,
     close: () => logins.close().finally(() => refusing?.close()),
   };
-}
-
-async function openTokens(options: OAuthOptions, enforcer: Enforcer, log: Log): Promise<ReadToken> {
-  if (enforcer !== "gateway")
-    throw new BootError("OAuth 2 tokens need the RabbitMQ profile: set AMQP_PROFILE=rabbitmq");
-  return tokenReader(await openKeys(options.keys ?? (await discoverKeys(options.issuer ?? "")), { log }), options);
 }
 
 /** A gateway whose settings define no user leaves those of the other running gateways alone. */

@@ -3,7 +3,7 @@ import { amqp10 } from "../amqp10/connection.ts";
 import { amqp091 } from "../amqp091/connection.ts";
 import { AnonymousAuthenticator, localOnly } from "../auth/anonymous.ts";
 import type { Authenticator } from "../auth/authenticator.ts";
-import { openKeys } from "../auth/jwks.ts";
+import { type Issuers, openKeys } from "../auth/jwks.ts";
 import { JwtAuthenticator, Tokens, verify } from "../auth/jwt.ts";
 import { keysOnly } from "../auth/keys.ts";
 import { withLoopbackUsers } from "../auth/loopback.ts";
@@ -56,6 +56,8 @@ export interface RunningBroker extends BrokerManagement {
   listen(options: ListenOptions): Promise<Listening>;
   /** The users that may log in only from this machine. */
   readonly loopbackUsers?: readonly string[];
+  /** The URLs from which the keys for tokens could last not be read. A call also repeats the fetches that are due. */
+  failingIssuers?(): readonly { readonly issuer: string; readonly reason: string }[];
   /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
   readonly amqp: Protocol;
   /** The connections, refusals and traffic of the broker's ports since it was opened, as plain numbers. */
@@ -107,7 +109,8 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
   checkKeys(wanted, options.serviceBus?.keys, log);
   if (options.tenantStreams !== undefined && options.connect === undefined)
     throw new BootError("the option tenantStreams needs the option connect");
-  const tokens = wanted.kind === "jwt" ? new Tokens(await openKeys(wanted.keys, { log }), wanted) : undefined;
+  const issuers: Issuers = new Map();
+  const tokens = wanted.kind === "jwt" ? new Tokens(await openKeys(wanted.keys, { log, issuers }), wanted) : undefined;
   const { promise: lost, resolve: lose } = Promise.withResolvers<Error>();
   const monitored = new Monitored();
   const storage = await openStorage(options, options, log, lose, { vhost: "/", monitored });
@@ -124,7 +127,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     const auth = authInForce(options, opened.virtualHost, lose);
     const serviceBus = await closeOnFailure(
       openServiceBus(
-        { ...options, auth, replicatedQueues },
+        { ...options, auth, replicatedQueues, issuers },
         opened.virtualHost,
         { placement, bucket: virtualHost.bucket },
         lose,
@@ -156,7 +159,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       find: (name) => (name === "/" ? whole : others.find(name)),
     };
     const root = opened.virtualHost;
-    const parts = { storage: named, root, virtualHosts, broker: options };
+    const parts = { storage: named, root, virtualHosts, broker: options, issuers };
     const logins =
       auth.kind === "users"
         ? await closeOnFailure(withBootError(openUsers({ ...parts, auth })), { close: end })
@@ -173,6 +176,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       log,
       lost,
       virtualHosts,
+      issuers,
       users: logins?.users,
       close: async () => {
         await logins?.close();
@@ -212,6 +216,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     lost,
     virtualHosts,
     close,
+    issuers,
     monitored,
     profile: options.profile,
     autoCreate: options.autoCreate,
@@ -235,7 +240,7 @@ function checkKeys({ kind }: AuthOptions, keys: readonly SharedAccessKey[] | und
 }
 
 async function openServiceBus(
-  options: OpenOptions & { readonly replicatedQueues: ReplicatedQueues | undefined },
+  options: OpenOptions & { readonly replicatedQueues: ReplicatedQueues | undefined; readonly issuers: Issuers },
   virtualHost: LocalVirtualHost,
   tenancy: Omit<NamespaceStreamsOptions, "connect">,
   rolledBack: (error: Error) => void,
@@ -258,7 +263,7 @@ async function openServiceBus(
     rolledBack,
     keys,
     hasLogins: (options.auth?.kind ?? "none") !== "none",
-    identify: tokens === undefined ? undefined : await openIdentities(tokens, log),
+    identify: tokens === undefined ? undefined : await openIdentities(tokens, log, options.issuers),
     virtualHost,
     gateways: virtualHost.gateways,
     namespaceStreams: { ...tenancy, connect: () => connectTenant(options) },
@@ -279,8 +284,12 @@ async function openServiceBus(
   return opened;
 }
 
-async function openIdentities({ keys, identities, ...rules }: ServiceBusTokens, log: Log): Promise<Authorize> {
-  const keySet = await openKeys(keys, { log });
+async function openIdentities(
+  { keys, identities, ...rules }: ServiceBusTokens,
+  log: Log,
+  issuers: Issuers,
+): Promise<Authorize> {
+  const keySet = await openKeys(keys, { log, issuers, isOptional: true });
   return identify((token) => verify(token, keySet, rules), identities);
 }
 
@@ -290,6 +299,7 @@ export interface Opened {
   readonly autoCreate?: boolean | undefined;
   readonly unconfirmed?: number | undefined;
   readonly loopbackUsers?: readonly string[] | undefined;
+  readonly issuers?: Issuers;
   readonly authenticator: Authenticator;
   readonly users?: Users | undefined;
   readonly log: Log;
@@ -314,6 +324,11 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
     loopbackUsers,
+    failingIssuers: () =>
+      [...(opened.issuers ?? [])].flatMap(([issuer, check]) => {
+        const reason = check();
+        return reason === undefined ? [] : { issuer, reason };
+      }),
     amqp: byProtocolHeader(protocols),
     listen: (options) => server.listen({ ...options, limits: upgradeLimits(options.limits) }),
     counters: () => toCounters(monitor.statistics()),

@@ -97,6 +97,7 @@ export class Relay {
     } = granted(consumerArguments(queue, table, virtualHost));
     const credit = new Credit(0);
     const held = new Set<Delivery>();
+    let reason = `the queue '${queue}' was deleted`;
     const subscriber: Subscriber = {
       deliver: (delivery) => {
         held.add(delivery);
@@ -110,7 +111,10 @@ export class Relay {
           credit.grant(1);
         });
       },
-      cancelled: () => receiver.failed(new Error(`the queue '${queue}' was deleted`)),
+      withdrawn: ({ text }) => {
+        reason = text;
+      },
+      cancelled: () => receiver.failed(new Error(reason)),
     };
     const subscription = granted(
       await virtualHost.subscribe(this.#client, queue, subscriber, {

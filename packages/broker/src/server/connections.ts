@@ -37,6 +37,8 @@ export interface ConnectionsOptions {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
+  /** Only these SASL mechanisms log users in. Absent: all. */
+  readonly mechanisms?: readonly string[] | undefined;
 }
 
 export class Connections {
@@ -102,6 +104,8 @@ class AcceptedConnection implements Services, RegisteredConnection {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
+  /** Only these SASL mechanisms log users in. Absent: all. */
+  readonly mechanisms?: readonly string[] | undefined;
   connection: ProtocolConnection | undefined;
   readonly #registry: ConnectionRegistry;
   readonly #rateLimiter: LoginRateLimiter;
@@ -119,6 +123,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.product = options.product;
     this.profile = options.profile;
     this.anonymousAsGuest = options.anonymousAsGuest;
+    this.mechanisms = options.mechanisms;
     this.certificateLogin = options.certificateLogin;
     this.clusterName = options.clusterName;
     this.#registry = options.registry;

@@ -18,7 +18,7 @@ import {
 import { InvalidUser } from "../auth/users/user.ts";
 import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import { type Refusal, refuse } from "../refusals.ts";
-import { nameIn } from "./certificate-name.ts";
+import { namesIn } from "./certificate-name.ts";
 import { isGuessable } from "./login-rate-limiter.ts";
 import type { Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
@@ -43,17 +43,37 @@ export const TOO_MANY_FAILED: LoginRefused = {
 const DISCONNECTED: LoginRefused = { refused: "the client has disconnected" };
 
 /**
- * Who a client is by its certificate: SASL's EXTERNAL is offered where there is such a name. Unless the port logs in by
+ * Who a client is by its certificate, for SASL's EXTERNAL. Unless the port logs in by
  * certificates, one is enough only where no password is needed.
  */
 export function certificateUser(
   { authenticator, certificateLogin }: Services,
   transport: Transport,
-): string | undefined {
-  if (certificateLogin === undefined)
-    return authenticator.acceptsAnonymous === true ? transport.certificateName : undefined;
-  const { certificate } = transport;
-  return certificate && nameIn(certificate, certificateLogin);
+): Omit<Credentials, "peer"> | undefined {
+  const { certificate, certificateName } = transport;
+  const names =
+    certificateLogin === undefined
+      ? authenticator.acceptsAnonymous === true && certificateName !== undefined
+        ? [certificateName]
+        : []
+      : certificate === undefined
+        ? []
+        : namesIn(certificate, certificateLogin);
+  const user = names.at(-1);
+  if (user === undefined) return undefined;
+  return { mechanism: "EXTERNAL", user, password: "", isCertified: true, aliases: names.slice(0, -1) };
+}
+
+export const NO_CERTIFICATE = "the client has sent no certificate that names a user";
+
+/** As in RabbitMQ, also for a client without a certificate, whose login is then refused. */
+export function offersExternal(services: Services, transport: Transport): boolean {
+  if (services.certificateLogin !== undefined) return transport.encrypted === true;
+  return certificateUser(services, transport) !== undefined;
+}
+
+export function allowedMechanisms({ mechanisms }: Services, served: readonly string[]): string[] {
+  return served.filter((name) => mechanisms?.includes(name) !== false);
 }
 
 export class Login implements FrontEnd {

@@ -68,6 +68,8 @@ export interface Services {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
+  /** Only these SASL mechanisms log users in. Absent: all. */
+  readonly mechanisms?: readonly string[] | undefined;
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**

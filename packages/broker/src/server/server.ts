@@ -49,6 +49,8 @@ export interface ListenOptions {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
+  /** Only these SASL mechanisms log users in. Absent: all. */
+  readonly mechanisms?: readonly string[] | undefined;
   readonly clusterName?: string;
   /** Changes to the limits of connections; milliseconds, octets, counts, as {@link Limits} says. */
   readonly limits?: Partial<Limits>;
@@ -114,6 +116,7 @@ export class Server {
       limits,
       version: options.version ?? "0.0.0",
       anonymousAsGuest: options.anonymousAsGuest,
+      mechanisms: options.mechanisms,
       certificateLogin: options.certificateLogin,
       product: options.product ?? "RabbitMQ",
       clusterName: options.clusterName ?? "amqp",

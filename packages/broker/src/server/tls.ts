@@ -5,9 +5,10 @@
  * A socket is accepted first and secured afterwards, so a port has the same limits and deadlines with and without TLS. The
  * `tls.Server` here never listens; sockets are handed to it.
  */
-import { randomBytes } from "node:crypto";
+import { constants, randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
+import { isWithinDepth } from "../util/chain-depth.ts";
 
 /** The certificate of a TLS port, and what it requires of clients. */
 export interface TlsOptions {
@@ -15,12 +16,22 @@ export interface TlsOptions {
   readonly cert: string;
   /** PEM, without a passphrase. */
   readonly key: string;
-  /** PEM: the CA whose client certificates are accepted. */
+  /** PEM: the CA whose client certificates are accepted. It also completes the chain of `cert`. */
   readonly ca?: string;
   /** Only clients with a certificate that `ca` signed may connect. */
   readonly requireClientCertificate?: boolean;
   /** Clients may connect without a certificate, but one that they send must be signed by `ca`. */
   readonly requestClientCertificate?: boolean;
+  /** Both by default. */
+  readonly versions?: readonly ("TLSv1.2" | "TLSv1.3")[];
+  /** OpenSSL's names, the preferred one first. */
+  readonly ciphers?: readonly string[];
+  /** The most intermediate certificates between a client's and its root. */
+  readonly depth?: number;
+  /** The server's order of ciphers wins over the client's. True by default, as are the next two. */
+  readonly honorsCipherOrder?: boolean;
+  readonly reusesSessions?: boolean;
+  readonly allowsRenegotiation?: boolean;
 }
 
 /** The certificate, its key or its CA cannot be used: {@link Error.message} says why. */
@@ -47,9 +58,11 @@ export class Tls {
    * The callback of the socket that closed last. Node.js reports a refused certificate right after the close, without its peer.
    */
   #closed: Secured | undefined;
+  #options: TlsOptions;
 
   /** @throws CertificateError */
   constructor(options: TlsOptions) {
+    this.#options = options;
     const { requireClientCertificate = false } = options;
     const requestCert = requireClientCertificate || options.requestClientCertificate === true;
     if (requestCert && options.ca === undefined) {
@@ -57,19 +70,19 @@ export class Tls {
     }
     this.#server = attempt(() =>
       createServer({
-        ...context(options),
+        ...toSecureContext(options),
         requestCert,
         rejectUnauthorized: requireClientCertificate,
         handshakeTimeout: HANDSHAKE_TIMEOUT_MS, // the connection's own clock is shorter
       }),
     );
     this.#server.on("secureConnection", (socket: TLSSocket) => {
-      if (!requestCert || socket.authorized || socket.getPeerX509Certificate() === undefined)
-        return this.#ended(socket, socket);
+      const fault = requestCert ? clientCertificateFault(socket, this.#options) : undefined;
+      if (fault === undefined) return this.#ended(socket, socket);
       socket.on("error", () => undefined);
       // Node.js can crash if the underlying socket is destroyed within this event.
       setImmediate(() => {
-        this.#ended(socket, new HandshakeError(`the client's certificate is refused: ${socket.authorizationError}`));
+        this.#ended(socket, new HandshakeError(`the client's certificate is refused: ${fault}`));
         socket.destroy();
       });
     });
@@ -97,7 +110,8 @@ export class Tls {
    * @throws CertificateError, and nothing has changed
    */
   renew(options: TlsOptions): void {
-    attempt(() => this.#server.setSecureContext(context(options)));
+    attempt(() => this.#server.setSecureContext(toSecureContext(options)));
+    this.#options = options;
     this.#server.setTicketKeys(randomBytes(TICKET_KEYS_BYTES));
   }
 
@@ -112,9 +126,32 @@ export class Tls {
 
 const HANDSHAKE_TIMEOUT_MS = 3_600_000;
 
-function context({ cert, key, ca }: TlsOptions): SecureContextOptions {
+/** Node's options for a port with TLS. */
+export function toSecureContext(options: TlsOptions): SecureContextOptions {
   // RFC 8996 deprecates everything below 1.2.
-  return { cert, key, ...(ca === undefined ? {} : { ca }), minVersion: "TLSv1.2" };
+  const { cert, key, ca, versions = ["TLSv1.2", "TLSv1.3"], ciphers, depth } = options;
+  // A resumed session has lost the client's chain, and a renegotiation could replace it.
+  const unless = (isAllowed: boolean | undefined, flag: number): number =>
+    isAllowed !== false && depth === undefined ? 0 : flag;
+  return {
+    cert,
+    key,
+    ca,
+    minVersion: versions.includes("TLSv1.2") ? "TLSv1.2" : "TLSv1.3",
+    maxVersion: versions.includes("TLSv1.3") ? "TLSv1.3" : "TLSv1.2",
+    ...(ciphers && { ciphers: ciphers.join(":"), dhparam: "auto" }),
+    honorCipherOrder: options.honorsCipherOrder ?? true,
+    secureOptions:
+      unless(options.reusesSessions, constants.SSL_OP_NO_TICKET) |
+      unless(options.allowsRenegotiation, constants.SSL_OP_NO_RENEGOTIATION),
+  };
+}
+
+/** Why the certificate that a client has sent is refused. Undefined if it is accepted, or there is none. */
+export function clientCertificateFault(socket: TLSSocket, { depth, ca = "" }: TlsOptions): string | undefined {
+  if (!socket.authorized) return socket.getPeerX509Certificate() && `${socket.authorizationError}`;
+  if (depth === undefined || isWithinDepth(socket.getPeerCertificate(true), depth, ca)) return undefined;
+  return `its chain has more than ${depth} intermediate certificates`;
 }
 
 const NO_TLS = "the client does not speak TLS: connect it to amqps:// or wss://, or to the port without TLS";

@@ -6,6 +6,7 @@ import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ByteSink } from "@amqp/codec";
+import { describeTls } from "./tls-description.ts";
 
 /** The way to a client: a socket, or what takes its place. */
 export interface Transport extends ByteSink {
@@ -19,6 +20,8 @@ export interface Transport extends ByteSink {
   readonly certificate?: X509Certificate | undefined;
   /** Nobody on the way can read it. */
   readonly encrypted?: boolean;
+  /** The version, the cipher and the client's certificate, by the names of RabbitMQ's HTTP API. */
+  readonly tls?: Readonly<Record<string, string>> | undefined;
   /** Octets handed to `write` that the peer's side has not taken yet. */
   readonly bufferedOctets: number;
   /** Stops reading: nothing is received until {@link resume}, but for what was under way. */
@@ -49,6 +52,7 @@ export class SocketTransport implements Transport {
   #socket: Socket;
   #waiting: Uint8Array[] = [];
   #waitingOctets = 0;
+  #tls: Transport["tls"];
 
   /** @param client whom a proxy has named as the peer, as {@link Transport.remote} */
   constructor(socket: Socket, client?: string) {
@@ -71,6 +75,12 @@ export class SocketTransport implements Transport {
   get certificate(): X509Certificate | undefined {
     const socket = this.#socket;
     return socket instanceof TLSSocket && socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  }
+
+  get tls(): Transport["tls"] {
+    if (this.#socket instanceof TLSSocket && !this.#socket.destroyed)
+      this.#tls ??= describeTls(this.#socket, this.certificate);
+    return this.#tls;
   }
 
   get local(): string {

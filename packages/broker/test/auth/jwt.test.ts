@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exportSPKI, importJWK, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { openKeys } from "../../src/auth/jwks.ts";
+import { type Issuers, openKeys } from "../../src/auth/jwks.ts";
 import { ALGORITHMS, type TokenRules, Tokens } from "../../src/auth/jwt.ts";
 import type { Log } from "../../src/logger.ts";
 import { AUDIENCE, ISSUER, KeyServer, now, type Signing, signing, token } from "./issuer.ts";
@@ -46,7 +46,7 @@ describe("a token", () => {
     ["without an audience", { aud: undefined }, /"aud"/],
     ["that is over", { exp: now() - 1 }, /expired|"exp"/],
     ["that never ends", { exp: undefined }, /"exp"/],
-    ["whose time is to come", { nbf: now() + 60 }, /"nbf"/],
+    ["whose time is to come", { nbf: now() + 600 }, /"nbf"/],
     ["of nobody", { sub: undefined }, /"sub"/],
     ["of an empty subject", { sub: "" }, /sub/],
     ["of a subject that is not a string", { sub: 7 }, /sub/],
@@ -185,6 +185,20 @@ describe("the key set behind a URL", () => {
     vi.setSystemTime(Date.now() + 10_000);
     expect(await refused(await token(known), away)).toMatch(/key/i);
   });
+
+  test.each([[[]], [null], [[null]], ["text"]])(
+    "keeps its keys, and reports the issuer, after the answer %j",
+    async (bad) => {
+      const keys = await KeyServer.start(key.jwk);
+      onTestFinished(() => keys.stop());
+      const issuers: Issuers = new Map();
+      const kept = new Tokens(await openKeys(keys.url, { log, cooldown: 0, issuers }), RULES);
+      keys.keys = bad as never;
+      await refused(await token(await signing("unknown")), kept);
+      expect(await kept.read(await token(key))).toMatchObject({ user: "ada" });
+      expect(issuers.get(keys.url)?.()).toBe("the answer has no keys");
+    },
+  );
 
   test("that cannot be read at boot fails closed and names the remedy", async () => {
     await expect(openKeys("http://127.0.0.1:1/keys", { log })).rejects.toThrow(/127\.0\.0\.1:1.*correct the URL/);

@@ -7,10 +7,15 @@ import { type Trouble, trouble } from "./troubles.ts";
 
 export async function ofDefaultPasswords(
   { users, loopbackUsers = [] }: RunningBroker,
-  { host, management, trustedProxies }: Config,
+  { host, management, trustedProxies, oauth }: Config,
 ): Promise<readonly Trouble[]> {
   const isProxied = trustedProxies.length > 0 || management?.url !== undefined;
-  if (users === undefined || (!isProxied && isLoopback(host) && isLoopback(management?.host ?? host))) return [];
+  if (
+    users === undefined ||
+    oauth?.isExclusive ||
+    (!isProxied && isLoopback(host) && isLoopback(management?.host ?? host))
+  )
+    return [];
   return (await users.list())
     .filter(({ name, passwordHash }) => !loopbackUsers.includes(name) && matchesPassword(passwordHash, "guest"))
     .map(({ name: user }) =>

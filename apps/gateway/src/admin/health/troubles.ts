@@ -27,6 +27,7 @@ const KINDS = {
   "dead-letters-growing": ["warning", "read their reasons, fix the consumer, and move them back"],
   "shovel-failed": ["warning", "correct the shovel, or bring back the broker that it connects to"],
   "logins-refused": ["warning", "correct or block the clients whose addresses the gateway's log names"],
+  "issuer-unavailable": ["warning", "start the issuer, let the gateway reach it, or correct its URL or CA"],
   "default-password": ["warning", "change the password, or name the user in AMQP_LOOPBACK_USERS"],
   "certificate-expiring": ["warning", "renew it; the gateway reloads the changed files by itself"],
   "clock-differs": ["warning", "synchronise the clocks of the gateways and the NATS servers, for example with NTP"],

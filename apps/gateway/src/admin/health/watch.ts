@@ -198,6 +198,12 @@ export class HealthWatch {
         );
     };
     const here = `on ${hostname()} (process ${process.pid})`;
+    for (const { issuer, reason } of this.#broker.failingIssuers?.() ?? [])
+      troubles.push(
+        trouble("issuer-unavailable", `${hostname()} cannot read the keys for tokens from ${issuer} (${reason})`, {
+          issuer,
+        }),
+      );
     recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`);
     recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
     for (const { labels, rise } of this.#deadLetters.unattended)

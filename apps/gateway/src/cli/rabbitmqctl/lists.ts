@@ -127,7 +127,8 @@ export const LISTS: readonly Command[] = [
     "queue_name channel_pid consumer_tag ack_required prefetch_count active arguments | activity_status"),
   list("connections", "Listing connections ...", () => "connections",
     `user peer_host peer_port state | pid name vhost host port ssl protocol channels channel_max frame_max timeout
-     client_properties container_id connected_at auth_mechanism`),
+     client_properties container_id connected_at auth_mechanism ssl_protocol ssl_key_exchange ssl_cipher ssl_hash
+     peer_cert_subject peer_cert_issuer peer_cert_serial_number peer_cert_validity`),
   list("channels", "Listing channels ...", () => "channels",
     `pid user consumer_count messages_unacknowledged | connection name number vhost transactional confirm
      messages_unconfirmed prefetch_count`),

@@ -1,66 +1,113 @@
 /** Reads AMQP_OAUTH, which holds the `auth_oauth2` keys of rabbitmq.conf. A key that is not honoured stops the start. */
 
+import { resolve } from "node:path";
 import type { OAuthOptions } from "@amqp/broker";
 import type { Gathered, Given } from "../gather.ts";
-import { isObject } from "../named-file.ts";
-import { type Conf, take, takeAll } from "../rabbitmq/conf.ts";
-import { bad, profileHas, toggle } from "../values.ts";
+import { type Conf, fromJson, take, takeAll, takeGroups, takeList } from "../rabbitmq/conf.ts";
+import { integer } from "../setting-types.ts";
+import { bad, parseAs, profileHas, read, toggle } from "../values.ts";
 import type { AuthConfig } from "./auth-config.ts";
 import { algorithms, keySet } from "./tokens.ts";
 
-/** Keys for the single sign-on of RabbitMQ's page, and values that ask for what is always done. */
-const WITHOUT_EFFECT =
-  /^((authorization|token|end_session)_endpoint=.*|require_exp=true|https\.(peer_verification|verify)=verify_peer|https\.hostname_verification=wildcard)$/;
+/** Values that ask for what is always done. */
+const ALWAYS =
+  /^(require_exp=true|scope_pattern_syntax=wildcard|https\.((peer_verification|verify)=verify_peer|hostname_verification=wildcard|fail_if_no_peer_cert=.*|crl_check=false))$/;
+
+/** With the endpoints that replace those of the issuer's OpenID configuration in the page's single sign-on. */
+export type ResourceServer = OAuthOptions & { readonly endpoints?: Readonly<Record<string, string>> };
 
 /** @throws BadSetting */
 export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?: OAuthOptions } {
   const { oauth: source } = given;
-  if (source === undefined) return {};
+  if (source === undefined) {
+    const alone = [given.oauthOnly, auth.kind === "jwt" ? undefined : given.managementTokensOnly].find(
+      (each) => each && toggle(each),
+    );
+    if (alone === undefined) return {};
+    throw bad(alone, "restricts access to tokens, but none is accepted", {
+      instead: "configure OAuth 2, or remove it",
+    });
+  }
   if (auth.kind !== "users" || !profileHas(given, "oauth-logins"))
     throw bad(source, "needs AMQP_PROFILE=rabbitmq and AMQP_AUTH=users", { instead: "set them, or unset this" });
-  const conf = toConf(source);
-  const [id, issuer] = [take(conf, "resource_server_id"), take(conf, "issuer")];
-  const [keys] = [take(conf, "jwks_uri"), take(conf, "jwks_url")].filter((each) => each !== undefined);
-  const allowed = takeAll(conf, "algorithms.").map(([, value]) => value);
-  const verifiesAudience = take(conf, "verify_aud");
-  const oauth = {
-    resourceServerId: id?.text ?? "",
+  const servers = readServers(fromJson(source, "auth_oauth2."));
+  const [first, ...others] = servers;
+  if (
+    first === undefined ||
+    servers.some((each) => each.resourceServerId === "" || (each.keys ?? each.issuer ?? each.signingKeys) === undefined)
+  )
+    throw bad(source, "is incomplete", { instead: "set resource_server_id, and issuer, jwks_uri or signing_keys" });
+  return { oauth: { ...first, others, isExclusive: read(given, "oauthOnly") } };
+}
+
+/** A resource server inherits the rules at the top. A provider inherits nothing. */
+function readServers(conf: Conf): readonly ResourceServer[] {
+  const [providerKeys, serverKeys] = [takeGroups(conf, "oauth_providers."), takeGroups(conf, "resource_servers.")];
+  const providers = new Map([...providerKeys].map(([name, keys]) => [name, readProvider(keys)]));
+  const [top, rules] = [readProvider(conf), readRules(conf)];
+  const [id, defaultProvider] = [take(conf, "resource_server_id"), take(conf, "default_oauth_provider")];
+  const toServer = (name: string, keys: Conf): ResourceServer => {
+    const chosen = take(keys, "oauth_provider_id") ?? defaultProvider;
+    if (chosen !== undefined && !providers.has(chosen.text))
+      throw bad(chosen, "names no provider", { instead: `set oauth_providers.${chosen.text}.issuer` });
+    return {
+      ...(chosen ? providers.get(chosen.text) : top),
+      ...rules,
+      ...readRules(keys),
+      resourceServerId: take(keys, "id")?.text ?? name,
+    };
+  };
+  const servers = [...serverKeys].map(([name, keys]) => toServer(name, keys));
+  for (const [key, value] of [conf, ...providerKeys.values(), ...serverKeys.values()].flatMap((keys) => [...keys]))
+    if (!ALWAYS.test(`${key}=${value.text}`))
+      throw bad(value, "is not supported", { instead: "remove it; docs/operators/security.md lists the keys" });
+  return id === undefined
+    ? servers
+    : [toServer(id.text, new Map()), ...servers.filter((each) => each.resourceServerId !== id.text)];
+}
+
+function readProvider(conf: Conf): Partial<ResourceServer> {
+  const [issuer, uri, url, ca, depth] = ["issuer", "jwks_uri", "jwks_url", "https.cacertfile", "https.depth"].map(
+    (key) => take(conf, key),
+  );
+  const keys = uri ?? url;
+  const [allowed, files] = [takeList(conf, "algorithms."), takeAll(conf, "signing_keys.")];
+  const path = take(conf, "discovery_endpoint_path")?.text.replace(/^\//, "") ?? ".well-known/openid-configuration";
+  const query = new URLSearchParams(
+    takeAll(conf, "discovery_endpoint_params.").map(([name, { text }]): [string, string] => [name, text]),
+  );
+  const endpoints = ["authorization_endpoint", "token_endpoint", "end_session_endpoint"].flatMap((key) => {
+    const value = take(conf, key);
+    return value === undefined ? [] : [[key, value.text]];
+  });
+  return {
     keys: keys && keySet(keys),
     issuer: issuer && keySet(issuer),
+    discoveryUrl: issuer && `${issuer.text.replace(/\/$/, "")}/${path}${query.size > 0 ? `?${query}` : ""}`,
+    caFile: ca && resolve(ca.text),
+    depth: depth && parseAs(integer(0, 255), depth),
     algorithms: allowed.length === 0 ? undefined : allowed.flatMap(algorithms),
-    verifiesAudience: verifiesAudience && toggle(verifiesAudience),
-    scopePrefix: take(conf, "scope_prefix")?.text.replace(/^""$/, ""),
-    scopeClaims: wordsOf(take(conf, "additional_scopes_key")),
-    scopeAliases: readAliases(conf),
-    usernameClaims: takeAll(conf, "preferred_username_claims.")
-      .toSorted(([one], [other]) => one.localeCompare(other, "en", { numeric: true }))
-      .map(([, { text }]) => text),
+    signingKeys:
+      files.length === 0 ? undefined : Object.fromEntries(files.map(([id, { text }]) => [id, resolve(text)])),
+    defaultKey: take(conf, "default_key")?.text,
+    endpoints: Object.fromEntries(endpoints),
   };
-  for (const [key, value] of conf)
-    if (!WITHOUT_EFFECT.test(`${key}=${value.text}`)) throw bad(value, "is not supported", { instead: remedyFor(key) });
-  if (oauth.resourceServerId === "" || (keys ?? issuer) === undefined)
-    throw bad(source, "is incomplete", { instead: "set resource_server_id, and issuer or jwks_uri" });
-  return { oauth };
 }
 
-function remedyFor(key: string): string {
-  if (key === "https.cacertfile") return "remove it, and name the file in NODE_EXTRA_CA_CERTS";
-  if (/^(signing_keys|default_key)/.test(key)) return "remove it, and name a key set's URL or file in jwks_uri";
-  return "remove it; docs/operators/security.md lists the keys";
-}
-
-function toConf(source: Given): Conf {
-  let table: unknown;
-  try {
-    table = JSON.parse(source.text);
-  } catch {
-    // Reported below.
-  }
-  if (!isObject(table) || Object.values(table).some((value) => typeof value === "object"))
-    throw bad(source, "is not a JSON object of texts", { instead: 'write {"resource_server_id":"…","issuer":"…"}' });
-  return new Map(
-    Object.entries(table).map(([key, value]) => [key, { text: String(value), from: `auth_oauth2.${key}` }]),
+/** Only those that are set. */
+function readRules(conf: Conf): Partial<OAuthOptions> {
+  const [audience, prefix, claims] = ["verify_aud", "scope_prefix", "additional_scopes_key"].map((key) =>
+    take(conf, key),
   );
+  const scopeAliases = readAliases(conf);
+  const usernameClaims = takeList(conf, "preferred_username_claims.").map(({ text }) => text);
+  return {
+    ...(audience && { verifiesAudience: toggle(audience) }),
+    ...(prefix && { scopePrefix: prefix.text.replace(/^""$/, "") }),
+    ...(claims && { scopeClaims: wordsOf(claims) }),
+    ...(Object.keys(scopeAliases).length > 0 && { scopeAliases }),
+    ...(usernameClaims.length > 0 && { usernameClaims }),
+  };
 }
 
 /** An alias is `scope_aliases.NAME`, or the pair `scope_aliases.N.alias` and `scope_aliases.N.scope`. */

@@ -1,7 +1,6 @@
 /** Maps RabbitMQ's logins by certificate and by OAuth 2 token onto settings. */
 import type { Gathered } from "../gather.ts";
-import { type Conf, take, takeAll } from "./conf.ts";
-import { unenforced } from "./restrictions.ts";
+import { type Conf, take, takeAll, takeJson, takeList } from "./conf.ts";
 
 const PARTS: Readonly<Record<string, string>> = { distinguished_name: "subject", common_name: "common-name" };
 
@@ -9,17 +8,19 @@ const PARTS: Readonly<Record<string, string>> = { distinguished_name: "subject",
 export function applyBackends(given: Gathered, conf: Conf): void {
   const listed = (prefix: RegExp, value: RegExp) =>
     [...conf].filter(([key, { text }]) => prefix.test(key) && value.test(text));
+  const mechanisms = takeList(conf, "auth_mechanisms.");
+  if (mechanisms[0] !== undefined)
+    given.authMechanisms ??= { ...mechanisms[0], text: mechanisms.map(({ text }) => text).join() };
   // With the other auth modes, these keys are judged as restrictions.
   if (!mayHaveUsers(given)) return;
   const [[key, backend] = []] = listed(/^auth_backends\.\w+$/, /^(rabbit_auth_backend_)?oauth2?$/);
   if (key !== undefined && backend !== undefined) {
     if (listed(/^auth_backends\.\w+$/, /^(rabbit_auth_backend_)?internal$/).length === 0)
-      throw unenforced(backend, "stored users can always log in; list the backend internal too");
+      given.oauthOnly ??= { ...backend, text: "1" };
     conf.delete(key);
-    const keys = takeAll(conf, "auth_oauth2.").map(([name, { text }]) => [name, text]);
-    given.oauth ??= { ...backend, text: JSON.stringify(Object.fromEntries(keys)) };
+    given.oauth ??= { ...backend, text: takeJson(conf, "auth_oauth2.")?.text ?? "{}" };
   }
-  const [[, external] = []] = listed(/^auth_mechanisms\./, /^EXTERNAL$/);
+  const external = mechanisms.find(({ text }) => text === "EXTERNAL");
   if (external === undefined) return;
   const [from, type, index] = ["from", "san_type", "san_index"].map((name) => take(conf, `ssl_cert_login_${name}`));
   const isAlternative = /^subject_alt(ernative)?_name$/.test(from?.text ?? "");
@@ -46,11 +47,6 @@ export function takeInactive(given: Gathered, conf: Conf): readonly string[] {
         : `beside ${given.certificateLogin.from}`,
     ),
   ];
-}
-
-export function logsInByCertificate(given: Gathered, conf: Conf): boolean {
-  const isListed = [...conf].some(([key, { text }]) => key.startsWith("auth_mechanisms.") && text === "EXTERNAL");
-  return mayHaveUsers(given) && (isListed || given.certificateLogin !== undefined);
 }
 
 function mayHaveUsers({ auth }: Gathered): boolean {

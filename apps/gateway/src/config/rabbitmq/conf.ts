@@ -4,7 +4,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { decodeText } from "../encoding.ts";
 import type { Machine } from "../folders.ts";
 import { BadSetting, type Given } from "../gather.ts";
-import { toFile, unreadable } from "../named-file.ts";
+import { isObject, toFile, unreadable } from "../named-file.ts";
 
 /** The keys that no setting has taken yet. */
 export type Conf = Map<string, Given>;
@@ -26,6 +26,46 @@ export function takeAll(conf: Conf, prefix: string): readonly (readonly [name: s
   const found = [...conf].filter(([key]) => key.startsWith(prefix));
   for (const [key] of found) conf.delete(key);
   return found.map(([key, value]) => [key.slice(prefix.length).replaceAll("\\.", "."), value]);
+}
+
+/** Takes the values of `prefix1`, `prefix2` and so on, in that order. */
+export function takeList(conf: Conf, prefix: string): readonly Given[] {
+  return takeAll(conf, prefix)
+    .toSorted(([one], [other]) => one.localeCompare(other, "en", { numeric: true }))
+    .map(([, value]) => value);
+}
+
+/** Takes the keys `prefixNAME.KEY`, and returns the keys of each name. */
+export function takeGroups(conf: Conf, prefix: string): ReadonlyMap<string, Conf> {
+  const groups = new Map<string, Conf>();
+  for (const [path, value] of takeAll(conf, prefix)) {
+    const [name = "", ...key] = path.split(".");
+    groups.set(name, (groups.get(name) ?? new Map()).set(key.join("."), value));
+  }
+  return groups;
+}
+
+/** Takes the matching keys below a prefix, as the value of a setting that {@link fromJson} reads. */
+export function takeJson(conf: Conf, prefix: string, names: RegExp = /./): Given | undefined {
+  const found = [...conf].filter(([key]) => key.startsWith(prefix) && names.test(key.slice(prefix.length)));
+  for (const [key] of found) conf.delete(key);
+  const table = Object.fromEntries(found.map(([key, { text }]) => [key.slice(prefix.length), text]));
+  return found[0] && { from: found[0][1].from, text: JSON.stringify(table) };
+}
+
+/** `prefix`: that of these keys in rabbitmq.conf, for messages. @throws BadSetting */
+export function fromJson(source: Given, prefix: string): Conf {
+  let table: unknown;
+  try {
+    table = JSON.parse(source.text);
+  } catch {
+    // The parser's message can quote a secret.
+  }
+  if (!isObject(table) || Object.values(table).some((value) => typeof value === "object"))
+    throw new BadSetting(
+      `${source.from} is not a JSON object of texts: write {"KEY":"VALUE"} for ${prefix}KEY = VALUE`,
+    );
+  return new Map(Object.entries(table).map(([key, value]) => [key, { text: String(value), from: prefix + key }]));
 }
 
 export const FILE_VARIABLES: readonly string[] = ["RABBITMQ_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"];

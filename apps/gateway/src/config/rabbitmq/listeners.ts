@@ -5,9 +5,9 @@
 import type { Gathered, Given } from "../gather.ts";
 import { choice } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
+import { TLS_OPTION } from "../tls-options.ts";
 import { bad, isLoopback, parseAs, toggle } from "../values.ts";
-import { logsInByCertificate } from "./backends.ts";
-import { type Conf, take, takeAll } from "./conf.ts";
+import { type Conf, take, takeAll, takeJson } from "./conf.ts";
 
 const EVERY_ADDRESS = ["0.0.0.0", "::"];
 
@@ -16,6 +16,9 @@ export function applyListeners(given: Gathered, conf: Conf, warnings: string[]):
   const listeners = new Listeners(given, conf, warnings);
   listeners.amqp();
   listeners.management();
+  listeners.options("ssl_options.", "tlsOptions", given.tlsCert ?? given.tlsPort);
+  for (const prefix of ["management.ssl.", "management.listener.ssl_opts."])
+    listeners.options(prefix, "managementTlsOptions", given.managementTlsPort ?? given.managementTlsCert);
   listeners.narrow("opsHost", [take(conf, "prometheus.tcp.ip")]);
 }
 
@@ -47,8 +50,7 @@ class Listeners {
     const [verify, offered] = ["verify", "cacertfile"].map((name) => this.#conf.get(`ssl_options.${name}`));
     const ca = this.#tlsOptions("ssl_options", "tlsCert", "tlsKey", "tlsCa");
     this.#set("tlsVerify", ca && { ...ca, text: "require" });
-    // An optional certificate matters only where it can log in a user.
-    if (ca !== undefined || verify?.text !== "verify_peer" || !logsInByCertificate(this.#given, this.#conf)) return;
+    if (ca !== undefined || verify?.text !== "verify_peer") return;
     this.#set("tlsCa", offered);
     this.#set("tlsVerify", offered && { ...offered, text: "optional" });
   }
@@ -64,11 +66,20 @@ class Listeners {
     const chosen = isImageDefault(tcpPort) && (secure ?? port) ? undefined : tcpPort;
     const plain = chosen ?? (isLegacyTls ? undefined : port);
     this.#set("managementPort", plain);
+    this.#set("managementPathPrefix", take(conf, "management.path_prefix"));
+    this.#set("managementTokensOnly", take(conf, "management.disable_basic_auth"));
+    this.#set("managementOauth", takeJson(conf, "management.oauth_"));
     this.narrow("managementHost", [tcpAddress, address, secure && take(conf, "management.ssl.ip")]);
     if (secure === undefined) return;
     this.#set("managementTlsPort", secure);
     const prefix = isLegacyTls ? "management.listener.ssl_opts" : "management.ssl";
     this.#tlsOptions(prefix, "managementTlsCert", "managementTlsKey", "managementTlsCa");
+  }
+
+  /** Where the gateway's own setting wins, the keys stay, and those that restrict stop the start. */
+  options(prefix: string, name: SettingName, port: Given | undefined): void {
+    if (port !== undefined && this.#given[name] === undefined)
+      this.#set(name, takeJson(this.#conf, prefix, TLS_OPTION));
   }
 
   /** Several ports share one address setting, which gets the narrowest. An image's 0.0.0.0 must not widen it. */
@@ -110,7 +121,11 @@ class Listeners {
       // The certificate's file may hold the key too.
       this.#set(key, files[1] ?? files[0]);
     }
-    const [verify, mustHave, ca] = [option("verify"), option("fail_if_no_peer_cert"), option("cacertfile")];
+    const [verify, mustHave, ca] = [
+      option("verify"),
+      option("fail_if_no_peer_cert"),
+      this.#conf.get(`${prefix}.cacertfile`),
+    ];
     if (verify !== undefined) parseAs(choice("verify_peer", "verify_none"), verify);
     // Since Erlang/OTP 26, verify_peer alone requires a certificate.
     const isRequired = mustHave === undefined ? verify?.text === "verify_peer" : mustHave.text !== "false";

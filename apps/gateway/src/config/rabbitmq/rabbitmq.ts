@@ -87,9 +87,8 @@ export function withRabbitMqSettings(
   if (queueType !== undefined) given.defaultQueueType ??= queueType;
   checkRestrictions(given, conf);
   restrictAnonymous(given, conf);
-  // These keys had to stay for the two steps above.
+  // These keys had to stay for the check above.
   if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
-  if (given.certificateLogin !== undefined) takeAll(conf, "auth_mechanisms.");
   warnings.push(...takeInactive(given, conf));
   for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };

@@ -39,16 +39,18 @@ function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathere
     instead,
   });
   return [
-    restriction("versions", (values) => values.includes("tlsv1.2"), `TLS 1.2 and 1.3 are served; ${TLS_PROXY}`),
-    restriction("ciphers", never),
+    restriction("versions|ciphers|depth", never, "give the TLS options of a port in one place"),
     restriction(
       "verify|fail_if_no_peer_cert",
       (values, given) => given[ca] !== undefined || values.every((text) => /^(verify_none|false)$/.test(text)),
       "set its TLS port in rabbitmq.conf too",
     ),
     restriction(`(?!(${KNOWN_TLS_OPTIONS}|verify|fail_if_no_peer_cert)\\b)[^.]+`, never, `correct it, ${TLS_PROXY}`),
-    restriction("password", never, "use a key without a passphrase"),
-    restriction("crl_check|depth", (values, given) => given[ca] === undefined || isOff(values)),
+    restriction(
+      "crl_check",
+      (values, given) => given[ca] === undefined || isOff(values),
+      `revocation lists are not read; ${TLS_PROXY}`,
+    ),
   ];
 }
 
@@ -58,11 +60,6 @@ const RESTRICTIONS: readonly Restriction[] = [
     holds: (values, given) =>
       hasOtherBackend(given) || values.every((text) => /^(rabbit_auth_backend_)?internal$/.test(text)),
     instead: "use the backends internal and oauth2, or set AMQP_AUTH=jwt or nats",
-  },
-  {
-    keys: /^auth_mechanisms\./,
-    holds: (values) => values.includes("PLAIN"),
-    instead: "clients log in with PLAIN; list it too, and require certificates with ssl_options.verify = verify_peer",
   },
   {
     keys: /^anonymous_login_user$/,
@@ -76,7 +73,7 @@ const RESTRICTIONS: readonly Restriction[] = [
   },
   { keys: /^credential_validator\./, holds: never, instead: "remove it; passwords are not validated" },
   {
-    keys: /^management\.(disable_basic_auth|restrictions\.(?!quorum_queue_replica_operations).+)$/,
+    keys: /^management\.restrictions\.(?!quorum_queue_replica_operations)/,
     holds: (values, given) => isOff(values) || (given.managementPort?.text === "none" && !given.managementTlsPort),
     instead: "remove it, or set AMQP_MANAGEMENT_PORT=none",
   },
@@ -129,10 +126,10 @@ export function checkRestrictions(given: Gathered, conf: Conf): void {
 export function restrictAnonymous(given: Gathered, conf: Conf): void {
   const valuesOf = (prefix: string): Given[] =>
     [...conf].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []));
-  const mechanisms = valuesOf("auth_mechanisms.");
+  const { authMechanisms: mechanisms } = given;
   const cause =
     valuesOf("anonymous_login_").find(({ text }) => text !== "guest") ??
-    (mechanisms.some(({ text }) => text === "ANONYMOUS") ? undefined : mechanisms[0]);
+    (mechanisms?.text.includes("ANONYMOUS") ? undefined : mechanisms);
   if (cause !== undefined && given.anonymousAsGuest?.isDefault) given.anonymousAsGuest = { ...cause, text: "0" };
   if (conf.get("anonymous_login_user")?.text === "none") conf.delete("anonymous_login_user");
 }

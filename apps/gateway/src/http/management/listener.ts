@@ -43,6 +43,8 @@ import { type Session, Sessions } from "./sessions.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
+/** Providers already know this address from RabbitMQ's page. */
+const SIGN_ON_CALLBACK = "/js/oidc-oauth/login-callback.html";
 const LINES_TYPE = "application/x-ndjson";
 const COMMON_HEADERS = { "cache-control": "no-store", "x-content-type-options": "nosniff" } as const;
 const FAILURES = {
@@ -61,13 +63,16 @@ export class ManagementListener {
   readonly #host: string;
   /** Where a proxy serves this port. */
   readonly #publicUrl: URL | undefined;
+  readonly #pathPrefix: string;
+  readonly #isTokensOnly: boolean;
+  #signOn: ConfigOnNats["signOn"];
   readonly #log: Logger;
   readonly #sessions: Sessions;
   readonly #api: Api;
   #certificate: CertificateWatch | undefined;
 
   private constructor(
-    { host = "localhost", url, isReadOnly = false }: Partial<ManagementConfig>,
+    { host = "localhost", url, isReadOnly = false, pathPrefix = "", isTokensOnly = false }: Partial<ManagementConfig>,
     auth: AuthConfig["kind"],
     broker: RunningBroker,
     log: Logger,
@@ -76,6 +81,8 @@ export class ManagementListener {
   ) {
     this.#host = host;
     this.#publicUrl = url === undefined ? undefined : new URL(url);
+    this.#pathPrefix = pathPrefix;
+    this.#isTokensOnly = isTokensOnly;
     this.#log = log;
     this.#sessions = new Sessions(broker);
     const about = { version: readVersion(), clusterName: "amqp", listeners };
@@ -103,6 +110,7 @@ export class ManagementListener {
       health,
       hasPolicies: serves(gateway.profile, "live-policies"),
     });
+    listener.#signOn = gateway.signOn;
     // rabbitmqctl shows no history.
     if (config === undefined) listener.#api.sampler.close();
     const tls = config?.tls;
@@ -167,10 +175,18 @@ export class ManagementListener {
     try {
       const target = targetOf(request);
       if (target === undefined) throw badRequest("the request names no path");
-      const { pathname, searchParams } = target;
+      const { search, searchParams } = target;
       this.#checkHost(request);
+      const prefix = !isControl && `${target.pathname}/`.startsWith(`${this.#pathPrefix}/`) ? this.#pathPrefix : "";
+      const pathname = target.pathname.slice(prefix.length);
+      if (pathname === "" || (pathname === SIGN_ON_CALLBACK && this.#signOn !== undefined)) {
+        response
+          .writeHead(302, { ...COMMON_HEADERS, location: pathname === "" ? `${prefix}/` : `../../${search}` })
+          .end();
+        return;
+      }
       if (!pathname.startsWith("/api/")) {
-        const { status, headers, body } = findFile(method, pathname, request.headers);
+        const { status, headers, body } = findFile(method, pathname, request.headers, this.#signOn);
         response.writeHead(status, headers).end(method === "HEAD" ? undefined : body);
         return;
       }
@@ -219,8 +235,10 @@ export class ManagementListener {
   ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
     // These two need no login. The page uses the first to tell users which credentials to enter.
-    if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth });
+    if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth, sign_on: this.#signOn });
     if (method === "GET" && path === "openapi.json") return ok((await import("./openapi.ts")).OPENAPI);
+    if (this.#isTokensOnly && !isControl && !/^bearer /i.test(headers.authorization ?? ""))
+      throw new Failure(401, "not_authorized", "only a Bearer token is accepted");
     const peer = isControl ? "control-socket:0" : `${socket.remoteAddress}:${socket.remotePort}`;
     const ended = new AbortController();
     response.once("close", () => ended.abort());

@@ -1,11 +1,13 @@
 /**
  * Serves the files of the management page, which apps/console/build.mjs builds. They are read and compressed on first request.
  * The content security policy allows no other source, so a name injected as markup could not load, run or send anything.
+ * With single sign-on, the page's own script may also connect to the provider.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { gzipSync } from "node:zlib";
+import type { SignOn } from "../../config/auth/sign-on.ts";
 import { PACKAGE } from "../../version.ts";
 import { MethodNotAllowed, notFound } from "./answer.ts";
 
@@ -13,6 +15,7 @@ import { MethodNotAllowed, notFound } from "./answer.ts";
 export const FILES: Readonly<Record<string, readonly [string, string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
   "/page.js": ["page.js", "text/javascript; charset=utf-8"],
+  "/sign-on.js": ["sign-on.js", "text/javascript; charset=utf-8"],
   "/page.css": ["page.css", "text/css; charset=utf-8"],
   "/icon.svg": ["icon.svg", "image/svg+xml"],
   "/notices.txt": ["notices.txt", "text/plain; charset=utf-8"],
@@ -23,7 +26,6 @@ const POLICY = [
   "script-src 'self'",
   "style-src 'self'",
   "img-src 'self'",
-  "connect-src 'self'",
   "base-uri 'none'",
   "form-action 'none'",
   "frame-ancestors 'none'",
@@ -45,13 +47,15 @@ export interface FileAnswer {
 const read: Map<string, PageFile> = new Map<string, PageFile>();
 
 /** @throws Failure */
-export function findFile(method: string, path: string, headers: IncomingHttpHeaders): FileAnswer {
+export function findFile(method: string, path: string, headers: IncomingHttpHeaders, signOn?: SignOn): FileAnswer {
+  // Only the provider's configuration names its token endpoint, which may be on another host.
+  const providers = signOn ? ["https:", ...signOn.clients.map(({ metadataUrl }) => new URL(metadataUrl).origin)] : [];
   const file = read.get(path) ?? readFile(path);
   if (method !== "GET" && method !== "HEAD") throw new MethodNotAllowed(["GET"]);
   const common = {
     etag: file.tag,
     "cache-control": "no-cache",
-    "content-security-policy": POLICY,
+    "content-security-policy": [`${POLICY}; connect-src 'self'`, ...providers].join(" "),
     "x-content-type-options": "nosniff",
     "referrer-policy": "no-referrer",
     "cross-origin-opener-policy": "same-origin",

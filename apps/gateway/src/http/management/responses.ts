@@ -229,6 +229,11 @@ export const Connection = v.object({
   node: v.optional(text),
   channels: number,
   messages_unacknowledged: number,
+  ssl_protocol: v.optional(text),
+  ssl_cipher: v.optional(text),
+  peer_cert_subject: v.optional(text),
+  peer_cert_issuer: v.optional(text),
+  peer_cert_validity: v.optional(text),
   connected_at: time,
   client_properties: table,
 });

@@ -38,6 +38,7 @@ export class BrowsingLink implements OutgoingLink {
   /** The link is attached: deliveries may follow. */
   start(): void {
     this.#connection.quota.consuming(1);
+    void this.#browser.withdrawn?.then((refusal) => this.#link.detach(toError(refusal, this.#connection.vhost)));
     if (this.#link.detached) this.detached();
     else void this.#run().catch((error: unknown) => this.#link.detach(toError(this.#connection.broke(error))));
   }

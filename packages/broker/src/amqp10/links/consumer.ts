@@ -7,6 +7,7 @@ import { serves } from "../../core/ports/behaviours.ts";
 import { Credit } from "../../core/ports/credit.ts";
 import type { Delivery, Outcome } from "../../core/ports/message.ts";
 import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
+import type { Refusal } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { retryTimeOf } from "./delay.ts";
@@ -26,6 +27,7 @@ export class Consumer implements OutgoingLink, Subscriber {
   /** The client's remaining credit; zero while the link drains. */
   readonly credit: Credit = new Credit(0);
   #subscription: Subscription | undefined;
+  #withdrawn: ErrorInput | undefined;
   #isCancelled: boolean = false;
   #isDraining: boolean = false;
   #isOver: boolean = false;
@@ -100,11 +102,18 @@ export class Consumer implements OutgoingLink, Subscriber {
     this.#announceActivity();
   }
 
-  /** Subscriber: the queue is gone. */
+  /** Subscriber. */
+  withdrawn(refusal: Refusal): void {
+    this.#withdrawn = toError(refusal, this.#connection.vhost);
+  }
+
+  /** Subscriber: the queue is gone, or the right to read it. */
   cancelled(): void {
     this.#isCancelled = true;
     if (this.#subscription !== undefined) {
-      this.#link.detach(errorOf("amqp:resource-deleted", "the queue was deleted; attach again when it is declared"));
+      this.#link.detach(
+        this.#withdrawn ?? errorOf("amqp:resource-deleted", "the queue was deleted; attach again when it is declared"),
+      );
     }
   }
 

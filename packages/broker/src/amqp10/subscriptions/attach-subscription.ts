@@ -240,6 +240,10 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     this.#consumer.deliver(delivery);
   }
 
+  withdrawn(refusal: Refusal): void {
+    this.#consumer.withdrawn(refusal);
+  }
+
   cancelled(): void {
     if (this.#isKept) this.#connection.keptSubscriptions.release(this.#link.name);
     else this.#consumer.cancelled();

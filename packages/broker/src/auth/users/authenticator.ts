@@ -30,22 +30,28 @@ export interface Hosts {
   disclosed(): Promise<readonly string[]>;
 }
 
+interface TokenLogins {
+  readonly read: ReadToken;
+  /** Stored users cannot log in. */
+  readonly isExclusive: boolean | undefined;
+}
+
 const PERMISSIONS_CHANGED = "the user's permissions have changed; connect again";
 
 export class UsersAuthenticator implements Authenticator {
   readonly serviceBusHost: VirtualHost;
   readonly #store: UserStore;
   readonly #hosts: Hosts;
-  readonly #readToken: ReadToken | undefined;
+  readonly #tokens: TokenLogins | undefined;
   /** One for each login in a virtual host: applies the user's current record. */
   readonly #checks: Set<() => void> = new Set();
 
-  /** `readToken`: bearers of tokens log in beside the stored users. Only the gateway's own guard can enforce their rights. */
-  constructor(root: LocalVirtualHost, store: UserStore, hosts: Hosts, readToken?: ReadToken) {
+  /** `tokens`: their bearers log in beside the stored users. Only the gateway's own guard can enforce their rights. */
+  constructor(root: LocalVirtualHost, store: UserStore, hosts: Hosts, tokens?: TokenLogins) {
     this.serviceBusHost = root;
     this.#store = store;
     this.#hosts = hosts;
-    this.#readToken = readToken;
+    this.#tokens = tokens;
     root.users.changed = () => {
       for (const check of this.#checks) check();
     };
@@ -53,10 +59,17 @@ export class UsersAuthenticator implements Authenticator {
 
   async authenticate(credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> {
     const { user, password, isCertified, allowsStale } = credentials;
-    const record = allowsStale === true ? this.#store.cached(user) : await this.#store.find(user);
+    if (this.#tokens?.isExclusive === true)
+      return isToken(password)
+        ? await this.#withToken(password, this.#tokens.read)
+        : { refused: "only OAuth 2 tokens are accepted" };
+    let found: User | undefined;
+    for (const name of [...(credentials.aliases ?? []), user])
+      found ??= allowsStale === true ? this.#store.cached(name) : await this.#store.find(name);
+    const record = found;
     if (record !== undefined && (isCertified === true || matchesPassword(record.passwordHash, password)))
-      return this.#loggedIn(record, () => this.#store.cached(user), this.#checks);
-    if (this.#readToken !== undefined && isToken(password)) return await this.#withToken(password, this.#readToken);
+      return this.#loggedIn(record, () => this.#store.cached(record.name), this.#checks);
+    if (this.#tokens !== undefined && isToken(password)) return await this.#withToken(password, this.#tokens.read);
     if (record !== undefined) return { refused: "the password is wrong" };
     return { refused: isCertified ? `the certificate's user ${user} does not exist` : "the user does not exist" };
   }
@@ -66,10 +79,12 @@ export class UsersAuthenticator implements Authenticator {
     if (isLoginRefused(first)) return first;
     let { record } = first;
     const checks = new Set<() => void>();
-    const renew: AuthenticatedUser["renew"] = async (secret) => {
+    const renew = async (secret: string, vhost: string): Promise<{ readonly expiresAt: number } | LoginRefused> => {
       const fresh = await readToken(secret);
       if (isLoginRefused(fresh)) return fresh;
       if (fresh.record.name !== record.name) return { refused: "the new token belongs to another user" };
+      if (permissionIn(fresh.record, vhost) === undefined)
+        return { refused: `the new token has no scope for the vhost ${vhost}` };
       record = fresh.record;
       for (const check of checks) check();
       return { expiresAt: fresh.expiresAt };
@@ -77,7 +92,7 @@ export class UsersAuthenticator implements Authenticator {
     const user = this.#loggedIn(record, () => record, checks);
     const enter = async (vhost: string): Promise<AuthenticatedUser | undefined> => {
       const entered = await user.enter?.(vhost);
-      return entered && { ...entered, renew };
+      return entered && { ...entered, renew: (secret) => renew(secret, vhost) };
     };
     return { ...user, expiresAt: first.expiresAt, enter };
   }
@@ -149,6 +164,6 @@ function apply(current: User, granted: UserPermission, virtualHost: VirtualHost)
     return isDeepStrictEqual(permissionIn(current, granted.vhost), granted) ? undefined : PERMISSIONS_CHANGED;
   const rights = Rights.of(current, granted.vhost);
   if (rights === undefined) return PERMISSIONS_CHANGED;
-  const refusal = virtualHost.update(rights);
-  return refusal && `the user's permissions have changed: ${refusal.text}`;
+  virtualHost.update(rights);
+  return undefined;
 }

@@ -47,8 +47,8 @@ export class GuardedVirtualHost implements Host, UserRights {
   #changes = 0;
   /** The last route that a publish was permitted on. */
   #permitted: Route | undefined;
-  /** Each repeats the check of a subscription, browser or watch that is open. */
-  readonly #readers: Set<() => Refusal | undefined> = new Set();
+  /** The check of each open subscription, browser or watch, and what ends it. */
+  readonly #readers: Map<() => Refusal | undefined, (refusal: Refusal) => void> = new Map();
   /** Publishes that wait for the lease, in order. */
   readonly #held: HeldPublish[] = [];
   #frontEnd: FrontEnd | undefined;
@@ -63,13 +63,13 @@ export class GuardedVirtualHost implements Host, UserRights {
     this.#rights = rights;
   }
 
-  /** Applies changed rights. Returns a refusal if the connection reads something that it may no longer read. */
-  update(rights: Rights): Refusal | undefined {
-    if (rights === this.#rights) return undefined;
+  /** Applies changed rights, and ends the readers that they no longer permit. */
+  update(rights: Rights): void {
+    if (rights === this.#rights) return;
     this.#rights = rights;
     this.#permitted = undefined;
     this.#changes++;
-    return [...this.#readers].map((check) => check()).find(isRefusal);
+    for (const check of this.#readers.keys()) this.#endIfForbidden(check);
   }
 
   // --- the checks that front ends make themselves ---
@@ -224,11 +224,20 @@ export class GuardedVirtualHost implements Host, UserRights {
     };
     const subscription = await this.#read(check, () => this.#host.subscribe(client, queue, observed, options));
     if (isRefusal(subscription)) return subscription;
+    let cancelling: Promise<void> | undefined;
+    const cancel = (): Promise<void> => {
+      this.#readers.delete(check);
+      cancelling ??= subscription.cancel();
+      return cancelling;
+    };
+    this.#register(check, (refusal) => {
+      // Deliveries stop at once, even if the deletion of an auto-delete queue then fails.
+      cancel().catch(() => undefined);
+      subscriber.withdrawn?.(refusal);
+      subscriber.cancelled();
+    });
     return {
-      cancel: () => {
-        this.#readers.delete(check);
-        return subscription.cancel();
-      },
+      cancel,
       fetch: (count) => subscription.fetch(count),
       ...(subscription.activity && { activity: subscription.activity.bind(subscription) }),
     };
@@ -239,7 +248,7 @@ export class GuardedVirtualHost implements Host, UserRights {
     const browser = await this.#read(check, () => this.#host.browse(client, queue));
     if (isRefusal(browser)) return browser;
     return {
-      // An HTTP request has no connection that a withdrawal could close.
+      withdrawn: new Promise((resolve) => this.#register(check, resolve)),
       read: async (count) => (check() === undefined ? await browser.read(count) : undefined),
       more: () => browser.more(),
       remove: async (...args) => check() === undefined && (await browser.remove?.(...args)) === true,
@@ -251,7 +260,12 @@ export class GuardedVirtualHost implements Host, UserRights {
     const check = (): Refusal | undefined =>
       this.check("read", "exchange", exchange) ?? this.#rights.checkTopic("read", exchange, key);
     const watch = await this.#read(check, () => this.#host.watch(exchange, key, watcher));
-    return isRefusal(watch) ? watch : { close: () => this.#close(check, watch) };
+    if (isRefusal(watch)) return watch;
+    this.#register(check, ({ text }) => {
+      watch.close();
+      watcher.failed(new Error(text));
+    });
+    return { close: () => this.#close(check, watch) };
   }
 
   async get(...[client, queue, options]: Args<"get">): Result<"get"> {
@@ -451,17 +465,22 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#host.exchangeType(source) === "topic" ? topicRefusal : undefined;
   }
 
-  /** The reader is registered before it opens, so that a withdrawal meanwhile is noticed. */
   async #read<T>(check: () => Refusal | undefined, open: () => Promise<T | Refusal>): Promise<T | Refusal> {
     if (!this.#root.holdsLease) await this.#untilCurrent();
-    let reader: T | Refusal | undefined;
-    this.#readers.add(check);
-    try {
-      reader = check() ?? (await open());
-      return reader;
-    } finally {
-      if (reader === undefined || isRefusal(reader)) this.#readers.delete(check);
-    }
+    return check() ?? (await open());
+  }
+
+  #register(check: () => Refusal | undefined, end: (refusal: Refusal) => void): void {
+    this.#readers.set(check, end);
+    // The right may have been withdrawn while the reader opened.
+    this.#endIfForbidden(check);
+  }
+
+  #endIfForbidden(check: () => Refusal | undefined): void {
+    const refusal = check();
+    if (refusal === undefined) return;
+    this.#readers.get(check)?.(refusal);
+    this.#readers.delete(check);
   }
 
   #close(check: () => Refusal | undefined, reader: { close(): void }): void {

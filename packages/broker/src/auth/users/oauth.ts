@@ -1,6 +1,7 @@
 /** Turns an OAuth 2 access token into a user with tags and rights, as RabbitMQ's plugin does. */
 import type { JWTVerifyGetKey } from "jose";
 import type { LoginRefused } from "../authenticator.ts";
+import { type KeysOptions, openKeys, withFixedKeys } from "../jwks.ts";
 import { verify } from "../jwt.ts";
 import { toScopes } from "./scopes.ts";
 import type { User } from "./user.ts";
@@ -13,6 +14,20 @@ export interface OAuthOptions {
   readonly keys?: string | undefined;
   /** The URL of an OpenID issuer. */
   readonly issuer?: string | undefined;
+  /** The URL of its OpenID configuration, if that is not at the usual path. */
+  readonly discoveryUrl?: string | undefined;
+  /** A PEM file with the CAs that are trusted for these URLs, instead of the system's. */
+  readonly caFile?: string | undefined;
+  /** The most intermediate certificates in the issuer's chain. */
+  readonly depth?: number | undefined;
+  /** PEM files with public keys, by their ids. */
+  readonly signingKeys?: Readonly<Record<string, string>> | undefined;
+  /** The id of the key for tokens that name none. */
+  readonly defaultKey?: string | undefined;
+  /** Further resource servers. A token's audience chooses one. */
+  readonly others?: readonly OAuthOptions[] | undefined;
+  /** Stored users cannot log in. */
+  readonly isExclusive?: boolean | undefined;
   readonly algorithms?: readonly string[] | undefined;
   /** True by default. */
   readonly verifiesAudience?: boolean | undefined;
@@ -39,8 +54,44 @@ const SCOPE_CLAIMS = ["scope", "authorization.permissions.scopes"];
 const NAMELESS = "unknown";
 const MAX_SCOPES = 2_048;
 
+/** Whether a password has the form of a JSON Web Token. */
 export function isToken(password: string): boolean {
   return /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
+}
+
+/** The URL of the issuer's OpenID configuration. */
+export function discoveryUrlOf({
+  issuer,
+  discoveryUrl,
+}: Pick<OAuthOptions, "issuer" | "discoveryUrl">): string | undefined {
+  return discoveryUrl ?? (issuer && `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
+}
+
+/** Rejects if a file cannot be read, but waits for no issuer. */
+export async function openTokens(options: OAuthOptions, common: KeysOptions): Promise<ReadToken> {
+  const servers = await Promise.all(
+    [options, ...(options.others ?? [])].map(async (server) => {
+      const { keys: source = discoveryUrlOf(server), caFile, depth, signingKeys = {}, defaultKey } = server;
+      const how = { ...common, caFile, depth, isOptional: true, isDiscovery: server.keys === undefined };
+      const keys = source === undefined ? undefined : await openKeys(source, how);
+      return { ...server, read: tokenReader(await withFixedKeys(keys, signingKeys, defaultKey), server) };
+    }),
+  );
+  const { decodeJwt } = await import("jose");
+  return async (token) => {
+    let audiences: readonly unknown[];
+    try {
+      audiences = [decodeJwt(token).aud].flat();
+    } catch {
+      return { refused: "the token is malformed" };
+    }
+    const named = servers.filter(({ resourceServerId }) => audiences.includes(resourceServerId));
+    const [server, second] =
+      named.length > 0 ? named : servers.filter(({ verifiesAudience }) => verifiesAudience === false);
+    if (server === undefined || second !== undefined)
+      return { refused: 'the claim "aud" must name exactly one resource server' };
+    return await server.read(token);
+  };
 }
 
 export function tokenReader(keys: JWTVerifyGetKey, options: OAuthOptions): ReadToken {

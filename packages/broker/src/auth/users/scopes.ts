@@ -9,6 +9,17 @@ export interface Scopes {
   permit(right: string, vhost: string, name: string, key?: string): boolean;
 }
 
+type Pattern = (text: string) => boolean;
+
+interface Grant {
+  readonly right: string;
+  readonly name: Pattern;
+  readonly key: Pattern | undefined;
+}
+
+/** Clients choose the names, so a full cache is emptied. */
+const MAX_CACHED = 256;
+
 /** `scopes` are without their prefix. `{vhost}`, and the name of a claim in braces, stand for that value. */
 export function toScopes(scopes: readonly string[], claims: Readonly<Record<string, unknown>>): Scopes {
   const grants = scopes.flatMap((scope) => {
@@ -16,7 +27,7 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
       /^(configure|write|read):([^/]*)\/([^/]*)(?:\/([^/]*))?$/.exec(scope) ?? [];
     return right === undefined ? [] : [{ right, vhost, name, key }];
   });
-  const matches = (pattern: string, vhost: string, text: string): boolean => {
+  const compile = (pattern: string, vhost: string): Pattern => {
     // A value is inserted literally: a `*` in a claim must not widen the scope.
     const expand = (part: string): string =>
       part
@@ -27,30 +38,53 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
           return typeof value === "string" ? value : piece;
         })
         .join("");
-    return matchesParts(pattern.split("*").map(expand), text);
+    return toPattern(pattern.split("*").map(expand));
   };
+  const inVhost = cached((vhost) => {
+    const all = grants
+      .filter((grant) => compile(grant.vhost, vhost)(vhost))
+      .map(
+        ({ right, name, key }): Grant => ({
+          right,
+          name: compile(name, vhost),
+          key: key === undefined ? undefined : compile(key, vhost),
+        }),
+      );
+    return { isAdmitted: all.length > 0, on: cached((name) => all.filter((grant) => grant.name(name))) };
+  });
   return {
-    admit: (vhost) => grants.some((grant) => matches(grant.vhost, vhost, vhost)),
+    admit: (vhost) => inVhost(vhost).isAdmitted,
     permit: (right, vhost, name, key) =>
-      grants.some(
-        (grant) =>
-          grant.right === right &&
-          matches(grant.vhost, vhost, vhost) &&
-          matches(grant.name, vhost, name) &&
-          (key === undefined || (grant.key !== undefined && matches(grant.key, vhost, key))),
-      ),
+      inVhost(vhost)
+        .on(name)
+        .some((grant) => grant.right === right && (key === undefined || grant.key?.(key) === true)),
   };
 }
 
-/** Whether the text consists of these parts, with anything between them. */
-function matchesParts([first = "", ...others]: readonly string[], text: string): boolean {
+function cached<T>(compute: (key: string) => T): (key: string) => T {
+  const values = new Map<string, T>();
+  return (key) => {
+    let value = values.get(key);
+    if (value !== undefined) return value;
+    if (values.size >= MAX_CACHED) values.clear();
+    value = compute(key);
+    values.set(key, value);
+    return value;
+  };
+}
+
+/** Matches a text that consists of these parts, with anything between them. */
+function toPattern([first = "", ...others]: readonly string[]): Pattern {
   const last = others.pop();
-  if (last === undefined) return text === first;
-  let at = first.length;
-  for (const part of others) {
-    const found = text.indexOf(part, at);
-    if (found < 0) return false;
-    at = found + part.length;
-  }
-  return text.startsWith(first) && text.endsWith(last) && at <= text.length - last.length;
+  if (last === undefined) return (text) => text === first;
+  return (text) => {
+    if (!text.startsWith(first) || !text.endsWith(last)) return false;
+    let at = first.length;
+    for (const part of others) {
+      const found = text.indexOf(part, at);
+      if (found < 0) return false;
+      at = found + part.length;
+    }
+    return at <= text.length - last.length;
+  };
 }

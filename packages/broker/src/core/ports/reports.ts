@@ -63,6 +63,8 @@ export interface ConnectionDescription {
   /** The gateway's own address and port, where it is known. */
   readonly local?: string | undefined;
   readonly isEncrypted?: boolean | undefined;
+  /** The version, the cipher and the client's certificate, by the names of RabbitMQ's HTTP API. */
+  readonly tls?: Readonly<Record<string, string>> | undefined;
   /** The SASL mechanism of its login. */
   readonly mechanism?: string | undefined;
   readonly protocol: "AMQP 0-9-1" | "AMQP 1.0";

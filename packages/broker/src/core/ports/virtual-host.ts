@@ -116,6 +116,8 @@ export interface Subscriber {
   deliver(delivery: Delivery): void;
   /** The queue was deleted, or its exclusive owner has gone: nothing more comes. */
   cancelled(): void;
+  /** Its user has lost the right to read the queue. {@link cancelled} follows. */
+  withdrawn?(refusal: Refusal): void;
   /** Another subscription took its {@link SubscribeOptions.name}: nothing more comes. */
   displaced?(): void;
   /** In a quorum queue with a single active consumer: whether this subscription is that one. The same value may be repeated. */
@@ -184,6 +186,8 @@ export interface Subscription {
 
 /** Reads a queue's messages without taking them. */
 export interface Browser {
+  /** Resolves when its user has lost the right to read the queue. */
+  readonly withdrawn?: Promise<Refusal>;
   /**
    * The next ready messages, up to `count`; fewer only if there are no more at this call. Undefined: the queue was deleted,
    * or this is closed. One call at a time.

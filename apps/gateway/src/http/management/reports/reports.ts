@@ -363,6 +363,7 @@ export function listConnections(session: Session, vhost?: string): Listed<shown.
         ...peerOf(connection),
         ...localOf(connection),
         ssl: connection.isEncrypted,
+        ...connection.tls,
         auth_mechanism: connection.mechanism,
         ...(typeof clientProperties.connection_name === "string" && {
           user_provided_name: clientProperties.connection_name,

@@ -1,0 +1,14 @@
+/** Reads the SASL mechanisms that clients may use. */
+import type { Gathered } from "../gather.ts";
+import { bad, list } from "../values.ts";
+
+/** Other names are left out, as RabbitMQ leaves out those without a plugin. @throws BadSetting */
+export function readMechanisms({ authMechanisms: given, certificateLogin }: Gathered): {
+  readonly mechanisms?: readonly string[];
+} {
+  if (given === undefined) return {};
+  const served = ["PLAIN", "AMQPLAIN", "ANONYMOUS", ...(certificateLogin ? ["EXTERNAL"] : [])];
+  const mechanisms = list(given);
+  if (mechanisms.some((name) => served.includes(name))) return { mechanisms };
+  throw bad(given, "leaves no way to log in", { instead: "list PLAIN, or EXTERNAL beside AMQP_CERTIFICATE_LOGIN" });
+}

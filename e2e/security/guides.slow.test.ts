@@ -1,0 +1,206 @@
+// The kinds of set-up in RabbitMQ's guides for TLS and OAuth 2: each starts, admits its clients, and refuses the others.
+import { createPrivateKey, createPublicKey } from "node:crypto";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, get } from "node:https";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import type { ConnectionOptions } from "node:tls";
+import { connect, credentials } from "amqplib";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { KeyServer, type Signing, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { type BootedGateway, bootGateway } from "../harness/booted.ts";
+import { Http, managementUrl } from "../harness/http.ts";
+import { releaseAll, temporaryFolder } from "../harness/owned.ts";
+import { Authority, pem } from "./authority.ts";
+import * as probe from "./door-probes.ts";
+
+let root: Authority;
+let middle: Authority;
+beforeAll(() => {
+  root = new Authority("root");
+  middle = new Authority("middle", root);
+});
+afterAll(releaseAll);
+
+function file(content: string | Buffer): string {
+  const path = join(temporaryFolder("guides"), "file");
+  writeFileSync(path, content);
+  return path;
+}
+
+async function start(conf: string): Promise<BootedGateway> {
+  const env = { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: file(conf), AMQP_LOGIN_DELAY: "0" };
+  const gateway = await bootGateway({ env, args: ["--management-port=0"] });
+  onTestFinished(gateway.stop);
+  return gateway;
+}
+
+/** `open`, or the error. */
+function outcome(url: string, options: object): Promise<string> {
+  return connect(url, options).then((connection) => connection.close().then(() => "open"), String);
+}
+
+describe("TLS", () => {
+  /** Both ports have an encrypted key, and a certificate without its chain. */
+  function startWith(options: readonly string[], more: string = ""): Promise<BootedGateway> {
+    const { cert, key } = middle.issue("server");
+    const locked = createPrivateKey(pem(key)).export({
+      type: "pkcs8",
+      format: "pem",
+      cipher: "aes-256-cbc",
+      passphrase: "open$sesame",
+    });
+    const all = [
+      `certfile = ${cert}`,
+      `keyfile = ${file(locked)}`,
+      "password = open$sesame",
+      `cacertfile = ${file(pem(middle.ca, root.ca))}`,
+      ...options,
+    ];
+    const lines = all.flatMap((option) => [`ssl_options.${option}`, `management.ssl.${option}`]);
+    return start(["listeners.ssl.default = 0", "management.ssl.port = 0", ...lines, more].join("\n"));
+  }
+
+  async function admits({ tlsPort, lines }: BootedGateway, client: ConnectionOptions): Promise<boolean> {
+    const options = { ca: pem(root.ca), ...client };
+    const port = Number(lines.find((line) => line.managementTlsPort)?.managementTlsPort);
+    const isServed = await new Promise((resolve) =>
+      get({ ...options, host: "127.0.0.1", port, agent: false }, (response) =>
+        resolve(response.resume().statusCode === 200),
+      ).on("error", () => resolve(false)),
+    );
+    const isOpen = (await outcome(`amqps://localhost:${tlsPort}`, options)) === "open";
+    expect(isServed, "HTTPS decides as AMQP does").toBe(isOpen);
+    return isOpen;
+  }
+
+  function clientOf(authority: Authority, subject?: string): ConnectionOptions {
+    const { cert, key } = authority.issue("client", subject);
+    return { cert: pem(cert, authority.ca), key: pem(key), ca: pem(root.ca) };
+  }
+
+  const SUITES = [
+    "ECDHE-ECDSA-AES128-GCM-SHA256",
+    "ECDHE-ECDSA-AES256-GCM-SHA384",
+    "TLS_AES_128_GCM_SHA256",
+    "TLS_AES_256_GCM_SHA384",
+  ];
+
+  it.each([
+    ["versions.1 = tlsv1.3", SUITES.slice(2)],
+    ["versions.1 = tlsv1.2", SUITES.slice(0, 2)],
+    [`ciphers.1 = ${SUITES[1]}`, [SUITES[1]]],
+    [`ciphers.1 = ${SUITES[2]}`, [SUITES[2]]],
+  ])("%s admits only %j", async (option, expected) => {
+    const gateway = await startWith([option]);
+    const admitted: string[] = [];
+    for (const ciphers of SUITES) {
+      const version = ciphers.startsWith("TLS_") ? "TLSv1.3" : "TLSv1.2";
+      if (await admits(gateway, { ciphers, minVersion: version, maxVersion: version })) admitted.push(ciphers);
+    }
+    expect(admitted).toEqual(expected);
+  });
+
+  it.each([0, 1, 2])("a depth of %i admits that many intermediates", async (depth) => {
+    const gateway = await startWith(["verify = verify_peer", `depth = ${depth}`]);
+    for (const [count, authority] of [root, middle, new Authority("low", middle)].entries())
+      expect(await admits(gateway, clientOf(authority)), `${count}`).toBe(count <= depth);
+  });
+
+  it("EXTERNAL alone refuses passwords, and still finds a user in OpenSSL's spelling", async () => {
+    const user = "POSTALCODE=80331,L=München";
+    const logins = `auth_mechanisms.1 = EXTERNAL\ndefault_user = ${user}\ndefault_pass = secret`;
+    const { port, tlsPort = 0 } = await startWith(["verify = verify_peer", "fail_if_no_peer_cert = false"], logins);
+    const [url, client] = [`amqps://localhost:${tlsPort}`, clientOf(root, "/L=München/postalCode=80331")];
+    expect(await outcome(url, { ...client, credentials: credentials.external() })).toBe("open");
+    expect(await outcome(url, { ca: client.ca, credentials: credentials.external() })).toContain("403");
+    for (const how of [credentials.plain, credentials.amqplain])
+      for (const to of [url, `amqp://localhost:${port}`])
+        expect(await outcome(to, { ...client, credentials: how(user, "secret") })).toContain("mechanism");
+    const secure = { transport: "tls", servername: "localhost", ca: client.ca };
+    const to = { host: "127.0.0.1", port: tlsPort };
+    expect(await probe.amqp10(to, {}, { ...secure, ...client, enable_sasl_external: true })).toBe(true);
+    expect(await probe.amqp10(to, {}, { ...secure, enable_sasl_external: true })).toBe(false);
+    expect(await probe.amqp10({ ...to, port }, { user, password: "secret" })).toBe(false);
+  });
+});
+
+describe("OAuth 2", () => {
+  const TOKENS =
+    "auth_backends.1 = oauth2\nauth_oauth2.scope_prefix = mq.\ndefault_user = admin\ndefault_pass = secret\n";
+  const bearer = (key: Signing, aud: string | string[]): Promise<string> =>
+    token(key, { aud, scope: "mq.write:*/*/* mq.tag:monitoring" });
+
+  async function admits(gateway: BootedGateway, password: string): Promise<boolean> {
+    const [to, login] = [
+      { host: "127.0.0.1", port: gateway.port },
+      { user: "admin", password },
+    ];
+    const isOpen = await probe.amqp091(to, login);
+    const { status } = await new Http(managementUrl(gateway), `admin:${password}`).ask("GET", "whoami");
+    expect([await probe.amqp10(to, login), status === 200]).toEqual([isOpen, isOpen]);
+    return isOpen;
+  }
+
+  it("alone, admits each audience only by the keys and the CA of its own provider", async () => {
+    const [served, fixed] = [await signing("served"), await signing("fixed", "RS256")];
+    const { cert, key } = middle.issue("issuer");
+    const issuer = createServer({ cert: pem(cert, middle.ca), key: pem(key) }, (request, response) =>
+      response.end(
+        JSON.stringify(request.url === "/meta?app=1" ? { jwks_uri: `${url}/keys` } : { keys: [served.jwk] }),
+      ),
+    );
+    await once(issuer.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => issuer.close().closeAllConnections());
+    const url: string = `https://127.0.0.1:${(issuer.address() as AddressInfo).port}`;
+    const discovered = [`issuer = ${url}`, "discovery_endpoint_path = meta", "discovery_endpoint_params.app = 1"];
+    const publicKey = createPublicKey({ key: fixed.jwk, format: "jwk" }).export({ type: "spki", format: "pem" });
+    const providers = {
+      trusted: [...discovered, `https.cacertfile = ${root.ca}`, "https.depth = 1"],
+      shallow: [...discovered, `https.cacertfile = ${root.ca}`, "https.depth = 0"],
+      untrusted: discovered,
+      fixed: [`signing_keys.fixed = ${file(publicKey)}`, "default_key = fixed"],
+    };
+    const lines = Object.entries(providers).flatMap(([name, keys]) => [
+      `auth_oauth2.resource_servers.${name}.oauth_provider_id = ${name}`,
+      ...keys.map((each) => `auth_oauth2.oauth_providers.${name}.${each}`),
+    ]);
+    const gateway = await start(TOKENS + lines.join("\n"));
+    const admitted: string[] = [];
+    for (const audience of [...Object.keys(providers), "other", ["trusted", "fixed"]])
+      for (const signer of [served, fixed, { ...fixed, kid: undefined as never }])
+        if (await admits(gateway, await bearer(signer, audience))) admitted.push(`${audience} ${signer.kid}`);
+    expect(admitted).toEqual(["trusted served", "fixed fixed", "fixed undefined"]);
+    expect(await admits(gateway, "secret")).toBe(false);
+  });
+
+  async function startBesideUsers(more: string, isBroken: boolean): Promise<[BootedGateway, KeyServer, Signing]> {
+    const key = await signing("k");
+    const issuer = await KeyServer.start(key.jwk);
+    onTestFinished(() => issuer.stop());
+    issuer.broken = isBroken;
+    const conf = `auth_backends.2 = internal\nauth_oauth2.resource_server_id = mq\nauth_oauth2.jwks_uri = ${issuer.url}\n`;
+    return [await start(TOKENS + conf + more), issuer, key];
+  }
+
+  it("an issuer that fails stops only its tokens, and is a trouble until it answers", async () => {
+    const [gateway, issuer, key] = await startBesideUsers("", true);
+    const troubles = async (): Promise<string> =>
+      JSON.stringify((await new Http(managementUrl(gateway), "admin:secret").get("status")).troubles);
+    expect([await admits(gateway, "secret"), await admits(gateway, await bearer(key, "mq"))]).toEqual([true, false]);
+    await expect.poll(troubles).toMatch(/issuer-unavailable.*status 500/);
+    issuer.broken = false;
+    await expect.poll(troubles, { interval: 250 }).not.toContain("issuer-unavailable");
+    expect(await admits(gateway, await bearer(key, "mq"))).toBe(true);
+  });
+
+  it("disable_basic_auth refuses passwords over HTTP", async () => {
+    const [gateway, , key] = await startBesideUsers("management.disable_basic_auth = true", false);
+    const http = new Http(managementUrl(gateway), "admin:secret");
+    expect((await http.ask("GET", "whoami")).status).toBe(401);
+    expect(
+      (await http.ask("GET", "whoami", undefined, { authorization: `Bearer ${await bearer(key, "mq")}` })).status,
+    ).toBe(200);
+  });
+});
