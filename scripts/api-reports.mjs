@@ -9,13 +9,17 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Extractor, ExtractorConfig } from "@microsoft/api-extractor";
+import { Extractor, ExtractorConfig, ExtractorLogLevel } from "@microsoft/api-extractor";
 import { packageFolders } from "./workspace.mjs";
 
 const reports = fileURLToPath(new URL("../api", import.meta.url));
 const isCheck = process.argv.includes("--check");
 
-/** @returns {string[]} what is wrong with a package */
+/**
+ * @param {string} folder
+ * @param {string} temporary
+ * @returns {string[]} what is wrong with a package
+ */
 function faultsOf(folder, temporary) {
   const name = basename(folder);
   const faults = [];
@@ -43,13 +47,13 @@ function faultsOf(folder, temporary) {
       tsdocMetadata: { enabled: false },
       newlineKind: "lf",
       messages: {
-        compilerMessageReporting: { default: { logLevel: "error" } },
+        compilerMessageReporting: { default: { logLevel: ExtractorLogLevel.Error } },
         extractorMessageReporting: {
-          default: { logLevel: "none" },
+          default: { logLevel: ExtractorLogLevel.None },
           // A type that exports mention, and that nobody can import.
-          "ae-forgotten-export": { logLevel: "error", addToApiReportFile: false },
+          "ae-forgotten-export": { logLevel: ExtractorLogLevel.Error, addToApiReportFile: false },
         },
-        tsdocMessageReporting: { default: { logLevel: "none" } },
+        tsdocMessageReporting: { default: { logLevel: ExtractorLogLevel.None } },
       },
     },
   });

@@ -11,19 +11,24 @@ import { fileURLToPath } from "node:url";
 import { step } from "./child.mjs";
 import { packageFolders } from "./workspace.mjs";
 
+/** @typedef {(what: string, command: string, ...args: string[]) => Promise<void>} Pass runs one check */
+
 /**
- * @param {...(pass: Function) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`, `published`
+ * @param {NodeJS.ProcessEnv} env
+ * @param {...(pass: Pass) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`, `published`
  * @returns {Promise<number>} the exit code: 0 when every check passed
  */
 export async function check(env, ...groups) {
+  /** @type {string[]} */
   const failed = [];
+  /** @type {Pass} */
   const pass = async (what, command, ...args) => {
     try {
       await step(what, command, args, env, { quiet: true });
       console.log(`check: ${what}: passed`);
     } catch (error) {
       failed.push(what);
-      console.error(`check: ${error.message}`);
+      console.error(`check: ${error instanceof Error ? error.message : error}`);
     }
   };
   await Promise.all(groups.map((group) => group(pass)));
@@ -31,22 +36,26 @@ export async function check(env, ...groups) {
   return failed.length === 0 ? 0 : 1;
 }
 
+/** @param {Pass} pass */
 export async function lint(pass) {
   await pass("biome", "pnpm", "exec", "biome", "check", "--error-on-warnings", ".");
   await pass("import rules", "node", "scripts/lint-imports.mjs", "apps", "packages", "bench", "e2e", "scripts");
 }
 
+/** @param {Pass} pass */
 export async function types(pass) {
   await pass("tsc", "pnpm", "exec", "tsc", "-b");
   await pass("tsc of the tests", "pnpm", "exec", "tsc", "-p", "scripts/tsconfig.json");
   await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/console");
 }
 
+/** @param {Pass} pass */
 export async function reports(pass) {
   await pass("exports", "node", "scripts/api-reports.mjs", "--check");
   await pass("licences", "node", "scripts/licenses.mjs");
 }
 
+/** @param {Pass} pass */
 export async function published(pass) {
   for (const folder of packageFolders()) {
     const path = fileURLToPath(folder);

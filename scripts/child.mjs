@@ -10,11 +10,21 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 
+/** @import { ChildProcess, SpawnOptions } from "node:child_process" */
+/** @typedef {Pick<SpawnOptions, "cwd" | "env" | "stdio" | "detached"> & {forwardInterrupt?: boolean, started?: (child: ChildProcess) => void}} Options */
+
+/** @type {NodeJS.Signals[]} */
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
+
 /** The repository's root, where commands run. */
 export const root = new URL("../", import.meta.url);
 
 /** A step that ended with a code other than 0: the error run.mjs ends with, with the same code. */
 export class StepError extends Error {
+  /**
+   * @param {string} message
+   * @param {number} exitCode
+   */
   constructor(message, exitCode) {
     super(message);
     this.exitCode = exitCode;
@@ -23,8 +33,9 @@ export class StepError extends Error {
 
 /**
  * Runs `command` to its end and gives its exit code (128 + the signal's number when a signal ended it).
- * @param {{cwd?: string | URL, env?: object, forwardInterrupt?: boolean, stdio?: import("node:child_process").StdioOptions,
- *   started?: (child: import("node:child_process").ChildProcess) => void}} options
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @param {Options} options
  * @returns {Promise<number>}
  */
 export function run(command, args, options = {}) {
@@ -32,17 +43,17 @@ export function run(command, args, options = {}) {
   return new Promise((resolve, reject) => {
     const child = spawn(...withoutShell(command, args), { cwd, env, stdio, detached: options.detached });
     started(child);
-    const listeners = ["SIGINT", "SIGTERM", "SIGHUP"].map((signal) => {
+    const listeners = SIGNALS.map((signal) => {
       const listener = () => {
         // A Windows console signals all its processes, and kill() would end the child without a drain.
         if (process.platform === "win32") return;
         if (signal !== "SIGINT" || forwardInterrupt) child.kill(signal);
       };
       process.on(signal, listener);
-      return [signal, listener];
+      return { signal, listener };
     });
     const forget = () => {
-      for (const [signal, listener] of listeners) process.off(signal, listener);
+      for (const { signal, listener } of listeners) process.off(signal, listener);
     };
     child.once("error", (error) => {
       forget();
@@ -50,26 +61,38 @@ export function run(command, args, options = {}) {
     });
     child.once("close", (code, signal) => {
       forget();
-      resolve(code ?? 128 + (constants.signals[signal] ?? 0));
+      resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal]));
     });
   });
 }
 
-/** On Windows npm and pnpm are batch files, which only a shell can start: run their scripts with Node instead. */
+/**
+ * On Windows npm and pnpm are batch files, which only a shell can start: run their scripts with Node instead.
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @returns {[string, readonly string[]]}
+ */
 function withoutShell(command, args) {
   if (process.platform !== "win32" || !["npm", "pnpm"].includes(command)) return [command, args];
   const pnpm = fileURLToPath(new URL("tools/toolchain/node_modules/pnpm/bin/pnpm.cjs", root));
   const bundled = join(dirname(process.execPath), "node_modules/npm/bin/npm-cli.js");
-  const npm = existsSync(bundled) ? bundled : process.env.npm_execpath;
+  const npm = existsSync(bundled) ? bundled : (process.env.npm_execpath ?? bundled);
   return [process.execPath, [command === "npm" ? npm : pnpm, ...args]];
 }
 
-/** Runs a command that must succeed, and returns its standard output. */
+/**
+ * Runs a command that must succeed, and returns its standard output.
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @param {Options} options
+ */
 export async function output(command, args, options = {}) {
+  /** @type {[Buffer[], Buffer[]]} */
   const [stdout, stderr] = [[], []];
+  /** @param {ChildProcess} child */
   const started = (child) => {
-    child.stdout.on("data", (data) => stdout.push(data));
-    child.stderr.on("data", (data) => stderr.push(data));
+    child.stdout?.on("data", (data) => stdout.push(data));
+    child.stderr?.on("data", (data) => stderr.push(data));
   };
   const code = await run(command, args, { ...options, stdio: ["ignore", "pipe", "pipe"], started });
   if (code === 0) return Buffer.concat(stdout).toString();
@@ -94,13 +117,21 @@ const NOTICEABLE = 2_000;
 /**
  * Runs a step that must succeed. Its output goes to standard error, which leaves standard output to what was asked for;
  * `quiet`, only where it failed.
+ * @param {string} what
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @param {NodeJS.ProcessEnv} env
+ * @param {{quiet?: boolean, cwd?: string | URL}} options
  */
 export async function step(what, command, args, env, { quiet = false, cwd = root } = {}) {
+  /** @type {Buffer[]} */
   const said = [];
+  /** @param {ChildProcess} child */
   const hear = (child) => {
-    child.stdout.on("data", (data) => said.push(data));
-    child.stderr.on("data", (data) => said.push(data));
+    child.stdout?.on("data", (data) => said.push(data));
+    child.stderr?.on("data", (data) => said.push(data));
   };
+  /** @type {Options} */
   const how = quiet ? { stdio: ["ignore", "pipe", "pipe"], started: hear } : { stdio: ["ignore", 2, 2] };
   const telling = setTimeout(() => process.stderr.write(`${what} ...\n`), quiet ? NOTICEABLE : 0);
   const code = await run(command, args, { cwd, env, ...how });

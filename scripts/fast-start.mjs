@@ -10,13 +10,18 @@ import { output, root } from "./child.mjs";
 import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
 
 const cache = new URL("node_modules/.cache/", root);
+/** @param {string} name */
 const inCache = (name) => fileURLToPath(new URL(name, cache));
 
 /** The snapshot's program. Without it, Node.js 24 starts from a snapshot with no `console.Console`. */
 const PROGRAM = `const { Console } = console;
 require("node:v8").startupSnapshot.addDeserializeCallback(() => (console.Console ??= Console));`;
 
-/** Returns `env` with a compile cache and, where `node` needs one, a snapshot. No other Node.js can start with that snapshot. */
+/**
+ * Returns `env` with a compile cache and, where `node` needs one, a snapshot. No other Node.js can start with that snapshot.
+ * @param {NodeJS.ProcessEnv} env
+ * @param {string} node
+ */
 export async function withFastStart(env, node) {
   const compiled = { NODE_COMPILE_CACHE: inCache("node"), ...env };
   const hasOwn = await output(node, ["-p", "process.config.variables.node_use_node_code_cache"], { env });

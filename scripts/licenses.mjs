@@ -14,12 +14,16 @@ const ALLOWED = new Set([
   "Unlicense",
 ]);
 
-/** A choice needs one of them, a combination all. */
+/**
+ * A choice needs one of them, a combination all.
+ * @param {string} license
+ */
 function isAllowed(license) {
   const choices = license.replace(/^\(|\)$/g, "").split(" OR ");
   return choices.some((choice) => choice.split(" AND ").every((each) => ALLOWED.has(each)));
 }
 
+/** @type {[string, {name: string}[]][]} */
 const licenses = Object.entries(JSON.parse(await output("pnpm", [...SHIPPED, "licenses", "list", "--prod", "--json"])));
 if (licenses.length === 0) throw new Error("pnpm lists no dependency");
 for (const [license, packages] of licenses) {

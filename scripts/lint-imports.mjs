@@ -8,9 +8,16 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+/** @typedef {{message: string, group: string[]}} Rule */
+/** @typedef {{path: string, rules: Rule[], zones: Zone[], exempt: Rule[]}} Zone */
+
+/** @type {(message: string, ...group: (string | string[])[]) => Rule} */
 const forbid = (message, ...group) => ({ message, group: group.flat() });
+/** @param {...string} names */
 const folders = (...names) => names.map((name) => `**/${name}/**`);
+/** @type {(folder: string, ...names: string[]) => string[]} */
 const folderExcept = (folder, ...names) => [`**/${folder}/**`, ...names.map((name) => `!**/${folder}/${name}.ts`)];
+/** @param {...string} names */
 const packagesExcept = (...names) => ["@amqp/**", ...names.map((name) => `!@amqp/${name}`)];
 
 const NOT_RELATIVE = ["**", "!./**", "!../**"];
@@ -46,6 +53,7 @@ const corePackages = forbid(
   "core/ and nats/ import codec, jetstream, topology and translator, and no other package.",
   packagesExcept("codec", ...JETSTREAM, "topology", "translator"),
 );
+/** @type {(own: string, ...morePorts: string[]) => Rule[]} */
 const frontEnd = (own, ...morePorts) => [
   forbid(
     "No front end imports another: move shared code to message/, arguments/ or server/.",
@@ -59,12 +67,20 @@ const frontEnd = (own, ...morePorts) => [
   ),
 ];
 
-/** A zone inherits the rules of the zone around it, except those that it is `exempt` from. */
+/**
+ * A zone inherits the rules of the zone around it, except those that it is `exempt` from.
+ * @type {(path: string, rules: Rule[], ...zones: Zone[]) => Zone}
+ */
 const zone = (path, rules, ...zones) => ({ path, rules, zones, exempt: [] });
+/** @type {(path: string, ...rules: Rule[]) => Zone} */
 const exempt = (path, ...rules) => ({ ...zone(path, []), exempt: rules });
 const natsAdapters = [exempt("**/nats", natsClient), exempt("**/nats.ts", natsClient)];
 
-/** Zones for folders that are listed from top to bottom. The folders of one layer do not import each other. */
+/**
+ * Zones for folders that are listed from top to bottom. The folders of one layer do not import each other.
+ * @param {string} owner
+ * @param {string[][]} layers
+ */
 const layered = (owner, layers, toZone = zone) =>
   layers.flatMap((layer, depth) =>
     layer.map((name) => {
@@ -77,6 +93,7 @@ const layered = (owner, layers, toZone = zone) =>
 const CORE_LAYERS = "host leader retention streams queue monitoring routing policies replicas storage ports".split(" ");
 const queues = forbid("This part of core/ knows queues by the context that it is given.", folders("queue", "streams"));
 const jetStreamByPort = forbid("core/ knows JetStream by its port, ports/jetstream.ts.", JETSTREAM_CLIENT);
+/** @type {Record<string, [Rule[], ...Zone[]]>} */
 const CORE_RULES = {
   ports: [[], exempt("jetstream.ts", jetStreamByPort)],
   leader: [[queues], exempt("context.ts", queues)],
@@ -218,7 +235,10 @@ const GATEWAY_LAYERS = [
   ["config", "input"],
 ];
 
-/** These files connect only to learn whether somebody listens, and exchange no data. */
+/**
+ * These files connect only to learn whether somebody listens, and exchange no data.
+ * @type {Record<string, Zone[]>}
+ */
 const PROBES = { cli: [exempt("rabbitmqctl/checks.ts", sockets)], http: [exempt("port.ts", sockets)] };
 
 const gatewayFolders = layered("the gateway's", GATEWAY_LAYERS, (name, rules) =>
@@ -262,7 +282,13 @@ const repository = zone(
   zone("apps/*/src", [natsClient, jetStreamClient, sockets], ...natsAdapters, ...gatewayFolders),
 );
 
-/** Inner zones come later, because Biome applies the last override that matches. */
+/**
+ * Inner zones come later, because Biome applies the last override that matches.
+ * @param {Zone} zone
+ * @param {string} prefix
+ * @param {Rule[]} inherited
+ * @returns {object[]}
+ */
 function toOverrides({ path, rules, zones, exempt }, prefix = "", inherited = []) {
   const patterns = [...rules, ...inherited.filter((rule) => !exempt.includes(rule))];
   const includes = [prefix + (/(\.ts|\*\*)$/.test(path) ? path : `${path}/**`)];

@@ -4,10 +4,16 @@ import { join } from "node:path";
 import { output, run, StepError } from "./child.mjs";
 import { SHIPPED } from "./workspace.mjs";
 
+/** @param {string} folder */
 const versionIn = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8")).version;
 
-/** Throws unless the checkout's last commit can be published under its version. */
+/**
+ * Throws unless the checkout's last commit can be published under its version.
+ * @param {string} cwd
+ * @param {NodeJS.ProcessEnv} env
+ */
 export async function checkReleasable(cwd, env) {
+  /** @param {...string} args */
   const git = async (...args) => (await output("git", args, { cwd, env })).trim();
   const tag = `v${versionIn(cwd)}`;
   if ((await git("status", "--porcelain")) !== "") throw new Error("commit your changes first");
@@ -21,6 +27,8 @@ export async function checkReleasable(cwd, env) {
 
 /**
  * Publishes with pnpm, because npm would leave `workspace:` and `publishConfig.exports` as they are. Then tags the commit.
+ * @param {string} cwd
+ * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<string>} the git tag
  */
 export async function publish(cwd, env) {

@@ -8,12 +8,29 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 
+/** @import { NotImplemented } from "../packages/broker/src/index.ts" */
+/** @import { Setting } from "../apps/gateway/src/index.ts" */
+/**
+ * @typedef {object} Code the rows of every table
+ * @property {readonly NotImplemented[]} refusals
+ * @property {Readonly<Record<string, {rabbitmq: string, here: string}>>} differences
+ * @property {Readonly<Record<string, Setting>>} settings
+ * @property {readonly {method: string, parts: readonly string[], summary?: string | undefined}[]} routes
+ */
+
 /** The documents with tables, relative to the repository. */
 export const DOCUMENTS = ["docs/reference/differences.md", "docs/operators/settings.md", "docs/reference/http-api.md"];
 
-/** Markdown table rows may hold no bare bar. */
+/**
+ * Markdown table rows may hold no bare bar.
+ * @param {string} text
+ */
 const cell = (text) => text.replaceAll("|", "\\|");
 
+/**
+ * @param {string[]} head
+ * @param {(string | undefined)[][]} rows
+ */
 const table = (head, rows) =>
   [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 
@@ -25,6 +42,7 @@ const STATED_ELSEWHERE = new Set([
   ...["global-prefetch", "confirms-in-order", "empty-vhost"],
 ]);
 
+/** @type {Record<string, (code: Code) => string>} */
 const TABLES = {
   refusals: ({ refusals }) =>
     table(
@@ -45,6 +63,7 @@ const TABLES = {
       routes.filter(({ summary }) => summary),
       ({ summary }) => summary,
     );
+    /** @param {Code["routes"][number]} route */
     const show = ({ method, parts }) =>
       `\`${method} ${parts.join("/").replace(/:(\w+)/g, (_, name) => name.toUpperCase())}\``;
     return table(
@@ -62,16 +81,18 @@ const TABLES = {
       .join("\n\n"),
 };
 
+/** @param {Setting & {type?: {schema?: {minimum?: number, maximum?: number}}}} setting */
 function toRow({ env, flag, value, fallback, about, type }) {
   const { minimum, maximum } = type?.schema ?? {};
-  const range = value !== "PORT" && maximum < Number.MAX_SAFE_INTEGER ? ` (${minimum} to ${maximum})` : "";
+  const range = value !== "PORT" && Number(maximum) < Number.MAX_SAFE_INTEGER ? ` (${minimum} to ${maximum})` : "";
   const form = cell(value === undefined ? flag : `${flag} ${value}`);
   return [`\`${env}\``, `\`${form}\``, fallback ? `\`${fallback}\`` : "", cell(about) + range];
 }
 
 /**
  * A document as it should be: what stands between `<!-- name -->` and `<!-- /name -->` is replaced by the table of that name.
- * `code` has the rows: `refusals`, `differences`, `settings`, `routes`.
+ * @param {string} text
+ * @param {Code} code
  */
 export function withTables(text, code) {
   return text.replace(/<!-- (\w+) -->[\s\S]*?<!-- \/\1 -->/g, (_, name) => {
@@ -82,6 +103,7 @@ export function withTables(text, code) {
 }
 
 if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
+  /** @param {string} path */
   const load = (path) => import(new URL(`../${path}`, import.meta.url).href);
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");

@@ -16,12 +16,17 @@ const clone = fileURLToPath(root);
 const destination = join(clone, "release");
 const packages = join(destination, "packages");
 
-/** @returns {Promise<number>} the exit code */
+/**
+ * @param {{env: NodeJS.ProcessEnv, args: string[]}} options
+ * @returns {Promise<number>} the exit code
+ */
 export async function release({ env, args }) {
   const { values } = parseArgs({ args, options: { packages: { type: "boolean" }, publish: { type: "boolean" } } });
   if (values.publish) await checkReleasable(clone, env);
   const copy = mkdtempSync(join(tmpdir(), "amqp-release-"));
+  /** @type {(what: string, command: string, ...rest: string[]) => Promise<void>} */
   const quietly = (what, command, ...rest) => step(what, command, rest, env, { cwd: copy, quiet: true });
+  /** @param {...string} rest */
   const git = (...rest) => output("git", rest, { env });
   await git("worktree", "add", "--quiet", "--detach", copy, "HEAD");
   try {
@@ -42,7 +47,11 @@ export async function release({ env, args }) {
   }
 }
 
-/** npm accepts provenance only for a package that names the repository of the workflow. */
+/**
+ * npm accepts provenance only for a package that names the repository of the workflow.
+ * @param {string} copy
+ * @param {string} url
+ */
 function nameRepository(copy, url) {
   for (const folder of packageFolders()) {
     const directory = relative(clone, fileURLToPath(folder));
@@ -53,7 +62,11 @@ function nameRepository(copy, url) {
   }
 }
 
-/** CycloneDX, of an installation of all packages. */
+/**
+ * CycloneDX, of an installation of all packages.
+ * @param {string} version
+ * @param {NodeJS.ProcessEnv} env
+ */
 async function writeBill(version, env) {
   const installed = mkdtempSync(join(tmpdir(), "amqp-bill-"));
   try {

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { check, lint, published, reports, types } from "./check.mjs";
-import { root, run, stopWithParent } from "./child.mjs";
+import { root, run, StepError, stopWithParent } from "./child.mjs";
 import { withFastStart } from "./fast-start.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
@@ -15,6 +15,9 @@ import { buildPackages, bundlePackages, installPackages, installRuntime } from "
 
 const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
 
+/** @typedef {{env: NodeJS.ProcessEnv, node: string, args: string[]}} Tools */
+
+/** @type {Record<string, (tools: Tools) => Promise<number>>} */
 const verbs = {
   /** The gateway, with the arguments given: `npm start -- --port 0`. It finds its nats-server itself. */
   async start({ env, node, args }) {
@@ -73,7 +76,11 @@ const verbs = {
   "docs:test": (tools) => test(tools, "readme", "docs.test", "runbook", "examples", "pack.slow.test"),
 };
 
-/** vitest over the whole house; what the projects are is in vitest.config.ts. */
+/**
+ * vitest over the whole house; what the projects are is in vitest.config.ts.
+ * @param {Tools} tools
+ * @param {...string} projects
+ */
 async function test({ env, node, args }, ...projects) {
   await buildPackages(env);
   return run(node, [...VITEST, ...projects, ...args], { env: await withFastStart(await natsServer(env), node) });
@@ -93,6 +100,7 @@ try {
   else if (verb !== "release") await installPackages(env);
   process.exitCode = await act({ env, node, args });
 } catch (error) {
+  if (!(error instanceof Error)) throw error;
   console.error(`npm ${verb === "start" || verb === "test" ? verb : `run ${verb}`}: ${error.message}`);
-  process.exitCode = error.exitCode ?? 1;
+  process.exitCode = error instanceof StepError ? error.exitCode : 1;
 }

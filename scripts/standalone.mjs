@@ -5,9 +5,13 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** @param {string} folder */
 const manifestIn = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
-/** Writes `standalone/` in a built checkout, and returns its path. */
+/**
+ * Writes `standalone/` in a built checkout, and returns its path.
+ * @param {string} checkout
+ */
 export function assemble(checkout) {
   const target = join(checkout, "standalone");
   const gateway = join(checkout, "apps/gateway");
@@ -30,7 +34,11 @@ export function assemble(checkout) {
   return target;
 }
 
-/** Maps each entry point of a package, such as `#amqp/broker/internal`, to its file in the standalone package. */
+/**
+ * Maps each entry point of a package, such as `#amqp/broker/internal`, to its file in the standalone package.
+ * @param {string} checkout
+ * @param {string} name
+ */
 function entryPoints(checkout, name) {
   const { exports } = manifestIn(join(checkout, "packages", name)).publishConfig;
   return Object.entries(exports).map(([path, files]) => [
@@ -39,13 +47,21 @@ function entryPoints(checkout, name) {
   ]);
 }
 
+/**
+ * @param {string} source
+ * @param {string} target
+ */
 function copyBuild(source, target) {
+  /** @type {import("node:fs").CopySyncOptions} */
   const options = { recursive: true, filter: (path) => !path.endsWith(".tsbuildinfo") };
   for (const name of ["dist", "src"]) cpSync(join(source, name), join(target, name), options);
   redirectImports(join(target, "dist"));
 }
 
-/** `#amqp/` is as long as `@amqp/`, so source maps stay valid. */
+/**
+ * `#amqp/` is as long as `@amqp/`, so source maps stay valid.
+ * @param {string} folder
+ */
 function redirectImports(folder) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);

@@ -15,13 +15,17 @@ import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
 const home = new URL("tools/toolchain/", root);
 const stampFile = new URL("node_modules/.stamp", home);
 
-/** `engines.node` of every package. */
+/**
+ * `engines.node` of every package.
+ * @type {[number, number]}
+ */
 const least = [22, 15];
 /** Conda-forge's build of Node; npm's is pinned in tools/toolchain/package.json. */
 const conda = "nodejs=24.16.0";
 /** Parts of a Node installation that running it does not need. */
 const UNUSED = ["include", "share", "conda-meta", "lib/node_modules"];
 
+/** @param {string} version */
 function newEnough(version) {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   return major > least[0] || (major === least[0] && minor >= least[1]);
@@ -56,6 +60,7 @@ export async function toolchain({ keepDownloads = true } = {}) {
   return { env: { ...process.env, PATH: path, TURBO_TELEMETRY_DISABLED: "1" }, node };
 }
 
+/** @param {{withNode: boolean, keepDownloads: boolean}} options */
 async function install({ withNode, keepDownloads }) {
   if (withNode)
     console.error(`Node.js ${process.versions.node} is too old, so this clone gets a newer one of its own.`);
@@ -74,13 +79,20 @@ async function install({ withNode, keepDownloads }) {
     for (const part of UNUSED) rmSync(new URL(`node_modules/${name}/${part}`, home), { recursive: true, force: true });
 }
 
+/**
+ * @param {NodeJS.ProcessEnv} env
+ * @param {{withNode: boolean}} options
+ */
 function installFromNpm(env, { withNode }) {
   const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"];
   const args = ["ci", ...quiet, withNode ? "--include=optional" : "--omit=optional", "--prefix", fileURLToPath(home)];
   return step(`downloading pnpm${withNode ? " and Node.js" : ""} from the npm registry`, "npm", args, env);
 }
 
-/** Only its `node` comes to PATH, not what it is installed with. */
+/**
+ * Only its `node` comes to PATH, not what it is installed with.
+ * @param {NodeJS.ProcessEnv} env
+ */
 async function installNodeFromConda(env) {
   const folder = fileURLToPath(new URL("node_modules/conda", home));
   const args = ["create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge", "-p", folder, conda];

@@ -25,6 +25,8 @@ export function packageFolders() {
 /**
  * `pnpm install` from the lockfile. Skipped while the lockfile, the manifests and the Node are those of the last
  * successful install and every node_modules folder still stands: a second of each warm start.
+ * @param {NodeJS.ProcessEnv} env
+ * @param {string[]} filter
  */
 export async function installPackages(env, filter = []) {
   const tools = ["bench/", "e2e/", "examples/"].map((path) => new URL(path, root));
@@ -43,30 +45,47 @@ export async function installPackages(env, filter = []) {
   stamp(stampFile, value);
 }
 
-/** Installs what `npm start` needs. A clone that has the development tools keeps them. */
+/**
+ * Installs what `npm start` needs. A clone that has the development tools keeps them.
+ * @param {NodeJS.ProcessEnv} env
+ */
 export function installRuntime(env) {
   const hasTools = existsSync(new URL("node_modules/typescript", root));
   return installPackages(env, hasTools ? [] : RUNTIME);
 }
 
-/** pnpm makes a node_modules for each member that depends on something, and for no other. */
+/**
+ * pnpm makes a node_modules for each member that depends on something, and for no other.
+ * @param {URL} folder
+ */
 function wantsModules(folder) {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(new URL("package.json", folder), "utf8"));
   return dependencies !== undefined || devDependencies !== undefined;
 }
 
-/** Builds the JavaScript and the type declarations of each package that changed, with turbo. */
+/**
+ * Builds the JavaScript and the type declarations of each package that changed, with turbo.
+ * @param {NodeJS.ProcessEnv} env
+ */
 export function buildPackages(env) {
   const how = ["--output-logs=errors-only", "--log-prefix=none", "--no-update-notifier"];
   return buildUnlessStamped([buildStamp], ["exec", "turbo", "run", "build", ...how], env);
 }
 
-/** Builds only the JavaScript, which needs neither the compiler nor turbo. */
+/**
+ * Builds only the JavaScript, which needs neither the compiler nor turbo.
+ * @param {NodeJS.ProcessEnv} env
+ */
 export function bundlePackages(env) {
   return buildUnlessStamped([bundleStamp, buildStamp], [...SHIPPED, "--parallel", "run", "bundle"], env);
 }
 
-/** Runs pnpm and writes the first stamp, unless one of the stamps shows that no source or output has been written since. */
+/**
+ * Runs pnpm and writes the first stamp, unless one of the stamps shows that no source or output has been written since.
+ * @param {[URL, ...URL[]]} stamps
+ * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} env
+ */
 async function buildUnlessStamped(stamps, args, env) {
   const folders = packageFolders();
   const common = ["pnpm-lock.yaml", "turbo.json", "tsconfig.base.json", "scripts/bundle.mjs"];
@@ -84,7 +103,11 @@ async function buildUnlessStamped(stamps, args, env) {
 /** What no build reads. */
 const APART = ["dist", "node_modules", "test", ".turbo"];
 
-/** Every file in a folder and in those below it. */
+/**
+ * Every file in a folder and in those below it.
+ * @param {URL} folder
+ * @returns {URL[]}
+ */
 function filesIn(folder) {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -93,7 +116,10 @@ function filesIn(folder) {
   });
 }
 
-/** A file, and when it was last written or replaced, be it by an older one. */
+/**
+ * A file, and when it was last written or replaced, be it by an older one.
+ * @param {URL} file
+ */
 function written(file) {
   return `${file.pathname} ${statSync(file).ctimeMs}`;
 }

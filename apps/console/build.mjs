@@ -7,8 +7,12 @@ import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
+const [folder] = process.argv.slice(2);
+if (folder === undefined) throw new Error("name the folder for the built page");
+/** @param {string} name */
 const here = (name) => fileURLToPath(new URL(name, import.meta.url));
-const out = (name) => resolve(process.argv[2], name);
+/** @param {string} name */
+const out = (name) => resolve(folder, name);
 
 await build({
   entryPoints: [here("page.tsx"), here("page.css"), here("sign-on.ts")],

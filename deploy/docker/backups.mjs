@@ -17,6 +17,7 @@ const OWN_NAME = /^\d{4}-\d\d-\d\dT\d{6}Z$/;
 const stopping = new AbortController();
 process.on("SIGTERM", () => stopping.abort());
 
+/** @param {...string} args */
 async function succeeds(...args) {
   const child = spawn("sh", [join(import.meta.dirname, "entrypoint.sh"), ...args], { stdio: "inherit" });
   const stop = () => child.kill();
@@ -26,6 +27,10 @@ async function succeeds(...args) {
   return code === 0;
 }
 
+/**
+ * @param {string} folder
+ * @param {number} keep
+ */
 async function backUp(folder, keep) {
   const name = new Date().toISOString().replace(/:|\.\d+/g, "");
   if (!(await succeeds("backup", join(folder, name)))) return false;
@@ -46,7 +51,13 @@ async function isGatewayReady() {
   return response?.ok === true;
 }
 
+/**
+ * @param {string} folder
+ * @param {number} keep
+ * @param {number[]} hours
+ */
 async function schedule(folder, keep, hours) {
+  /** @param {number} milliseconds */
   const pause = (milliseconds) => sleep(milliseconds, true, { signal: stopping.signal }).catch(() => false);
   for (let next = Date.now(); ; next = Math.max(next, Date.now())) {
     do next += HOUR_MS - (next % HOUR_MS);
@@ -57,9 +68,13 @@ async function schedule(folder, keep, hours) {
   }
 }
 
-/** An init container runs again at each start of its pod. */
+/**
+ * An init container runs again at each start of its pod.
+ * @param {string} backup
+ */
 async function restore(backup) {
   if (process.env.NATS_URL) return await succeeds("restore", backup);
+  if (process.env.AMQP_DATA_DIR === undefined) throw new Error("set NATS_URL or AMQP_DATA_DIR");
   const marker = join(process.env.AMQP_DATA_DIR, "restored-from");
   if (existsSync(marker) && readFileSync(marker, "utf8") === backup) return true;
   if (!(await succeeds("restore", backup))) return false;
@@ -67,6 +82,9 @@ async function restore(backup) {
   return true;
 }
 
-const [task, path, keep, hours = ""] = process.argv.slice(2);
+const [task = "", path, keep, hours = ""] = process.argv.slice(2);
+/** @type {Record<string, typeof schedule>} */
 const tasks = { backup: backUp, schedule, restore };
-process.exitCode = (await tasks[task](path, Number(keep), hours.split(",").map(Number))) ? 0 : 1;
+const run = tasks[task];
+if (run === undefined || path === undefined) throw new Error("expected backup, schedule or restore, and a folder");
+process.exitCode = (await run(path, Number(keep), hours.split(",").map(Number))) ? 0 : 1;

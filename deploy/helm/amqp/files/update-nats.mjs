@@ -9,15 +9,30 @@ const {
   KUBERNETES_SERVICE_HOST: host,
   KUBERNETES_SERVICE_PORT: port,
 } = process.env;
+if (host === undefined) throw new Error("KUBERNETES_SERVICE_HOST is not set: run this in a pod");
+
+/**
+ * @typedef {object} Pod
+ * @property {{name: string, uid: string, deletionTimestamp?: string, labels: Record<string, string>}} metadata
+ * @property {{conditions?: {type: string, status: string, lastTransitionTime: string}[], containerStatuses?: {state: {waiting?: object}}[]}} status
+ */
+
+/** @param {string} file */
 const read = (file) => readFileSync([folder, file].join("/"), "utf8").trim();
 const server = `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
 
-/** Resolves to undefined if the object is gone or has changed, or if the disruption budget refuses an eviction. */
+/**
+ * Resolves to undefined if the object is gone or has changed, or if the disruption budget refuses an eviction.
+ * @param {string} method
+ * @param {string} api
+ * @param {string} path
+ * @param {object} [body]
+ */
 async function request(method, api, path, body) {
   const response = await fetch(`${server}/${api}/namespaces/${read("namespace")}/${path}`, {
     method,
     headers: { authorization: `Bearer ${read("token")}`, "content-type": "application/json" },
-    body: body && JSON.stringify(body),
+    body: body === undefined ? null : JSON.stringify(body),
   });
   const text = await response.text();
   if ([404, 409, 429].includes(response.status)) return undefined;
@@ -25,9 +40,10 @@ async function request(method, api, path, body) {
   return JSON.parse(text);
 }
 
+/** @param {Pod | undefined} pod */
 function isReady(pod, minReadySeconds = 0) {
   const ready = pod?.status.conditions?.find(({ type, status }) => type === "Ready" && status === "True");
-  if (ready === undefined || pod.metadata.deletionTimestamp !== undefined) return false;
+  if (ready === undefined || pod?.metadata.deletionTimestamp !== undefined) return false;
   return Date.now() - Date.parse(ready.lastTransitionTime) >= 1000 * minReadySeconds;
 }
 
@@ -36,14 +52,16 @@ async function step() {
   const set = await request("GET", "apis/apps/v1", `statefulsets/${name}`);
   if (!(set?.status.observedGeneration >= set?.metadata.generation)) return "waiting for the StatefulSet's controller";
   const names = [2, 1, 0].map((ordinal) => `${name}-${ordinal}`);
+  /** @type {(Pod | undefined)[]} */
   const pods = await Promise.all(names.map((each) => request("GET", "api/v1", `pods/${each}`)));
   const down = names.filter((_, place) => !isReady(pods[place], set.spec.minReadySeconds));
-  const outdated = pods.filter(
-    (pod) =>
-      pod !== undefined &&
-      pod.metadata.deletionTimestamp === undefined &&
-      pod.metadata.labels["controller-revision-hash"] !== set.status.updateRevision,
-  );
+  const outdated = pods
+    .filter((pod) => pod !== undefined)
+    .filter(
+      (pod) =>
+        pod.metadata.deletionTimestamp === undefined &&
+        pod.metadata.labels["controller-revision-hash"] !== set.status.updateRevision,
+    );
   for (const { metadata, status } of outdated) {
     const path = `pods/${metadata.name}`;
     const deleteOptions = { preconditions: { uid: metadata.uid } };
