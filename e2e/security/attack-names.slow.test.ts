@@ -168,6 +168,7 @@ const PUBLISHES: readonly ((socket: AmqpSocket, word: string) => void)[] = [
 
 /** How many attacks were answered: by a refusal, or done. */
 let answered = 0;
+const MIN_ANSWERS = 100;
 
 /** Runs a command on a fresh connection as `acme`; a refusal is fine, a bug is not. */
 async function attack(act: (socket: AmqpSocket) => void): Promise<void> {
@@ -207,7 +208,7 @@ async function withstands(attacks: () => Promise<void>): Promise<void> {
   seen.length = 0;
   answered = 0;
   await attacks();
-  expect(answered).toBeGreaterThan(100);
+  expect(answered).toBeGreaterThan(MIN_ANSWERS);
   await natsClient.flush();
   expect(await treasure()).toEqual(before);
   // NATS stores and hands on what was published under his own subjects, and deliveries under inboxes of the gateway.
@@ -264,7 +265,7 @@ describe("another tenant's queue", () => {
         });
       await withstands(async () => {
         const end = Date.now() + SECONDS * 1_000;
-        for (let round = 0; Date.now() < end; round++) {
+        for (let round = 0; Date.now() < end || answered <= MIN_ANSWERS; round++) {
           const words = fc.sample(word, { seed: SEED + round, numRuns: 8 });
           await Promise.all(
             words.flatMap((text, index) => [

@@ -84,19 +84,22 @@ it.each([
   const typed = { arguments: { "x-queue-type": type } };
   await channel.assertQueue("work", { ...typed, deadLetterExchange: "", deadLetterRoutingKey: "dead" });
   await channel.assertQueue("deleted", typed);
-  for (const body of ["acknowledged", "rejected", "held", "ready"]) channel.sendToQueue("work", Buffer.from(body));
+  // The held message keeps the trim from the rejected one, however long the backup takes.
+  for (const body of ["acknowledged", "held", "rejected", "ready"]) channel.sendToQueue("work", Buffer.from(body));
   channel.sendToQueue("deleted", Buffer.from("deleted"));
   await channel.waitForConfirms();
   const take = () => until(() => channel.get("work"));
-  const [acknowledged, rejected] = [await take(), await take(), await take()];
+  const [acknowledged, , rejected] = [await take(), await take(), await take()];
   channel.ack(acknowledged);
   const checkpoint = () => source.streams.getMessage("AMQP", { last_by_subj: "amqp.$pos.work" });
   if (type === "classic") await until(checkpoint);
+  // The trim would remove a message that no queue holds.
+  await channel.bindQueue("work", "amq.topic", "#");
   const odd = headers();
   for (const value of ["a", "b"]) odd.append("Nats-Stream", value);
-  await source.connection.request("amqp.amq.topic.ü", "native", { headers: odd, timeout: PATIENCE });
+  await source.connection.request("amqp.amq=2Etopic.ü", "native", { headers: odd, timeout: PATIENCE });
   await source.streams.update("AMQP", { allow_direct: isDirect });
-  const native = await source.streams.getMessage("AMQP", { last_by_subj: "amqp.amq.topic.ü" });
+  const native = await source.streams.getMessage("AMQP", { last_by_subj: "amqp.amq=2Etopic.ü" });
 
   // After the bucket and the consumers have been read.
   const { api } = source.job;
@@ -126,7 +129,7 @@ it.each([
   expect(copy).toMatchObject({ subject: native?.subject, timestamp: native?.timestamp, header: native?.header });
   expect((await target.streams.info("AMQP")).state.bytes).toBe(streams[0]?.state.bytes);
   const { channel: after } = await target.start();
-  expect(await drain(after, "work")).toEqual(["rejected", "held", "ready"]);
+  expect(await drain(after, "work")).toEqual(["held", "rejected", "ready", "native"]);
   expect(await drain(after, "dead")).toEqual(["rejected"]);
   await expect(after.on("error", () => undefined).checkQueue("deleted")).rejects.toThrow("404");
 });

@@ -10,6 +10,7 @@ import { publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { BIN, startGateway } from "../../harness/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { PATIENCE } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import {
   connect,
@@ -98,10 +99,11 @@ describe.for([
       await receiver.close();
       return messages.map(({ body }) => body);
     };
-    /** The message is not there at first, and arrives after the delay of three seconds. */
+    const startedAt = Date.now();
+    /** The message arrives, and not before its delay of three seconds. The gateway knows NATS's clock only roughly. */
     const expectLater = async (take: () => Promise<unknown[]>): Promise<void> => {
-      expect(await take()).toEqual([]);
-      await expect.poll(take, { timeout: 15_000, interval: 250 }).toEqual(["m"]);
+      await expect.poll(take, { interval: 250 }).toEqual(["m"]);
+      expect(Date.now() - startedAt).toBeGreaterThan(2_000);
     };
     const members: Record<string, () => Promise<void>> = {
       "a queue's time to live": async () => {
@@ -120,7 +122,6 @@ describe.for([
         await channel.assertQueue("delayed");
         await channel.bindQueue("delayed", "later", "");
         channel.publish("later", "", Buffer.from("m"), { headers: { "x-delay": 3_000 } });
-        await sleep(1_000);
         await expectLater(() => drain(channel, "delayed"));
       },
       "an AMQP 1.0 delivery time": async () => {
@@ -135,18 +136,23 @@ describe.for([
         await reader.assertQueue("log", { arguments: { "x-queue-type": "stream" } });
         await publish(reader, "", "log", "old");
         await sleep(4_000);
-        await publish(reader, "", "log", "new");
+        const recentAt = Date.now();
+        await publish(reader, "", "log", "recent");
         const texts: string[] = [];
         await reader.prefetch(10);
         await reader.consume("log", (message) => texts.push(String(message?.content)), {
           arguments: { "x-stream-offset": "3s" },
         });
-        await expect.poll(() => texts, { timeout: 15_000 }).toEqual(["new"]);
+        // On a busy machine, the recent message may be too old by now.
+        const mayBeOld = Date.now() - recentAt > 2_000;
+        await publish(reader, "", "log", "last");
+        await expect.poll(() => texts).toContain("last");
+        expect(texts).toEqual(mayBeOld && texts.length === 1 ? ["last"] : ["recent", "last"]);
       },
       "a Service Bus time to live and lock": async () => {
         await sdk.createSender("kept").sendMessages({ body: "m", timeToLive: 600_000 });
         const receiver = sdk.createReceiver("kept", { maxAutoLockRenewalDurationInMs: 0 });
-        const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: 15_000 });
+        const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: PATIENCE });
         const ends = [message?.lockedUntilUtc, message && (await receiver.renewMessageLock(message))];
         for (const end of ends) expect(Math.abs(Number(end) - Date.now() - 60_000)).toBeLessThan(30_000);
       },
@@ -166,7 +172,7 @@ describe.for([
             ({ stdout }) => stdout,
           );
         await sleep(5_000);
-        await expect.poll(status, { timeout: 15_000 }).toMatch(`clock ${offsetMs > 0 ? "ahead" : "behind"} on`);
+        await expect.poll(status).toMatch(`clock ${offsetMs > 0 ? "ahead" : "behind"} on`);
       },
     };
     const failures = await Promise.all(
