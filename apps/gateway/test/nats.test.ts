@@ -4,12 +4,14 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { freePorts } from "../../../e2e/harness/free-ports.ts";
+import { NatsCluster } from "../../../e2e/harness/nats-cluster.ts";
 import { BootError } from "../src/boot-error.ts";
 import type { Login } from "../src/config/nats-config.ts";
 import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
 import { findNatsServer } from "../src/nats/install/nats-server.ts";
-import { connectNats } from "../src/nats/nats.ts";
+import { connectNats, dialer } from "../src/nats/nats.ts";
 import { createLog } from "../src/telemetry/log.ts";
 
 const { path: binary } = await findNatsServer();
@@ -152,6 +154,24 @@ describe("a NATS server that will do", () => {
     const natsClient = await connectNats({ servers: [url], tls: undefined, login, domain: undefined }, log);
     await natsClient.close();
     expect(lines.join("")).not.toContain("hunter2");
+  });
+
+  it("keeps the servers that were down at the start, and the advertised ones, also for a client's login", async () => {
+    const down = (await freePorts(12)).map((port) => `127.0.0.1:${port}`);
+    const cluster = await NatsCluster.start({ size: 2 });
+    onTestFinished(() => cluster.stop());
+    const [{ url }, advertised] = [cluster.server("n1"), `127.0.0.1:${cluster.server("n2").port}`];
+    const servers = [url, ...down.map((address) => `nats://${address}`)];
+    const dial = dialer({ servers, tls: undefined, login: { kind: "none" }, domain: undefined }, log);
+    const pair = await dial({ kind: "token", token: "any" });
+    const pools = [pair.publishing, pair.delivering].map((each) =>
+      each
+        .getServers()
+        .map(({ listen }) => listen)
+        .sort(),
+    );
+    await pair.close();
+    for (const pool of pools) expect(pool).toEqual([new URL(url).host, advertised, ...down].sort());
   });
 
   it("is asked in its domain", async () => {

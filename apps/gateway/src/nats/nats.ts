@@ -98,6 +98,7 @@ export function dialer(address: NatsAddress, log: Logger): (login: NatsLogin) =>
 async function connectBoth(options: ConnectionOptions, whose: string, log: Logger): Promise<NatsConnections> {
   const open = async (use: string): Promise<NatsConnection> => {
     const connection = await connect({ ...options, name: `amqp-gateway ${whose}${use}` });
+    restoreServers(connection, [options.servers ?? []].flat());
     void logStatus(connection, log.child({ connection: `${whose}${use}` }));
     return connection;
   };
@@ -114,6 +115,13 @@ async function connectBoth(options: ConnectionOptions, whose: string, log: Logge
     void close();
     throw error;
   }
+}
+
+/** The NATS client forgets each server that fails before its first connection, and a cluster need not advertise its servers. */
+function restoreServers(connection: NatsConnection, given: readonly string[]): void {
+  const pool = connection.getServers();
+  const forgotten = given.filter((url) => !pool.some(({ src, listen }) => url === src || url.endsWith(`//${listen}`)));
+  if (forgotten.length > 0) connection.setServers([...pool.map(({ src }) => src), ...forgotten]);
 }
 
 /** Connects to one of the servers, and never reconnects. Rejects with the NATS client's error. */

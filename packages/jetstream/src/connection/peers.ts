@@ -14,8 +14,9 @@ const SMALLEST_CLUSTER = 3;
 const ROUND_MS = 1_000;
 /** Below the shortest election timeout of nats-server, 4 s: connections have moved when the majority has new leaders. */
 const SILENT_ROUNDS = 3;
-/** After this many moves without finding a majority, the cluster is assumed to have shrunk. */
-const MAX_FUTILE_MOVES = 3;
+/** After this many moves without finding a majority, the other servers may be gone, and the wait before each further move doubles. */
+const PROMPT_MOVES = 4;
+const MAX_ROUNDS_BETWEEN_MOVES = 60;
 /** Without the permission there is no reply, and each request is a warning in the logs. */
 const UNANSWERED_RETRY_MS = 60_000;
 
@@ -46,14 +47,17 @@ export class Reachability {
 
   /** The observer has reconnected, perhaps to the other side of a partition. */
   restart(): void {
-    if (this.#round >= SILENT_ROUNDS && !this.#hasMajority && ++this.#futileMoves >= MAX_FUTILE_MOVES)
-      this.#clusterSize = 0;
+    if (this.#round >= SILENT_ROUNDS && !this.#hasMajority) this.#futileMoves++;
     this.#heard.clear();
     this.#round = 0;
   }
 
   isCutOff(server: string): boolean {
-    return this.#round >= SILENT_ROUNDS && this.#heard.has(server) !== this.#hasMajority;
+    const rounds = Math.min(
+      SILENT_ROUNDS * 2 ** Math.max(0, this.#futileMoves - PROMPT_MOVES),
+      MAX_ROUNDS_BETWEEN_MOVES,
+    );
+    return this.#round >= rounds && this.#heard.has(server) !== this.#hasMajority;
   }
 
   get #hasMajority(): boolean {

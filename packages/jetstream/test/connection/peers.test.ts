@@ -31,14 +31,16 @@ it("both sides of a partition find the minority cut off, after three silent roun
   );
 });
 
-it("stays on the last running server after three futile moves", () => {
+it("keeps trying to leave a server without a majority, ever more slowly, and promptly again after it has found one", () => {
   const reachability = new Reachability();
-  rounds(reachability, 1, ["a", "b", "c"]);
-  const verdicts = Array.from({ length: 5 }, () => {
-    rounds(reachability, 3, ["a"]);
-    const isCutOff = reachability.isCutOff("a");
-    if (isCutOff) reachability.restart();
-    return isCutOff;
-  });
-  expect(verdicts).toEqual([true, true, true, false, false]);
+  const roundsUntilMove = () => {
+    let count = 0;
+    for (; count < 1_000 && !reachability.isCutOff("a"); count++) rounds(reachability, 1, ["a"]);
+    reachability.restart();
+    return count;
+  };
+  for (let partition = 0; partition < 2; partition++) {
+    rounds(reachability, 1, ["a", "b", "c"]);
+    expect(Array.from({ length: 11 }, roundsUntilMove)).toEqual([3, 3, 3, 3, 3, 6, 12, 24, 48, 60, 60]);
+  }
 });
