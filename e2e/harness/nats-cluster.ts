@@ -354,7 +354,8 @@ ${options.conf ?? ""}
 }
 
 function binary(): string {
-  const path = process.env.NATS_SERVER_BIN;
+  // A cluster may be older than the embedded server has to be.
+  const path = process.env.NATS_CLUSTER_BIN ?? process.env.NATS_SERVER_BIN;
   if (path === undefined || !existsSync(path)) {
     throw new Error("NATS_SERVER_BIN does not name a nats-server; `npm test` sets it");
   }

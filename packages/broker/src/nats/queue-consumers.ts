@@ -151,7 +151,7 @@ function toState(info: ConsumerInfo): ConsumerState {
     filters: config.filter_subjects ?? (config.filter_subject === undefined ? [] : [config.filter_subject]),
     revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
     queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),
-    ...(config.mem_storage === true && { isSingleCopy: true }),
+    ...(config.mem_storage === true && { isSingleCopy: true, server: info.cluster?.leader }),
     ...(config.metadata?.[DURABLE_KEY] === "true" && { isDurable: true }),
     ...(config.deliver_policy === "all" && { deliversAll: true }),
     ...(config.opt_start_seq !== undefined && { startsAbove: config.opt_start_seq - 1 }),

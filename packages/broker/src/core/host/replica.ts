@@ -407,7 +407,10 @@ export class Replica {
         if (restarted) this.leader.jetstreamRestarted();
       },
       timedOut: () => localQueues.abandonRequests(),
-      consumerLeaderChanged: (queue) => localQueues.consumerChanged(queue),
+      consumerLeaderChanged: (queue) => {
+        localQueues.consumerChanged(queue);
+        this.leader.consumerLeaderChanged(queue);
+      },
       consumerUpdated: (state) => this.leader.consumerUpdated(state),
       streamUpdated: (queueId) => this.leader.streamUpdated(queueId),
       consumersMissing: (queues) => this.leader.consumersMissing(queues),

@@ -151,7 +151,8 @@ export class Cleanup {
    */
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;
-    const state = await jetstream.consumerState(name);
+    // It may be a single copy on a silent server, and a declaration of that name waits for this.
+    const state = await jetstream.consumerState(name, true);
     if (state === undefined) return;
     const isNative = state.queueId === 0;
     const isEmpty = async (): Promise<boolean> =>

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Queue } from "@amqp/topology";
 import { type ConsumerSpec, type ConsumerState, type CreatedConsumer, isTimeout } from "../ports/jetstream.ts";
-import { findConsumer } from "../storage/consumer-state.ts";
+import { findConsumer, type ServerWatch } from "../storage/consumer-state.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
@@ -21,6 +21,7 @@ const REDELIVERY_PULL_MS = 2_000;
 
 export class ConsumerFilters {
   readonly #context: LeaderContext;
+  readonly #servers: ServerWatch;
   /** The configurations that are known. An entry is removed before its consumer is updated. */
   readonly #written: Map<string, ConsumerSpec> = new Map();
   readonly #boundAt: Map<string, number> = new Map();
@@ -28,8 +29,9 @@ export class ConsumerFilters {
   readonly #readAt: Map<string, number> = new Map();
   #redeliveredAt: number = Number.NEGATIVE_INFINITY;
 
-  constructor(context: LeaderContext) {
+  constructor(context: LeaderContext, servers: ServerWatch) {
     this.#context = context;
+    this.#servers = servers;
   }
 
   get isRedelivering(): boolean {
@@ -126,7 +128,7 @@ export class ConsumerFilters {
   /** Asks NATS, because a former leader's late update can have replaced the known configuration. */
   async read(queue: Queue): Promise<ConsumerState | undefined> {
     const { name, id } = queue;
-    const state = await findConsumer(this.#context.jetstream, queue);
+    const state = await findConsumer(this.#context, name, this.#servers);
     if (state?.queueId !== id) return state;
     this.note(name, state);
     this.#readAt.set(name, state.deliveredSequence);

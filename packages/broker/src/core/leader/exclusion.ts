@@ -5,6 +5,7 @@
  * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
  */
 
+import type { ConsumerState } from "../ports/jetstream.ts";
 import type { Delivery } from "../ports/message.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
@@ -16,7 +17,9 @@ type Gap = readonly [above: number, until: number];
 
 /** False while the record is full, or a replica of an earlier release would ignore the gap. */
 export async function canExclude(context: LeaderContext, queue: string): Promise<boolean> {
-  return context.replicas.areCurrent && (await neededGaps(context, queue)).length < MAX_GAPS;
+  return (
+    context.replicas.areCurrent && neededGaps(context, queue, await findConsumer(context, queue)).length < MAX_GAPS
+  );
 }
 
 /** Runs on the topology leader. */
@@ -25,8 +28,10 @@ export async function exclude(
   { queue: name, sequence }: Pick<Delivery, "queue" | "sequence">,
 ): Promise<undefined> {
   const { topology, mutex, replicas } = context;
+  // Outside the mutex, which the rebuild of a silent consumer needs.
+  const state = await findConsumer(context, name);
   await mutex.run(queueLock(name), async () => {
-    const others = (await neededGaps(context, name)).filter((gap) => !isSingle(gap) || gap[1] !== sequence);
+    const others = neededGaps(context, name, state).filter((gap) => !isSingle(gap) || gap[1] !== sequence);
     const gaps: Gap[] = [...others, [sequence - 1, sequence]];
     await retryConflicts(context, async () => {
       const queue = topology.queue(name);
@@ -38,8 +43,8 @@ export async function exclude(
 }
 
 /** The queue's gaps, without the single messages that its consumer has acknowledged since. */
-async function neededGaps({ topology, jetstream }: LeaderContext, queue: string): Promise<readonly Gap[]> {
-  const { ackFloor = 0 } = (await findConsumer(jetstream, topology.queue(queue) ?? { name: queue })) ?? {};
+function neededGaps({ topology }: LeaderContext, queue: string, state: ConsumerState | undefined): readonly Gap[] {
+  const { ackFloor = 0 } = state ?? {};
   return (topology.queue(queue)?.purged?.gaps ?? []).filter((gap) => !isSingle(gap) || gap[1] > ackFloor);
 }
 

@@ -67,8 +67,8 @@ export class Leader {
     this.#flaggedUpTo = flaggedUpTo;
     this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
     this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
-    this.#filters = new ConsumerFilters(context);
     this.#singleCopies = new SingleCopyQueues(context, (queues) => this.#rebuilds.add(queues));
+    this.#filters = new ConsumerFilters(context, this.#singleCopies);
     const restorer = new ConsumerRestorer(context, this.#filters, this.#singleCopies);
     this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies, restorer);
     this.#closer = new IntervalCloser(context);
@@ -155,6 +155,11 @@ export class Leader {
     if (!this.#filters.mayHide(state)) return;
     const task = leaderTask(this.#context, "repair", "checking a consumer after a late update failed");
     void untilDone(task, () => this.#repair.afterUpdate(state));
+  }
+
+  /** A single copy elects a leader only while NATS moves it to another server. */
+  consumerLeaderChanged(name: string): void {
+    if (this.#context.topology.queue(name)?.server !== undefined) this.consumersMissing([name]);
   }
 
   /** The update may have arrived late, and set an older retention. */

@@ -12,6 +12,7 @@ import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile } from "../ports/specs.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
+import { isLostCopy } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
@@ -57,7 +58,7 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
   const lost: Queue[] = [];
   await forEachConcurrently(context.topology.queues(), RECONCILE_CONCURRENCY, async (queue) => {
     const state = states.get(queue.name);
-    const isLost = state === undefined ? isVolatile(queue) : state.isLeaderless === true && queue.server !== undefined;
+    const isLost = state === undefined ? isVolatile(queue) : isLostCopy(queue, state);
     if (isLost) lost.push(queue);
     // This replica began to rebuild it before its lease lapsed.
     if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, starting);

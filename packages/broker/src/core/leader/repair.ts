@@ -91,8 +91,7 @@ export class Repair {
   /** A consumer that a restarted server has created again counts as missing, because it has lost its position. */
   async stateOf(queue: Queue): Promise<ConsumerState | undefined> {
     const { server } = queue;
-    if (server !== undefined && this.#singleCopies.hasEnded(server)) return undefined;
-    const state = await findConsumer(this.#context.jetstream, queue);
+    const state = await findConsumer(this.#context, queue.name, this.#singleCopies);
     return state && server !== undefined && (await this.#singleCopies.hasRestarted(server)) ? undefined : state;
   }
 

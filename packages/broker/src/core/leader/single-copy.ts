@@ -106,8 +106,8 @@ export class SingleCopyQueues {
   #checkServers(): void {
     const { election, topology, jetstream } = this.#context;
     clearInterval(this.#probes);
-    // Also while reconciling, so that it is known afterwards which servers do not answer.
-    if (!election.mayWrite) return;
+    // Also during an election and while reconciling, so that it is known afterwards which servers do not answer.
+    if (!election.mayWrite && election.hasReplicaLease) return;
     const samples = new Map<string, { readonly name: string; readonly server: ServerRun }>();
     for (const { name, server, state } of topology.queues())
       if (server !== undefined && state === "ready" && !samples.has(server.id))

@@ -46,7 +46,7 @@ export class BacklogSkip {
   }
 
   async skip(request: Request): Promise<number> {
-    const { topology, jetstream, mutex, replicas } = this.#context;
+    const { topology, mutex, replicas } = this.#context;
     // The call may be late or repeated.
     const deadline = performance.now() + MAX_PAUSE_MS - Math.max(0, natsNow() - request.at);
     await topology.sync();
@@ -54,7 +54,7 @@ export class BacklogSkip {
       const queue = topology.queue(request.queue);
       if (queue?.state !== "ready" || !replicas.areCurrent) return 0;
       if (queue.purged?.at === request.at) return queue.purged.messages;
-      const state = await jetstream.consumerState(queue.name);
+      const state = await this.#repair.stateOf(queue);
       if (state === undefined || state.delivered < request.above || state.delivered >= request.upTo) return 0;
       const messages = await this.#count(queue, state, state.delivered, request.upTo).catch((error: unknown) => {
         // There is no spare consumer to count with.
@@ -103,7 +103,7 @@ export class BacklogSkip {
   }
 
   /** JetStream first sends the messages that were requeued. The owner has those, and its takeover follows. */
-  async #pullToEnd({ queue, ackPending }: ConsumerState): Promise<void> {
+  async #pullToEnd({ queue, ackPending, isSingleCopy }: ConsumerState): Promise<void> {
     const { jetstream } = this.#context;
     let arrivals = 0;
     const pull = jetstream.openPull(queue, { message: () => arrivals++, ended: () => undefined });
@@ -111,7 +111,7 @@ export class BacklogSkip {
       pull.request(ackPending + 1, true);
       for (let before = -1; before < arrivals; await sleep(PULL_QUIET_MS)) {
         before = arrivals;
-        await jetstream.consumerState(queue);
+        await jetstream.consumerState(queue, isSingleCopy);
       }
     } finally {
       await pull.drain();

@@ -242,7 +242,7 @@ export class ReplicaInspector implements Inspector {
       // Nobody waits for the oldest message of a stream queue.
       if (queue?.state !== "ready" || queue.type === "stream") return;
       const levels = this.#withLevels(queue);
-      const states = await Promise.all(levels.map((level) => findConsumer(this.#context.jetstream, level)));
+      const states = await Promise.all(levels.map((level) => findConsumer(this.#context, level.name)));
       const time = (await this.#oldestAmong(levels, states))?.time;
       if (time !== undefined) found.set(name, time);
     });

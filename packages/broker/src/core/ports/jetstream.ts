@@ -114,6 +114,8 @@ export interface ConsumerSpec {
 export interface ConsumerState extends ConsumerSpec {
   /** Tells it from a consumer that it has replaced. */
   readonly created?: string | undefined;
+  /** The server of a cluster that has a single copy now. */
+  readonly server?: string | undefined;
   /** Matching messages that were not delivered yet. */
   readonly pending: number;
   /** Delivered (or nak'd) and not acknowledged. */

@@ -72,6 +72,11 @@ export class LeaderElection {
     return this.#lease?.held() === true && this.#replicaLease.held();
   }
 
+  /** False while the bucket elects a leader, after which any replica may come to lead. */
+  get hasReplicaLease(): boolean {
+    return this.#replicaLease.held();
+  }
+
   /** {@link requireLease}, for writes that are sent later. */
   readonly leaseCheck: LeaseCheck = () => this.requireLease();
 

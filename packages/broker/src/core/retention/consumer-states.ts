@@ -10,6 +10,7 @@ import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { isLostCopy } from "../storage/consumer-state.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 
@@ -72,9 +73,10 @@ export class ConsumerStates {
   }
 
   /** Whether the consumer still has these filters: false from before they are changed. */
-  #isCurrent({ queue: name, queueId, filters }: ConsumerState): boolean {
+  #isCurrent(state: ConsumerState): boolean {
+    const { queue: name, queueId, filters } = state;
     const queue = this.#context.topology.queue(name);
-    return queue?.id === queueId && this.#filters.match(queue, filters);
+    return queue?.id === queueId && !isLostCopy(queue, state) && this.#filters.match(queue, filters);
   }
 }
 

@@ -4,12 +4,13 @@
  * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
  * docs/contributors/design-notes.md, "The trim".
  */
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { fittedName, forEachConcurrently } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
 import { isVolatile } from "../ports/specs.ts";
 import { checkpointSubject, readCheckpoint } from "../storage/checkpoints.ts";
+import { isLostCopy } from "../storage/consumer-state.ts";
 import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
@@ -49,15 +50,27 @@ export class RetentionView {
     const { topology } = context;
     await topology.sync();
     const unlisted = readyQueues(topology);
-    const consumers = [...(await states.read(stream))];
-    for (const { queue: name, queueId, isLeaderless } of consumers) {
+    // A consumer that does not answer may be listed under its hashed name.
+    const singleCopies = new Map(
+      [...unlisted].flatMap(([name, queue]) => (queue.server === undefined ? [] : [[fittedName(name), queue]])),
+    );
+    const consumers: ConsumerState[] = [];
+    const lost = new Set<number>();
+    for (const state of await states.read(stream)) {
+      const { queue: name, queueId, isLeaderless } = state;
+      const queue = singleCopies.get(fittedName(name));
+      if (queue !== undefined && (isLeaderless === true || queueId === queue.id) && isLostCopy(queue, state)) {
+        lost.add(queue.id);
+        continue;
+      }
       if (isLeaderless === true) throw new IncompleteView(`the consumer ${name} is offline or has no leader`);
-      if (unlisted.get(name) === queueId) unlisted.delete(name);
+      if (unlisted.get(name)?.id === queueId) unlisted.delete(name);
+      consumers.push(state);
     }
     // Most unlisted queues were deleted while the consumers were read.
     if (unlisted.size > 0) await topology.sync();
     const missing: string[] = [];
-    await forEachConcurrently(unlisted, READ_CONCURRENCY, async ([name, queueId]) => {
+    await forEachConcurrently(unlisted, READ_CONCURRENCY, async ([name, { id: queueId }]) => {
       const recorded = findQueue(topology, name, queueId);
       if (recorded?.queue.state !== "ready") return;
       const { queue, namespace } = recorded;
@@ -67,7 +80,9 @@ export class RetentionView {
         throw new IncompleteView(`JetStream's list of consumers lacks ${name}`);
       missing.push(name);
       const startsAbove = await storedPosition(context, recorded);
-      const position = { ...AT_START, startsAbove, delivered: startsAbove };
+      // A purge by filter could disturb a consumer that is only slow: see `outsideOf`.
+      const canPurge = !lost.has(queueId) || (await context.jetstream.isUnserved(name));
+      const position = { ...AT_START, startsAbove, delivered: startsAbove, canPurge };
       consumers.push({ ...position, queue: name, queueId, revision: 0, filters: namespace.filters(queue.name) });
     });
     missing.sort();
@@ -196,12 +211,12 @@ async function storedPosition({ jetstream }: RetentionContext, { queue, namespac
   return settledUpTo((await readCheckpoint(jetstream, namespace.root, queue)) ?? NO_CHECKPOINT);
 }
 
-/** Consumer name → queue id, for all namespaces on this stream. */
-function readyQueues(topology: Topology): Map<string, number> {
-  const queues = new Map<string, number>();
+/** Consumer name → queue, for all namespaces on this stream. */
+function readyQueues(topology: Topology): Map<string, Queue> {
+  const queues = new Map<string, Queue>();
   const add = (prefix: string, all: Iterable<Queue>): void => {
-    for (const { name, id, state, type } of all)
-      if (state === "ready" && type !== "stream") queues.set(prefix + name, id);
+    for (const queue of all)
+      if (queue.state === "ready" && queue.type !== "stream") queues.set(prefix + queue.name, queue);
   };
   add("", topology.queues());
   for (const [name, tenant] of topology.tenants()) if (!tenant.hasOwnStream) add(`${name}@`, tenant.queues());

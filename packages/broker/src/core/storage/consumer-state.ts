@@ -1,10 +1,20 @@
 import { atMost } from "@amqp/jetstream/util";
-import type { Queue, Topology } from "@amqp/topology";
+import type { Queue, ServerRun, Topology } from "@amqp/topology";
 import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile } from "../ports/specs.ts";
 
 const USUAL_ANSWER_MS = 100;
+
+interface ConsumerContext {
+  readonly jetstream: JetStream;
+  readonly topology: Topology;
+}
+
+/** The topology leader's knowledge of a cluster's servers. */
+export interface ServerWatch {
+  hasEnded(server: ServerRun): boolean;
+}
 
 /** The only filter of a consumer while a purge moves it to the stream's end. No exchange has this name. */
 export function parkedFilter(root: string): string {
@@ -14,20 +24,48 @@ export function parkedFilter(root: string): string {
 /** The queue exists, and the topology leader has not restored its consumer yet. */
 export class ConsumerMissing extends JetStreamUnavailable {}
 
-/** Undefined if there is none, or if nobody serves a single copy: NATS does not answer for one whose server is gone. */
+/**
+ * Whether a single copy on a cluster is offline, or not on the server in its queue's record. One that NATS has moved counts as lost:
+ * nobody watches its new server, and before 2.15 nats-server moves it without its unacknowledged messages.
+ */
+export function isLostCopy(queue: Pick<Queue, "server">, { server, isLeaderless }: ConsumerState): boolean {
+  if (queue.server === undefined) return false;
+  return isLeaderless === true || (server !== undefined && server !== queue.server.name);
+}
+
+/**
+ * Undefined if there is none, or if it is a single copy that is lost. NATS does not answer for one whose server is gone, so a caller
+ * that holds the queue's mutex, and thereby delays the rebuild, has to pass `servers`.
+ */
 export async function findConsumer(
-  jetstream: JetStream,
-  { name, server }: Pick<Queue, "name" | "server">,
+  context: ConsumerContext,
+  name: string,
+  servers?: ServerWatch,
 ): Promise<ConsumerState | undefined> {
-  const reading = jetstream.consumerState(name);
-  if (server === undefined) return await reading;
-  let isAnswered = false;
-  const answered = reading.finally(() => {
+  const { jetstream, topology } = context;
+  const queue = topology.queue(name);
+  if (queue?.server === undefined) return await jetstream.consumerState(name);
+  const { server } = queue;
+  if (servers?.hasEnded(server) === true) return undefined;
+  let [isAnswered, isUnserved] = [false, false];
+  const reading = jetstream.consumerState(name).finally(() => {
     isAnswered = true;
   });
-  await atMost(USUAL_ANSWER_MS, answered);
-  const isLost = !isAnswered && (await jetstream.isUnserved(name));
-  return isLost && !isAnswered ? undefined : await reading;
+  await atMost(USUAL_ANSWER_MS, reading);
+  if (!isAnswered) {
+    const probing = jetstream.isUnserved(name).then((answer) => {
+      isUnserved = answer;
+    });
+    await atMost(USUAL_ANSWER_MS, probing);
+  }
+  for (; ; await atMost(USUAL_ANSWER_MS, reading)) {
+    // The leader has rebuilt it meanwhile.
+    if (topology.queue(name)?.server?.id !== server.id) return await findConsumer(context, name, servers);
+    if (isAnswered) break;
+    if (isUnserved || servers?.hasEnded(server) === true) return undefined;
+  }
+  const state = await reading;
+  return state !== undefined && isLostCopy(queue, state) ? undefined : state;
 }
 
 /**
@@ -35,13 +73,13 @@ export async function findConsumer(
  * @throws ConsumerMissing
  */
 export async function readConsumerState(
-  context: { readonly jetstream: JetStream; readonly topology: Topology },
+  context: ConsumerContext,
   name: string,
   repair?: (queue: string) => Promise<unknown>,
 ): Promise<ConsumerState | undefined> {
-  const { jetstream, topology } = context;
+  const { topology } = context;
   const before = topology.queue(name);
-  const state = await findConsumer(jetstream, before ?? { name });
+  const state = await findConsumer(context, name);
   // A pull would skip messages. The leader restores the filters, or rebuilds the consumer.
   const isParked = state?.filters[0] === parkedFilter(topology.root);
   if ((state !== undefined && !isParked) || before?.state !== "ready") return state;
