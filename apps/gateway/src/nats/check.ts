@@ -1,9 +1,10 @@
 /**
  * Whether NATS can carry a broker: its version and limits, the permissions of the login, the stream and the bucket. It reads,
- * and tries permissions with requests that change nothing.
+ * counts with temporary consumers, and tries permissions with requests that change nothing.
  */
 
 import { deploymentStreams, type InspectOptions, inspectStorage } from "@amqp/broker/internal";
+import { StreamRequests } from "@amqp/jetstream";
 import type { StreamInfo } from "@amqp/jetstream/internal";
 import {
   apiPrefix,
@@ -12,8 +13,10 @@ import {
   permissionViolationIn,
   versionRisks,
 } from "@amqp/jetstream/internal";
+import { forEachConcurrently } from "@amqp/jetstream/util";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
 import { compareVersions } from "./install/version.ts";
+import { findDifferingReplicas, hasCurrentReplicas } from "./replica-counts.ts";
 import { ARCHIVE_VERSION } from "./snapshots.ts";
 
 export interface Finding {
@@ -39,6 +42,7 @@ const LEASE_BYTES = 1_024;
 const RABBITMQ_MAX_BODY_BYTES = 16 * 1024 * 1024;
 const MIN_SUBSCRIPTIONS = 20;
 const AMPLE_SUBSCRIPTIONS = 500;
+const COMPARED_STREAMS_AT_ONCE = 8;
 
 /** Records its findings, and resolves to whether a broker already exists. */
 export async function checkNats(connection: NatsConnection, checked: Checked, note: Note): Promise<boolean> {
@@ -155,6 +159,9 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
   }
   const others = [...all.keys()].filter((name) => !reports.some(({ stream }) => stream === name));
   for (const name of others) noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
+  await forEachConcurrently(all, COMPARED_STREAMS_AT_ONCE, async ([name, each]) => {
+    if (each !== undefined && hasCurrentReplicas(each)) await compareReplicas(new StreamRequests(requests, name), note);
+  });
   const isSingleCopy = (all.get(checked.stream)?.config.num_replicas ?? checked.replicas ?? 1) === 1;
   // The embedded server's gateway syncs by itself.
   if (isSingleCopy && checked.storeDir === undefined && checked.isSynced !== true) {
@@ -162,6 +169,19 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     note("warning", "durability", `a power cut can lose confirmed messages of the only copy: ${remedy}`);
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
+}
+
+async function compareReplicas(stream: StreamRequests, note: Note): Promise<void> {
+  try {
+    const counts = await findDifferingReplicas(stream);
+    if (counts === undefined) return;
+    const found = [...counts].sort((a, b) => a[1] - b[1]).map(([server, count]) => `${server} has ${count} messages`);
+    const remedy = "stop the one server that differs, empty its store, and start it again (docs/operators/cluster.md)";
+    note("failed", stream.name, `its replicas differ (${found.join(", ")}): ${remedy}`);
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    note("warning", stream.name, `its replicas could not be compared: ${error.message}`);
+  }
 }
 
 function noteUsage(

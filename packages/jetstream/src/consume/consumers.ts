@@ -200,6 +200,13 @@ export class Consumers {
     return info.num_pending;
   }
 
+  /** The messages in the copy of a server that NATS chooses, which may lag. */
+  async countOnOneServer(): Promise<{ readonly server: string | undefined; readonly messages: number }> {
+    const { name, cluster, num_pending: messages } = await this.#createTemporary(COUNT_PREFIX, [">"], 0);
+    await this.delete(name);
+    return { server: cluster?.leader, messages };
+  }
+
   /** A consumer that reads the stream and acknowledges nothing; resolves to its name. It expires when it is not used. */
   async createCursor(filters: readonly string[], above: number): Promise<string> {
     return (await this.#createTemporary(CURSOR_PREFIX, filters, above, true)).name;
