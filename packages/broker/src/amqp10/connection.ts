@@ -10,7 +10,7 @@ import { atMostUntil, Deadline } from "@amqp/jetstream/util";
 import type { Credentials } from "../auth/authenticator.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import type { Credit } from "../core/ports/credit.ts";
-import { MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
+import { Discarded, MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
 import type { FullTarget } from "../core/ports/reports.ts";
 import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
@@ -372,7 +372,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   broke(error: unknown): Refusal {
     const refusal = toRefusal(error);
-    this.#services.log.error({ ...this.#fields(), err: error }, `an operation failed: ${refusal.name}`);
+    if (!(error instanceof Discarded))
+      this.#services.log.error({ ...this.#fields(), err: error }, `an operation failed: ${refusal.name}`);
     return refusal;
   }
 
@@ -576,6 +577,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (error !== undefined) this.#reason = `${error.condition} ${error.description ?? ""}`;
     else if (by === "peer") this.#reason = "the client closed it";
     this.keptSubscriptions.ended();
+    if (by !== "peer") this.#opened?.client.leave?.();
     // A client that closed is answered once everything is released. A refused client is told now, because a stopping gateway ends
     // the socket as soon as the release is done.
     const end = (): void => this.#closeTransport("end", by === "peer");
@@ -607,6 +609,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #closeTransport(how: "end" | "destroy", afterPeer: boolean = false): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#opened?.client.leave?.();
     this.#output.dropHeld();
     if (how === "end") this.#output.flush();
     this.#output.close();

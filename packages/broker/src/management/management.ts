@@ -31,6 +31,7 @@ import {
   type SettingsChange,
   type Subscriber,
   type VirtualHost,
+  withSignal,
 } from "../core/ports/virtual-host.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
@@ -115,11 +116,20 @@ export class Management {
   readonly #consumptions: Set<Consumption> = new Set<Consumption>();
 
   /** `leave` is called when it is closed. */
-  constructor(virtualHost: VirtualHost, leave: () => void = () => undefined) {
+  constructor(
+    virtualHost: VirtualHost,
+    leave: () => void = () => undefined,
+    client: Client = virtualHost.openClient(),
+  ) {
     this.#virtualHost = virtualHost;
-    this.#client = virtualHost.openClient();
+    this.#client = client;
     this.#leave = leave;
     this.inspector = virtualHost.inspector;
+  }
+
+  /** The same client for one request: once `signal` is aborted, changes that have not begun are discarded. It needs no close. */
+  until(signal: AbortSignal): Management {
+    return new Management(this.#virtualHost, undefined, withSignal(this.#client, signal));
   }
 
   /** Cancels its consumers and deletes its exclusive queues. */
@@ -141,7 +151,7 @@ export class Management {
 
   /** Resolves when the change applies on every gateway. */
   async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
-    if (this.settings !== undefined) return await this.#virtualHost.changeSettings?.(change);
+    if (this.settings !== undefined) return await this.#virtualHost.changeSettings?.(change, this.#client.signal);
     const text =
       "there are no policies without AMQP_PROFILE=rabbitmq: set it on the gateways, or use arguments, or import definitions";
     return refuse("invalid-setting", { text });
@@ -198,11 +208,11 @@ export class Management {
   async declareExchange(name: string, declaration: ExchangeDeclaration): Promise<Refusal | undefined> {
     const spec = toExchangeSpec(name, declaration, this.#virtualHost);
     if (isRefusal(spec)) return spec;
-    return await this.#virtualHost.declareExchange(spec);
+    return await this.#virtualHost.declareExchange(spec, this.#client.signal);
   }
 
   deleteExchange(name: string, options: { readonly ifUnused?: boolean } = {}): Promise<Refusal | undefined> {
-    return this.#virtualHost.deleteExchange(name, { ifUnused: false, ...options });
+    return this.#virtualHost.deleteExchange(name, { ifUnused: false, ...options }, this.#client.signal);
   }
 
   /** An empty name asks for a generated one. */
@@ -236,7 +246,7 @@ export class Management {
 
   /** Needs the RabbitMQ profile. */
   bindExchange(binding: ExchangeBindingDeclaration): Promise<Refusal | undefined> {
-    return changeExchangeBinding(this.#virtualHost, "bind", toExchangeBindingSpec(binding));
+    return changeExchangeBinding(this.#virtualHost, "bind", toExchangeBindingSpec(binding), this.#client.signal);
   }
 
   unbindExchange(binding: ExchangeBindingDeclaration): Promise<Refusal | undefined> {
@@ -245,6 +255,7 @@ export class Management {
       this.#virtualHost,
       "unbind",
       asStored(spec, this.inspector.exchangeBindings?.() ?? []),
+      this.#client.signal,
     );
   }
 
@@ -252,6 +263,7 @@ export class Management {
   async publish(message: MessageToPublish): Promise<Refusal | { readonly routed: boolean }> {
     const { exchange = "", routingKey, properties = {}, body } = message;
     await this.#virtualHost.sync();
+    this.#client.signal?.throwIfAborted();
     const route = permittedRoute(this.#virtualHost, exchange, routingKey);
     if (isRefusal(route)) return route;
     const { user_id: userId } = properties;

@@ -23,7 +23,6 @@ function rightsOf(grants: readonly string[], more: Partial<User> = {}): Rights {
 function guardOf(rights: Rights, existing?: string) {
   const calls: string[] = [];
   const fixed = {
-    timeoutCheck: () => () => undefined,
     holdsLease: true,
     sync() {},
     exchangeType: () => existing,
@@ -217,7 +216,7 @@ describe("without a lease", () => {
         return lease.isHeld;
       },
       leaseRestored: () => restored.promise,
-      timeoutCheck: () => () => undefined,
+
       deleteExchange: () => undefined,
     } as never;
     return { lease, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: any }, rightsOf(ALL)) };

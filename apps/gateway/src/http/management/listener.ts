@@ -266,7 +266,7 @@ export class ManagementListener {
       try {
         const session = authorize(route.access, { ...params, session: login, peer }, api);
         if (isChange && api.isReadOnly) throw new Failure(403, "read_only", READ_ONLY);
-        const management = await admit(route, session, params);
+        const management = (await admit(route, session, params))?.until(ended.signal);
         // An import of definitions takes long, and must not hold up the messages.
         if (isChange && route.carries !== "definitions") release = await reserveBody(request);
         if (isChange) body = await readJson(route, request, LIMITS.requestTimeout);
@@ -274,6 +274,9 @@ export class ManagementListener {
         const options = route.options && parse(route.options, Object.fromEntries(query));
         const reason = headers["x-reason"]?.toString();
         const asked = { session, management, query, options, reason, peer, signal: ended.signal, progress, audit };
+        // A change of several steps must finish, so it begins only if its client is still there when NATS answers.
+        if (isChange && !path.startsWith("connections/")) await (management ?? (await session.root())).sync();
+        ended.signal.throwIfAborted();
         answer = await route.run({ ...params, ...asked, body: route.body && parse(route.body, body) }, api);
       } catch (error) {
         if (error instanceof Failure || error instanceof ExplorerError)
@@ -306,6 +309,11 @@ export class ManagementListener {
     // The codec throws these for values that AMQP cannot carry.
     if (error instanceof RangeError || (error instanceof Error && error.name === "CodecError"))
       return { status: 400, body: { error: "bad_request", reason: error.message } };
+    if (error instanceof Error && error.name === "AbortError")
+      return {
+        status: 503,
+        body: { error: "unavailable", reason: "the request was discarded, because its client has left" },
+      };
     if (error instanceof NotStored) return { status: 503, body: { error: "not_stored", reason: error.message } };
     const limit = error instanceof Error ? limitIn(error.message) : undefined;
     if (limit !== undefined)

@@ -22,7 +22,7 @@ export const EXCHANGE: Handlers<"exchange"> = {
   "exchange.delete": async (channel, { exchange: name, ifUnused, nowait }) => {
     const exchange = withoutLineBreaks(channel, name);
     await channel.published();
-    const refusal = await channel.virtualHost.deleteExchange(exchange, { ifUnused });
+    const refusal = await channel.virtualHost.deleteExchange(exchange, { ifUnused }, channel.connection.client.signal);
     if (refusal !== undefined) return refusal;
     channel.connection.info(deletionOf("exchanges", channel.connection.vhost, exchange), "audit");
     if (!nowait) channel.reply("exchange.delete-ok", {});
@@ -44,7 +44,7 @@ async function declare(
   if (isRefusal(args)) return args;
   const { alternate, canonical, faultIfNew } = args;
   const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate, faultIfNew };
-  return channel.virtualHost.declareExchange(spec);
+  return channel.virtualHost.declareExchange(spec, channel.connection.client.signal);
 }
 
 async function changeBinding(
@@ -60,7 +60,8 @@ async function changeBinding(
   ];
   const binding = { source, destination, key, arguments: canonical(fields.arguments) };
   const overQuota = change === "bind" ? channel.connection.quota.forBindings(1) : undefined;
-  const refusal = overQuota ?? (await changeExchangeBinding(channel.virtualHost, change, binding));
+  const refusal =
+    overQuota ?? (await changeExchangeBinding(channel.virtualHost, change, binding, channel.connection.client.signal));
   if (refusal === undefined && !nowait) channel.reply(`exchange.${change}-ok`, {});
   return refusal;
 }

@@ -60,7 +60,7 @@ async function create(
       : rights?.check(right, "queue", name);
   if (refused !== undefined) return refused;
   const common = { name, durable, autoDelete: false, arguments: "" };
-  if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false });
+  if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false }, client.signal);
   const declared =
     quota.forQueue(name) ?? (await virtualHost.declareQueue(client, { ...common, exclusive: false, type: "classic" }));
   if (isRefusal(declared)) return declared;

@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { ErrorCondition, type FieldsOf, fields, lookup, toDescribed } from "@amqp/codec10";
 import { errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
+import { withSignal } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
 import { is, isDescribed } from "./filters.ts";
@@ -50,7 +51,7 @@ export function declareDynamic(
     if (declared.status === "rejected" || isRefusal(declared.value)) return;
     quota.deleted(declared.value);
     if (topic !== undefined) await virtualHost.deleteExchange(topic, { ifUnused: false });
-    await virtualHost.deleteQueue(client, declared.value, { ifUnused: false, ifEmpty: false });
+    await virtualHost.deleteQueue(withSignal(client), declared.value, { ifUnused: false, ifEmpty: false });
   });
   return address;
 }

@@ -186,7 +186,7 @@ function toMap(
 // --- exchanges ---
 
 async function putExchange(
-  { virtualHost }: LinkConnection,
+  { virtualHost, client }: LinkConnection,
   { names: [name = ""], body }: Request,
 ): Promise<Answer | Refusal> {
   if (name === "") return refuse("default-exchange");
@@ -194,22 +194,25 @@ async function putExchange(
   const kind = fields.has("type") ? textField(fields, "type") : "direct";
   const args = exchangeArguments({ name, kind }, tableOf(fields.get("arguments")), virtualHost);
   if (isRefusal(args)) return args;
-  const refusal = await virtualHost.declareExchange({
-    name,
-    kind,
-    durable: booleanOf(fields, "durable", true),
-    autoDelete: booleanOf(fields, "auto_delete", false),
-    internal: booleanOf(fields, "internal", false),
-    arguments: args.canonical,
-    alternate: args.alternate,
-    faultIfNew: args.faultIfNew,
-  });
+  const refusal = await virtualHost.declareExchange(
+    {
+      name,
+      kind,
+      durable: booleanOf(fields, "durable", true),
+      autoDelete: booleanOf(fields, "auto_delete", false),
+      internal: booleanOf(fields, "internal", false),
+      arguments: args.canonical,
+      alternate: args.alternate,
+      faultIfNew: args.faultIfNew,
+    },
+    client.signal,
+  );
   return refusal ?? NO_CONTENT;
 }
 
 async function deleteExchange(connection: LinkConnection, { names: [name = ""] }: Request): Promise<Answer | Refusal> {
   if (name === "") return refuse("default-exchange");
-  const refusal = await connection.virtualHost.deleteExchange(name, { ifUnused: false });
+  const refusal = await connection.virtualHost.deleteExchange(name, { ifUnused: false }, connection.client.signal);
   if (refusal === undefined) connection.auditDeletion("exchanges", name);
   return refusal ?? NO_CONTENT;
 }
@@ -254,7 +257,7 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
   const refusal =
     "queue" in binding
       ? (await virtualHost.bind(client, [binding])).refusal
-      : await changeExchangeBinding(virtualHost, "bind", binding);
+      : await changeExchangeBinding(virtualHost, "bind", binding, connection.client.signal);
   if (refusal !== undefined) return refusal;
   if ("queue" in binding) quota.bound(binding.queue);
   if (binding.arguments !== "") {
@@ -289,7 +292,8 @@ async function deleteBinding(connection: LinkConnection, { names }: Request): Pr
   if (isRefusal(bindings)) return bindings;
   const found = bindings.find((each) => hashOf(each.arguments) === hash);
   if (found === undefined) return NO_CONTENT; // what is not bound is unbound
-  if (!("queue" in found)) return (await changeExchangeBinding(virtualHost, "unbind", found)) ?? NO_CONTENT;
+  if (!("queue" in found))
+    return (await changeExchangeBinding(virtualHost, "unbind", found, connection.client.signal)) ?? NO_CONTENT;
   const refusal = await virtualHost.unbind(client, found);
   if (refusal === undefined) quota.unbound(found.queue);
   return refusal ?? NO_CONTENT;

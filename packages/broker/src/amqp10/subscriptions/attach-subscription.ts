@@ -24,11 +24,12 @@ import {
 } from "@amqp/engine10";
 import type { ExchangeKind } from "@amqp/translator";
 import type { Delivery } from "../../core/ports/message.ts";
-import type {
-  QueueSpec,
-  Subscription as QueueSubscription,
-  SubscribeOptions,
-  Subscriber,
+import {
+  type QueueSpec,
+  type Subscription as QueueSubscription,
+  type SubscribeOptions,
+  type Subscriber,
+  withSignal,
 } from "../../core/ports/virtual-host.ts";
 import { isRefusal, type Refusal } from "../../refusals.ts";
 import { toError } from "../errors.ts";
@@ -294,7 +295,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     const { virtualHost, client } = this.#connection;
     if (refusal.name === "no-queue") return "again";
     if (this.#plan.action !== "use") {
-      await virtualHost.deleteQueue(client, this.#queue, { ifUnused: true, ifEmpty: false });
+      await virtualHost.deleteQueue(withSignal(client), this.#queue, { ifUnused: true, ifEmpty: false });
     }
     return toInUse(refusal);
   }
@@ -313,7 +314,8 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     try {
       await this.#left;
       if (this.#isPrivate || (isClosed && this.#plan.subscription.isDurable)) {
-        const deleted = await virtualHost.deleteQueue(client, this.#queue, { ifUnused: true, ifEmpty: false });
+        const asker = this.#isPrivate ? withSignal(client) : client;
+        const deleted = await virtualHost.deleteQueue(asker, this.#queue, { ifUnused: true, ifEmpty: false });
         if (isRefusal(deleted)) error = toInUse(deleted);
       }
     } finally {

@@ -122,12 +122,12 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#check("read", query.kind, query.name)) ?? this.#host.readDelayed(query);
   }
 
-  async declareExchange(...[spec]: Args<"declareExchange">): Result<"declareExchange"> {
+  async declareExchange(...[spec, signal]: Args<"declareExchange">): Result<"declareExchange"> {
     const exists = (): boolean => this.#host.exchangeType(spec.name) !== undefined;
     return (
       (await this.#check("configure", "exchange", spec.name)) ??
       (await this.#checkForwarding("exchange", spec.name, spec.alternate, exists)) ??
-      this.#host.declareExchange(spec)
+      this.#host.declareExchange(spec, signal)
     );
   }
 
@@ -139,8 +139,8 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#checkAny("queue", name)) ?? this.#host.checkQueue(client, name);
   }
 
-  async deleteExchange(...[name, options]: Args<"deleteExchange">): Result<"deleteExchange"> {
-    return (await this.#check("configure", "exchange", name)) ?? this.#host.deleteExchange(name, options);
+  async deleteExchange(...[name, options, signal]: Args<"deleteExchange">): Result<"deleteExchange"> {
+    return (await this.#check("configure", "exchange", name)) ?? this.#host.deleteExchange(name, options, signal);
   }
 
   async declareQueue(...[client, spec]: Args<"declareQueue">): Result<"declareQueue"> {
@@ -178,9 +178,11 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#checkBinding("queue", queue, exchange, key)) ?? this.#host.unbind(client, binding);
   }
 
-  async changeExchangeBinding(...[change, binding]: Args<"changeExchangeBinding">): Result<"changeExchangeBinding"> {
+  async changeExchangeBinding(
+    ...[change, binding, signal]: Args<"changeExchangeBinding">
+  ): Result<"changeExchangeBinding"> {
     const refusal = await this.#checkBinding("exchange", binding.destination, binding.source, binding.key);
-    return refusal ?? this.#host.changeExchangeBinding(change, binding);
+    return refusal ?? this.#host.changeExchangeBinding(change, binding, signal);
   }
 
   publish(...[route, properties, body, sink, tag, format]: Args<"publish">): void {
@@ -422,9 +424,7 @@ export class GuardedVirtualHost implements Host, UserRights {
   }
 
   async #untilCurrent(): Promise<void> {
-    const checkTimeout = this.#root.timeoutCheck();
     if (!(await this.#leaseHeld())) throw new JetStreamUnavailable("the user's rights are unknown without a lease");
-    checkTimeout();
   }
 
   async #check(right: Need["right"], kind: Named, name: string): Promise<Refusal | undefined> {

@@ -9,7 +9,6 @@ import type { Permissions } from "../ports/jetstream.ts";
 import { type NatsPrincipal, type Need, refuseAccess } from "../ports/needs.ts";
 import type { BindingSpec, Subscription } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import type { Health } from "./health.ts";
 
 /** The gateway's login pulls, so the permission of a subscriber's login is checked again at this interval. */
 const READ_CHECK_INTERVAL_MS = 1_500;
@@ -22,7 +21,7 @@ export class Access {
   #timer: NodeJS.Timeout | undefined;
   readonly #permissions: Permissions | undefined;
   readonly #routing: Routing;
-  readonly #health: Health;
+
   readonly #exists: (queue: string) => boolean;
   readonly #principal: NatsPrincipal | undefined;
 
@@ -30,11 +29,10 @@ export class Access {
   constructor(
     permissions: Permissions | undefined,
     routing: Routing,
-    health: Health,
+
     exists: (queue: string) => boolean,
     principal?: NatsPrincipal,
   ) {
-    this.#health = health;
     this.#exists = exists;
     this.#principal = principal;
     this.#permissions = permissions;
@@ -82,10 +80,7 @@ export class Access {
   }
 
   async mayConfigure(key: string, ...needs: readonly Need[]): Promise<Refusal | undefined> {
-    const checkTimeout = this.#health.timeoutCheck();
-    const denied = await this.#permissions?.configure(key);
-    checkTimeout();
-    return this.toRefusal(denied, ...needs);
+    return this.toRefusal(await this.#permissions?.configure(key), ...needs);
   }
 
   async mayRead(name: string): Promise<Refusal | undefined> {

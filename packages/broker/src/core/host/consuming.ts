@@ -87,7 +87,7 @@ export class Consuming {
     const { deliveries } = localQueue;
     if (options.acknowledge && deliveries.unacked.memory.isExhausted)
       return refuse("too-much-unacked", { queue: queue.name });
-    const { delivery, messages } = await localQueue.get();
+    const { delivery, messages } = await localQueue.get(client.signal);
     if (delivery !== undefined && !options.acknowledge && options.isWanted?.() !== false)
       deliveries.acknowledgeWritten(delivery);
     return { delivery, messages };
@@ -156,7 +156,14 @@ export class Consuming {
     const { reports } = context.localQueues;
     if (localQueue.subscriptionCount === 0) {
       const asker = toAsker(this.#replica, client);
-      const refusal = await leaderClient.call("consume", { asker, queue: name, exclusive: options.exclusive });
+      const question = { asker, queue: name, exclusive: options.exclusive };
+      const refusal = await leaderClient
+        .call("consume", question, { signal: client.signal })
+        .catch((error: unknown) => {
+          // An unanswered attempt may have registered it.
+          void this.#replica.reportCancelled(queue).catch(() => undefined);
+          throw error;
+        });
       if (refusal !== undefined) return refusal;
     }
     await localQueue.prepare();

@@ -31,8 +31,11 @@ export class Declarations {
     this.#declared = declared;
   }
 
-  async changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
-    return (await this.#access.mayConfigure(SETTINGS_KEY)) ?? this.#replica.leaderClient.call("changeSettings", change);
+  async changeSettings(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined> {
+    return (
+      (await this.#access.mayConfigure(SETTINGS_KEY)) ??
+      this.#replica.leaderClient.call("changeSettings", change, { signal })
+    );
   }
 
   async closeClient(client: Client): Promise<void> {
@@ -40,7 +43,7 @@ export class Declarations {
     await this.#replica.exclusiveQueues.deleteAll(client.id);
   }
 
-  async declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
+  async declareExchange(spec: ExchangeSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
     const refusal = spec.name === "" ? undefined : this.#names.checkNew("exchange", spec.name);
     const name = toWord("exchange", spec.name);
     const alternate = spec.alternate === undefined ? {} : { alternate: toWord("exchange", spec.alternate) };
@@ -53,7 +56,7 @@ export class Declarations {
         name,
         forwardsTo === undefined ? undefined : { exchange: forwardsTo },
       )) ??
-      (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }));
+      (await this.#replica.leaderClient.call("declareExchange", { ...spec, name, ...alternate }, { signal }));
     if (refused !== undefined) return refused;
     this.#logIgnored("exchange", spec);
     await this.#declared(spec.name);
@@ -65,16 +68,21 @@ export class Declarations {
     return refusal ?? this.#replica.leader.exchanges.check(toWord("exchange", name));
   }
 
-  async deleteExchange(name: string, { ifUnused }: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
+  async deleteExchange(
+    name: string,
+    { ifUnused }: { readonly ifUnused: boolean },
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined> {
     const word = toWord("exchange", name);
     return (
       this.#names.checkDeletion(name) ??
       (await this.#access.mayConfigureExchange(word)) ??
-      this.#replica.leaderClient.call("deleteExchange", { name: word, ifUnused })
+      this.#replica.leaderClient.call("deleteExchange", { name: word, ifUnused }, { signal })
     );
   }
 
   async declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
+    const { signal } = client;
     const isGenerated = spec.name === "";
     const name = isGenerated ? this.#names.generatedPrefix + uniqueId() : spec.name;
     const word = toWord("queue", name);
@@ -88,7 +96,7 @@ export class Declarations {
     // Recorded first, so that a close that overtakes the answer waits for the queue's deletion.
     if (spec.exclusive) this.#replica.exclusiveQueues.add(client.id, word);
     for (;;) {
-      const declared = await this.#replica.leaderClient.call("declareQueue", question);
+      const declared = await this.#replica.leaderClient.call("declareQueue", question, { signal });
       if (isRefusal(declared)) return declared;
       this.#logIgnored("queue", spec);
       if (declared.made) return { name, messages: 0, consumers: 0 };
@@ -102,7 +110,7 @@ export class Declarations {
     const { context } = this.#replica;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
-    if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count()) };
+    if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count(client.signal)) };
     const [messages, elsewhere] = await Promise.all([
       context.streamQueues.count(queue),
       context.replicas.subscriptionsElsewhere(queue.name),
@@ -115,47 +123,59 @@ export class Declarations {
     name: string,
     options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
   ): Promise<Refusal | { readonly messages: number }> {
+    const { signal } = client;
     const word = toWord("queue", name);
     const refusal = await this.#access.mayConfigureQueue(word);
     const question = { asker: toAsker(this.#replica, client), name: word, ...options };
-    return refusal ?? this.#replica.leaderClient.call("deleteQueue", question);
+    return refusal ?? this.#replica.leaderClient.call("deleteQueue", question, { signal });
   }
 
   async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {
-    const checkTimeout = this.#replica.health.timeoutCheck();
+    const { signal } = client;
     const refusal = await this.#access.mayRead(name);
     if (refusal !== undefined) return refusal;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
     if (queue.type === "stream") return refuse("stream-operation", { text: "queue.purge", queue: queue.name });
-    return { messages: await this.#replica.context.localQueues.of(queue).purge(checkTimeout) };
+    return { messages: await this.#replica.context.localQueues.of(queue).purge(signal) };
   }
 
   async bind(
     client: Client,
     bindings: readonly BindingSpec[],
   ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }> {
+    const { signal } = client;
     const refusals = await Promise.all(bindings.map((binding) => this.#mayBind(binding)));
     const first = refusals.findIndex((refusal) => refusal !== undefined);
     if (first === 0) return { done: 0, refusal: refusals[0] };
     // In this order, up to the first refusal.
     const permitted = first < 0 ? bindings : bindings.slice(0, first);
-    const { done, refusal } = await this.#replica.leaderClient.call("bind", {
-      asker: toAsker(this.#replica, client),
-      bindings: permitted.map(toWords),
-    });
+    const { done, refusal } = await this.#replica.leaderClient.call(
+      "bind",
+      {
+        asker: toAsker(this.#replica, client),
+        bindings: permitted.map(toWords),
+      },
+      { signal },
+    );
     return { done, refusal: refusal ?? refusals[first] };
   }
 
   async unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined> {
+    const { signal } = client;
     const inWords = toWords(binding);
     const refusal = await this.#access.mayConfigureBinding(inWords);
     return (
-      refusal ?? this.#replica.leaderClient.call("unbind", { asker: toAsker(this.#replica, client), binding: inWords })
+      refusal ??
+      this.#replica.leaderClient.call("unbind", { asker: toAsker(this.#replica, client), binding: inWords }, { signal })
     );
   }
 
-  async changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+  async changeExchangeBinding(
+    change: "bind" | "unbind",
+    spec: ExchangeBindingSpec,
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined> {
     if (!serves(this.#replica.context.profile, "routed-bindings")) return refuse("exchange-binding");
     if (spec.source === "" || spec.destination === "") return refuse("default-exchange");
     const binding = {
@@ -174,7 +194,7 @@ export class Declarations {
       (change === "bind"
         ? await this.#access.mayForward("exchange", binding.source, { exchange: binding.destination })
         : undefined);
-    return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding);
+    return refusal ?? this.#replica.leaderClient.call(`${change}Exchange`, binding, { signal });
   }
 
   #logIgnored(kind: Named, spec: ExchangeSpec | QueueSpec): void {

@@ -9,7 +9,7 @@
  * `JetStreamListeners` shares one JetStream between the virtual hosts on it.
  */
 import type { Log } from "../../logger.ts";
-import { type ConsumerState, type Held, type JetStreamListener, JetStreamUnavailable } from "../ports/jetstream.ts";
+import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.ts";
 import type { FrontEnd } from "../ports/virtual-host.ts";
 
 /** What the virtual host does when JetStream's state changes. */
@@ -47,7 +47,7 @@ export class Health implements JetStreamListener {
   /** When JetStream was disconnected, by the monotonic clock; never while it is connected. */
   #disconnected: number = Number.POSITIVE_INFINITY;
   #isClosed: boolean = false;
-  #timeouts = 0;
+
   #isFull = false;
   #isLeaderless = false;
 
@@ -91,17 +91,6 @@ export class Health implements JetStreamListener {
   /** Has every front end close its connections and accept no others. */
   closing(reason: string): void {
     for (const frontEnd of [...this.#frontEnds]) frontEnd.closing(reason);
-  }
-
-  /**
-   * For a command that begins to wait. The returned check throws if the timeout has closed the connections since, because the command
-   * must not take effect when NATS returns.
-   */
-  timeoutCheck(): () => void {
-    const timeouts = this.#timeouts;
-    return () => {
-      if (timeouts !== this.#timeouts) throw new JetStreamUnavailable("JetStream was unavailable for too long");
-    };
   }
 
   /** Whether JetStream has been disconnected for longer than a reconnect takes. */
@@ -201,7 +190,7 @@ export class Health implements JetStreamListener {
   #closeAfterTimeout(): void {
     this.#timer = undefined;
     this.#isClosed = true;
-    this.#timeouts++;
+
     const reason = FAILURES[this.#failures.has("jetstream") ? "jetstream" : "lease"];
     this.#log.error({ seconds: this.#timeout / 1000, reason }, "closing the connections (AMQP_NATS_TIMEOUT)");
     this.#listener?.timedOut();

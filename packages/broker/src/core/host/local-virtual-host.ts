@@ -140,7 +140,7 @@ export class LocalVirtualHost implements VirtualHost {
     };
     this.connectionLimits = new VirtualHostConnectionLimit(replica);
     const exists = (queue: string): boolean => replica.context.topology.queue(queue) !== undefined;
-    this.#access = new Access(login?.permissions, this.#routing, replica.health, exists, login?.principal);
+    this.#access = new Access(login?.permissions, this.#routing, exists, login?.principal);
     if (login !== undefined) this.#access.revoked = login.revoked;
     this.#declarations = new Declarations(replica, this.#access, names, (exchange) => this.declared(exchange));
   }
@@ -244,8 +244,8 @@ export class LocalVirtualHost implements VirtualHost {
     return this.settings.metadata.defaultQueueType;
   }
 
-  changeSettings(change: SettingsChange): Promise<Refusal | undefined> {
-    return this.#declarations.changeSettings(change);
+  changeSettings(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined> {
+    return this.#declarations.changeSettings(change, signal);
   }
 
   async purgeDelayed(): Promise<Refusal | undefined> {
@@ -305,16 +305,20 @@ export class LocalVirtualHost implements VirtualHost {
     return isRefusal(filters) ? filters : undefined;
   }
 
-  declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined> {
-    return this.#declarations.declareExchange(spec);
+  declareExchange(spec: ExchangeSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
+    return this.#declarations.declareExchange(spec, signal);
   }
 
   checkExchange(name: string): Promise<Refusal | undefined> {
     return this.#declarations.checkExchange(name);
   }
 
-  deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
-    return this.#declarations.deleteExchange(name, options);
+  deleteExchange(
+    name: string,
+    options: { readonly ifUnused: boolean },
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined> {
+    return this.#declarations.deleteExchange(name, options, signal);
   }
 
   declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
@@ -348,8 +352,12 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#declarations.unbind(client, binding);
   }
 
-  changeExchangeBinding(change: "bind" | "unbind", spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
-    return this.#declarations.changeExchangeBinding(change, spec);
+  changeExchangeBinding(
+    change: "bind" | "unbind",
+    spec: ExchangeBindingSpec,
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined> {
+    return this.#declarations.changeExchangeBinding(change, spec, signal);
   }
 
   describeQueue(name: string): QueueDescription | undefined {
@@ -398,11 +406,6 @@ export class LocalVirtualHost implements VirtualHost {
 
   get holdsLease(): boolean {
     return this.#replica.holdsLease;
-  }
-
-  /** See {@link Health.timeoutCheck}. */
-  timeoutCheck(): () => void {
-    return this.#replica.health.timeoutCheck();
   }
 
   leaseRestored(): Promise<boolean> {

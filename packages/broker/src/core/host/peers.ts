@@ -74,12 +74,14 @@ export class ReplicaPeers implements Peers {
     if (visits) await topology.sync();
     if (replicas.older.length > 0) throw new JetStreamUnavailable("gateways of an earlier release are running");
     if (visits && replicas.serving.length === 0 && topology.leader() === undefined) return await this.#contest(claim);
-    const mayWait = (): boolean => this.holdsLease && (!visits || replicas.serving.length > 0);
-    return await this.#options.leader().call("own", { replica: this.self, claim }, mayWait);
+    const shouldRetry = (): boolean => this.holdsLease && (!visits || replicas.serving.length > 0);
+    return await this.#options.leader().call("own", { replica: this.self, claim }, { shouldRetry });
   }
 
   async handOver(claim: Ownership, to: string): Promise<void> {
-    const calling = this.#options.leader().call("handOver", { replica: this.self, claim, to }, () => false);
+    const calling = this.#options
+      .leader()
+      .call("handOver", { replica: this.self, claim, to }, { shouldRetry: () => false });
     await atMost(CALL_TIMEOUT_MS, calling);
   }
 
@@ -131,7 +133,7 @@ export class ReplicaPeers implements Peers {
   async redeliver(queue: string, attempt: number): Promise<boolean> {
     const { replicas, visits } = this.#options;
     if (!replicas.areCurrent || (visits && replicas.serving.length === 0)) return false;
-    return await this.#options.leader().call("redeliver", { queue, attempt }, () => this.holdsLease);
+    return await this.#options.leader().call("redeliver", { queue, attempt }, { shouldRetry: () => this.holdsLease });
   }
 
   async skip(queue: string, above: number, upTo: number): Promise<number> {

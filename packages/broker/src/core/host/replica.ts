@@ -358,13 +358,17 @@ export class Replica {
       rpc,
       operations: this.leader.operations,
       timeoutMs: jetstream.outageTimeoutMs,
-      timeoutCheck: () => health.timeoutCheck(),
+
       isRolledBack: () => options.witness?.isRolledBack === true,
     });
     this.exclusiveQueues = new ExclusiveQueues({
       isOpen: (connection) => this.clients.find(connection) !== undefined,
       deleteOwned: (connection, names) =>
-        this.leaderClient.call("deleteOwned", { asker: { replica: this.id, connection }, names }, () => !health.isAway),
+        this.leaderClient.call(
+          "deleteOwned",
+          { asker: { replica: this.id, connection }, names },
+          { shouldRetry: () => !health.isAway },
+        ),
     });
     topology.listen({
       queueChanged: (name, queue, before) => {
@@ -406,7 +410,7 @@ export class Replica {
         localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
       },
-      timedOut: () => localQueues.abandonRequests(),
+      timedOut: () => this.clients.timedOut(),
       consumerLeaderChanged: (queue) => {
         localQueues.consumerChanged(queue);
         this.leader.consumerLeaderChanged(queue);
@@ -604,15 +608,16 @@ export class Replica {
     this.context.replicas.leaseChanged();
     await this.#election.campaign();
     // If the new lease lapses too, this replica needs another one first: if all do, none of them can lead.
-    const mayWait = (): boolean => this.#lease.held();
-    for (const before of former) await this.leaderClient.call("renamed", { before, after: this.#lease.id }, mayWait);
+    const shouldRetry = (): boolean => this.#lease.held();
+    for (const before of former)
+      await this.leaderClient.call("renamed", { before, after: this.#lease.id }, { shouldRetry });
     // The leader also forgot the subscriptions of the old id. If a queue was deleted, the topology's listener cancels
     // them.
     const { topology, localQueues } = this.context;
     for (const { queue, ...subscribed } of localQueues.report().subscribed) {
       const connection = topology.queue(queue)?.exclusive?.connection ?? "";
       const asker = { replica: this.#lease.id, connection };
-      await this.leaderClient.call("consume", { asker, queue, ...subscribed }, mayWait);
+      await this.leaderClient.call("consume", { asker, queue, ...subscribed }, { shouldRetry });
       const record = topology.queue(queue);
       // Its cancellation may have reached the leader first. Not awaited: it waits for calls that may need another lease.
       if (record !== undefined && localQueues.find(queue)?.subscriptionCount === 0)
@@ -624,7 +629,8 @@ export class Replica {
   async #answer(question: string, details: unknown, stamp?: CallStamp): Promise<unknown> {
     if (stamp !== undefined) this.#lateCalls.refuseOvertaken(stamp);
     if (question.startsWith("lead.")) {
-      const serve = (): Promise<unknown> => this.leaderClient.serve(question.slice("lead.".length), details);
+      const serve = (signal?: AbortSignal): Promise<unknown> =>
+        this.leaderClient.serve(question.slice("lead.".length), details, signal);
       return stamp === undefined ? serve() : this.#lateCalls.lead(stamp, this.#election.ledSince, serve);
     }
     const { revision = 0, queue = "", name = "" } = (details ?? {}) as Partial<Details>;
@@ -633,6 +639,8 @@ export class Replica {
         return this.context.replicas.applied(revision);
       case "cache":
         return this.gateways.answer(details);
+      case "cancel":
+        return stamp && this.#lateCalls.cancel(stamp);
       case "uses":
         return this.context.localQueues.report();
       case "summon":

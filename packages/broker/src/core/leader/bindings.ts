@@ -45,6 +45,7 @@ interface Bind {
   readonly exchange: Exchange;
   /** Empty for a routed binding. */
   readonly filters: readonly string[];
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface BindResult {
@@ -100,6 +101,10 @@ function allOf({ name }: Exchange, root: string): readonly string[] {
   return isFault(filters) ? [] : filters;
 }
 
+function idOf({ spec }: Bind): string {
+  return JSON.stringify([spec.exchange, spec.key, spec.arguments]);
+}
+
 export class Bindings {
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
@@ -124,13 +129,13 @@ export class Bindings {
   }
 
   /** See `VirtualHost.bind`: in order, up to the first refusal; those of one queue need one update of its consumer. */
-  bind(connection: string, specs: readonly BindingSpec[]): Promise<BindResult> {
+  bind(connection: string, specs: readonly BindingSpec[], signal?: AbortSignal): Promise<BindResult> {
     const exchanges = specs.map(({ exchange }) => exchange);
-    return this.#announced(exchanges, () => this.#bind(connection, specs));
+    return this.#announced(exchanges, () => this.#bind(connection, specs, signal));
   }
 
-  bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
-    return this.#announced([spec.source], () => this.#bindExchange(spec));
+  bindExchange(spec: ExchangeBindingSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
+    return this.#announced([spec.source], () => this.#bindExchange(spec, signal));
   }
 
   /** Resolves when the binds to an exchange have ended. The caller holds the exchange's mutex, so no other begins. */
@@ -154,7 +159,7 @@ export class Bindings {
     }
   }
 
-  async #bind(connection: string, specs: readonly BindingSpec[]): Promise<BindResult> {
+  async #bind(connection: string, specs: readonly BindingSpec[], signal?: AbortSignal): Promise<BindResult> {
     const checked: Bind[] = [];
     let refusal: Refusal | undefined;
     for (const spec of specs) {
@@ -163,21 +168,23 @@ export class Bindings {
         refusal = bind;
         break;
       }
-      checked.push(bind);
+      checked.push({ ...bind, signal });
     }
     const { mutex } = this.#context;
     const answers = await Promise.all(checked.map((bind) => mutex.batch(queueLock(bind.spec.queue), bind, this.#open)));
+    signal?.throwIfAborted();
     const failed = answers.findIndex(isRefusal);
     return failed < 0 ? { done: answers.length, refusal } : { done: failed, refusal: answers[failed] };
   }
 
-  async #bindExchange(spec: ExchangeBindingSpec): Promise<Refusal | undefined> {
+  async #bindExchange(spec: ExchangeBindingSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
     const source = await this.#exchange(spec.source);
     if (source === undefined) return refuse("no-exchange", { exchange: spec.source });
     const destination = await this.#exchange(spec.destination);
     if (destination === undefined) return refuse("no-exchange", { exchange: spec.destination });
     const text = bindingError(source.kind, spec);
     if (text !== undefined) return refuse("invalid-binding", { text });
+    signal?.throwIfAborted();
     await addRouted(this.#context, toRoutedPlace(spec), source, destination);
     return undefined;
   }
@@ -215,18 +222,23 @@ export class Bindings {
     if (queue === undefined) return binds.map(() => refuse("no-queue", { queue: name }));
     const fresh = new Map<string, Bind>();
     for (const bind of binds) {
+      // The others of the batch may have other clients.
+      if (bind.signal?.aborted === true) continue;
       const { exchange, key, arguments: args } = bind.spec;
       if (bind.filters.length === 0 || queue.type === "stream")
         await addRouted(this.#context, toRoutedPlace(bind.spec), bind.exchange, queue);
       else if (openInterval(topology.binding(name, exchange, key, args), queue, bind.exchange) === undefined)
-        fresh.set(JSON.stringify([exchange, key, args]), bind);
+        fresh.set(idOf(bind), bind);
     }
     if (fresh.size > 0) {
       // First the filters, then the sequence: the consumer cannot pass any message above it.
       if (!(await this.#widen(queue, [...fresh.values()])))
         throw new JetStreamUnavailable("the queue's consumer is missing");
       const from = await jetstream.lastSequence();
-      await Promise.all([...fresh.values()].map((bind) => this.#write(queue, bind, from)));
+      const wanted = new Set(binds.filter(({ signal }) => signal?.aborted !== true).map(idOf));
+      const written = [...fresh.values()].filter((bind) => wanted.has(idOf(bind)));
+      if (written.length < fresh.size) this.#cleanup.schedule(name);
+      await Promise.all(written.map((bind) => this.#write(queue, bind, from)));
     }
     return Promise.all(binds.map((bind) => this.#closeIfExchangeDeleted(queue, bind)));
   };
@@ -275,7 +287,7 @@ export class Bindings {
    * See `VirtualHost.unbind`; resolves to whether an interval was closed. Unbinding a binding that does not exist
    * succeeds, but an unbind that was interrupted is finished.
    */
-  async unbind(connection: string, spec: BindingSpec): Promise<Refusal | boolean> {
+  async unbind(connection: string, spec: BindingSpec, signal?: AbortSignal): Promise<Refusal | boolean> {
     if (spec.exchange === "") return refuse("default-exchange");
     return this.#context.mutex.run(queueLock(spec.queue), async () => {
       const queue = await readyQueue(this.#context, spec.queue);
@@ -284,6 +296,7 @@ export class Bindings {
       const routed = topology.routed.find(toRoutedPlace(spec));
       if (routed !== undefined && topology.isActive(routed)) {
         if (isForeign(connection, queue)) return refuse("queue-locked", { queue: spec.queue });
+        signal?.throwIfAborted();
         await removeRouted(this.#context, [routed]);
         return true;
       }
@@ -296,7 +309,7 @@ export class Bindings {
         if (!stands()) return false;
       }
       if (isForeign(connection, queue)) return refuse("queue-locked", { queue: spec.queue });
-      await this.#close(queue, [spec], () => true);
+      await this.#close(queue, [spec], () => true, signal);
       return true;
     });
   }
@@ -322,9 +335,14 @@ export class Bindings {
   }
 
   /** Runs under the queue's mutex. Whatever happens, cleanup follows: it finishes the unbind, or removes filters. */
-  async #close(queue: Queue, bindings: readonly BindingSpec[], meant: (interval: Interval) => boolean): Promise<void> {
+  async #close(
+    queue: Queue,
+    bindings: readonly BindingSpec[],
+    meant: (interval: Interval) => boolean,
+    signal?: AbortSignal,
+  ): Promise<void> {
     try {
-      await this.#closer.close(queue, bindings, meant);
+      await this.#closer.close(queue, bindings, meant, signal);
     } finally {
       // A cleanup visits every binding of the queue, so with many of them, one follows several unbinds.
       const isLarge = this.#context.topology.bindingsOf(queue.name).length > MAX_FILTERS_IN_BURST;
@@ -342,8 +360,14 @@ export class IntervalCloser {
   }
 
   /** Closes the open intervals of these bindings for which `meant` is true, and those that are already closing. */
-  async close(queue: Queue, bindings: readonly BindingSpec[], meant: (interval: Interval) => boolean): Promise<void> {
+  async close(
+    queue: Queue,
+    bindings: readonly BindingSpec[],
+    meant: (interval: Interval) => boolean,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const least = await this.#context.jetstream.lastSequence();
+    signal?.throwIfAborted();
     const begun = (interval: Interval): Interval =>
       interval.until === undefined && meant(interval)
         ? { ...interval, until: Math.max(least, interval.from), closing: true }

@@ -25,7 +25,7 @@ export class Exchanges {
     this.#bindings = bindings;
   }
 
-  async declare(spec: ExchangeSpec): Promise<Refusal | undefined> {
+  async declare(spec: ExchangeSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
     if (spec.name === "") return refuse("default-exchange");
     const { topology, profile } = this.#context;
     if (spec.faultIfNew !== undefined) {
@@ -52,6 +52,7 @@ export class Exchanges {
         const present = this.#context.topology.exchange(spec.name);
         if (present?.state === "ready") return difference(spec, present, profile);
         if (present !== undefined) unbound.push(...(await this.#finishDeletion(present)));
+        signal?.throwIfAborted();
         const written = await this.#context.topology.createExchange(spec.name, record);
         return written === "conflict" ? written : undefined;
       }),
@@ -67,10 +68,15 @@ export class Exchanges {
       : refuse("no-exchange", { exchange: name });
   }
 
-  async delete(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined> {
+  async delete(
+    name: string,
+    options: { readonly ifUnused: boolean },
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined> {
     if (name === "") return refuse("default-exchange");
     return this.#locked(name, async (unbound) => {
       await this.#context.topology.sync();
+      signal?.throwIfAborted();
       return this.#delete(name, options.ifUnused, unbound);
     });
   }

@@ -135,9 +135,7 @@ export class Leader {
     this.#expiry.begin();
     if (serves(this.#context.profile, "delayed-messages")) this.#context.dueMessages.begin();
     // Not awaited: a queue whose consumer has no leader stays locked.
-    void untilDone(leaderTask(this.#context, "policies", "applying policies failed"), () =>
-      this.#policies.applyToAll(),
-    );
+    this.#policies.applyInBackground();
   }
 
   /** As {@link Trim.heldBy}. A priority level is reported as its queue. */
@@ -313,7 +311,7 @@ function toOperations(
       await repair.records();
       return true;
     },
-    declareExchange: async (spec) => {
+    declareExchange: async (spec, signal) => {
       // A limit of NATS is reported to the client that declares, since a publisher gets only a nack.
       try {
         if (spec.kind === DELAYED_KIND && topology.exchange(spec.name) === undefined) await dueMessages.open();
@@ -321,17 +319,19 @@ function toOperations(
         if (error instanceof NameClash) return error.refusal;
         throw error;
       }
-      const refusal = await exchanges.declare(spec);
-      await policies.applyToExchange(spec.name);
+      const refusal = await policies.applyAfter(exchanges.declare(spec, signal), () =>
+        policies.applyToExchange(spec.name),
+      );
       if (spec.alternate !== undefined) await routingChanged();
       return refusal;
     },
-    changeSettings: (change) => policies.change(change),
-    deleteExchange: ({ name, ifUnused }) => exchanges.delete(name, { ifUnused }),
-    declareQueue: async ({ asker, spec }) => {
+    changeSettings: (change, signal) => policies.change(change, signal),
+    deleteExchange: ({ name, ifUnused }, signal) => exchanges.delete(name, { ifUnused }, signal),
+    declareQueue: async ({ asker, spec }, signal) => {
       expiry.used(spec.name);
-      const declared = await queues.declare(asker, spec);
-      await policies.applyToQueue(spec.name);
+      const declared = await policies.applyAfter(queues.declare(asker, spec, signal), () =>
+        policies.applyToQueue(spec.name),
+      );
       if (spec.policy !== undefined || spec.type !== "classic") await routingChanged();
       return declared;
     },
@@ -348,7 +348,7 @@ function toOperations(
       expiry.used(queue);
       return undefined;
     },
-    deleteQueue: ({ asker, name, ...options }) => queues.delete(asker, name, options),
+    deleteQueue: ({ asker, name, ...options }, signal) => queues.delete(asker, name, options, signal),
     deleteOwned: async ({ asker, names }) => {
       await queues.deleteOwned(asker.connection, names);
       return undefined;
@@ -357,20 +357,20 @@ function toOperations(
       await queues.renamed(after);
       return undefined;
     },
-    bind: async ({ asker, bindings: specs }) => {
-      const { done, refusal } = await bindings.bind(asker.connection, specs);
+    bind: async ({ asker, bindings: specs }, signal) => {
+      const { done, refusal } = await bindings.bind(asker.connection, specs, signal);
       await routingChanged();
       return refusal === undefined ? { done } : { done, refusal };
     },
-    unbind: async ({ asker, binding }) => {
-      const closed = await bindings.unbind(asker.connection, binding);
+    unbind: async ({ asker, binding }, signal) => {
+      const closed = await bindings.unbind(asker.connection, binding, signal);
       if (isRefusal(closed)) return closed;
       await routingChanged();
       if (closed) await exchanges.bindingsRemoved(binding.exchange);
       return undefined;
     },
-    bindExchange: async (binding) => {
-      const refusal = await bindings.bindExchange(binding);
+    bindExchange: async (binding, signal) => {
+      const refusal = await bindings.bindExchange(binding, signal);
       await routingChanged();
       return refusal;
     },
@@ -379,7 +379,7 @@ function toOperations(
       await routingChanged();
       return undefined;
     },
-    consume: ({ asker, ...subscribed }) => queues.subscribe(asker, subscribed),
+    consume: ({ asker, ...subscribed }, signal) => queues.subscribe(asker, subscribed, signal),
     consumed: async ({ replica, queue, queueId }) => {
       await queues.unsubscribe(replica, queue, queueId);
       return undefined;

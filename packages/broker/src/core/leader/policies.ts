@@ -5,7 +5,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
+import { atMost, forEachConcurrently, untilDone } from "@amqp/jetstream/util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";
@@ -14,8 +14,9 @@ import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } 
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
 import { levelPolicy } from "../policies/priorities.ts";
 import { serves } from "../ports/behaviours.ts";
+import { Discarded, isUnanswered } from "../ports/jetstream.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
-import { exchangeLock, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import { exchangeLock, type LeaderContext, leaderTask, queueLock, retryConflicts } from "./context.ts";
 import { provisionStream } from "./stream-queues.ts";
 
 /** Records that are updated at once. */
@@ -30,13 +31,14 @@ const OWNER_TIMEOUT_MS = 5_000;
 
 export class Policies {
   readonly #context: LeaderContext;
+  #isDue: boolean = false;
 
   constructor(context: LeaderContext) {
     this.#context = context;
   }
 
   /** Resolves when the change applies on every replica. */
-  async change(change: SettingsChange): Promise<Refusal | undefined> {
+  async change(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined> {
     const { topology, mutex, replicas, jetstream } = this.#context;
     const refusal = checkSettingsChange(change) ?? (await this.#tryPattern(change));
     if (refusal !== undefined) return refusal;
@@ -46,10 +48,34 @@ export class Policies {
         return refuse("invalid-setting", {
           text: "the policies and shovels would exceed half of NATS's max_payload; delete some",
         });
-      await retryConflicts(this.#context, () => topology.writeSettings(applyChange(topology.settings(), change)));
-      await this.applyToAll();
+      signal?.throwIfAborted();
+      const writing = retryConflicts(this.#context, () =>
+        topology.writeSettings(applyChange(topology.settings(), change)),
+      );
+      await this.applyAfter(writing, () => this.applyToAll());
       await replicas.barrier(topology.revision);
       return undefined;
+    });
+  }
+
+  /** A change that has failed may be stored, and its client may not repeat it. The policies are then applied in the background. */
+  async applyAfter<T>(change: Promise<T>, apply: () => Promise<unknown>): Promise<T> {
+    try {
+      const result = await change;
+      await apply();
+      return result;
+    } catch (error) {
+      if (isUnanswered(error) && !(error instanceof Discarded) && !this.#isDue) this.applyInBackground();
+      throw error;
+    }
+  }
+
+  applyInBackground(): void {
+    this.#isDue = true;
+    void untilDone(leaderTask(this.#context, "policies", "applying policies failed"), async () => {
+      await this.#context.topology.sync();
+      this.#isDue = false;
+      await this.applyToAll();
     });
   }
 

@@ -14,7 +14,7 @@ import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
-import { ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
+import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
@@ -61,7 +61,7 @@ export class Queues {
   }
 
   /** The spec has a name: the calling replica generated one if the client gave none. */
-  async declare(asker: Owner, spec: QueueSpec): Promise<Refusal | { readonly made: boolean }> {
+  async declare(asker: Owner, spec: QueueSpec, signal?: AbortSignal): Promise<Refusal | { readonly made: boolean }> {
     const { name } = spec;
     // Replicas of earlier versions leave this check to the leader.
     const fault = isWord("queue", name) ? undefined : checkName("queue", name);
@@ -78,6 +78,7 @@ export class Queues {
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
         if (spec.exclusive) await this.#requireLease(asker.replica);
+        signal?.throwIfAborted();
         return await this.#createWithinLimits(asker, spec);
       }),
     );
@@ -153,6 +154,7 @@ export class Queues {
     asker: Owner,
     name: string,
     options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+    signal?: AbortSignal,
   ): Promise<Refusal | { readonly messages: number }> {
     // Outside the mutex: the queue's owner may be regaining its lease, which needs the mutex.
     const counted = await this.#countToDelete(asker, name, options.ifEmpty);
@@ -164,6 +166,7 @@ export class Queues {
       if (counted?.queueId !== queue.id) return undefined;
       const { messages, mayMiss } = counted;
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
+      signal?.throwIfAborted();
       return mayMiss ? undefined : { messages, removed: await this.#remove(queue) };
     });
     if (deleted === undefined) {
@@ -274,12 +277,13 @@ export class Queues {
   }
 
   /** Registers a replica's first consumer of the queue, or an exclusive one, if it is allowed. */
-  async subscribe(asker: Owner, { queue: name, exclusive }: Subscribed): Promise<Done> {
+  async subscribe(asker: Owner, { queue: name, exclusive }: Subscribed, signal?: AbortSignal): Promise<Done> {
     return this.#context.mutex.run(queueLock(name), async () => {
       const queue = await usableQueue(this.#context, asker.connection, name);
       if (isRefusal(queue)) return queue;
       await this.#requireLease(asker.replica);
       if (!(await this.#maySubscribe(name, asker.replica, exclusive))) return refuse("exclusive-use", { queue: name });
+      signal?.throwIfAborted();
       if (queue.autoDelete && !queue.consumed) await this.#markConsumed(queue);
       // Also after the waits: the end of its lease may have been handled meanwhile.
       await this.#requireLease(asker.replica);
@@ -325,7 +329,7 @@ export class Queues {
       const queue = this.#context.topology.queue(name);
       if (queue?.id !== queueId) return undefined;
       this.#subscriptions.remove(name, replica);
-      const isLast = queue.state === "ready" && queue.autoDelete && !this.#subscriptions.has(name);
+      const isLast = queue.state === "ready" && queue.autoDelete && queue.consumed && !this.#subscriptions.has(name);
       return isLast ? await this.#remove(queue) : undefined;
     });
     await this.#finishRemoved(removed);
@@ -414,7 +418,8 @@ export class Queues {
     try {
       return await this.#context.mutex.run(queueLock(name), task);
     } catch (error) {
-      this.#context.log.warn({ err: error, queue: shownName(name) }, "changing a queue failed");
+      if (!(error instanceof Discarded))
+        this.#context.log.warn({ err: error, queue: shownName(name) }, "changing a queue failed");
       throw error;
     }
   }

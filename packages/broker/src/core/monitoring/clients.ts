@@ -5,6 +5,7 @@
  */
 import type { Refusal } from "../../refusals.ts";
 import { Traffic, type TrafficCounts } from "../../traffic.ts";
+import { Discarded, JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { BlockedPublisher, DescribedConnection, FullTarget, RefusalReport } from "../ports/reports.ts";
 import type { Client } from "../ports/virtual-host.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
@@ -23,10 +24,25 @@ export class OpenClient implements Client {
   readonly connection: DescribedConnection | undefined;
   readonly consumers: NonNullable<Client["consumers"]> = new Set();
   readonly #clients: Clients;
+  #commands: AbortController = new AbortController();
 
   constructor(clients: Clients, connection: DescribedConnection | undefined) {
     this.#clients = clients;
     this.connection = connection;
+  }
+
+  get signal(): AbortSignal {
+    return this.#commands.signal;
+  }
+
+  leave(): void {
+    if (!this.signal.aborted) this.#commands.abort(new Discarded());
+  }
+
+  /** Fails its waiting commands. A client without a connection can give new ones. */
+  timedOut(): void {
+    this.#commands.abort(new JetStreamUnavailable("JetStream was unavailable for too long"));
+    if (this.connection === undefined) this.#commands = new AbortController();
   }
 
   refused({ name, code, text }: Refusal): void {
@@ -59,10 +75,16 @@ export class Clients {
   /** Idempotent. */
   close(id: string): void {
     const traffic = this.#open.get(id)?.connection?.traffic;
+    this.#open.get(id)?.leave();
     this.#open.delete(id);
     if (traffic === undefined) return;
     this.#closedTraffic.add(traffic);
     this.#closedTraffic.close();
+  }
+
+  /** `AMQP_NATS_TIMEOUT` has passed. */
+  timedOut(): void {
+    for (const client of this.#open.values()) client.timedOut();
   }
 
   find(id: string): OpenClient | undefined {

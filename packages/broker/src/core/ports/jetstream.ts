@@ -187,6 +187,13 @@ export class JetStreamUnavailable extends Error implements JetStreamFailure {
   readonly timeout: boolean = true;
 }
 
+/** A command was discarded before its first write, because its client has left. */
+export class Discarded extends JetStreamUnavailable {
+  constructor() {
+    super("the command was discarded, because its client has left");
+  }
+}
+
 export interface StreamPublisher {
   /** The largest message: octets of its body and encoded properties. */
   readonly maxPayload: number;

@@ -2,7 +2,8 @@
  * The port through which front ends use a virtual host, independent of their protocol.
  *
  * Refusals are returned; a rejection is a bug, or JetStream is unavailable. An operation that counts or changes queues waits
- * for the acknowledgements sent before it; a front end first waits for its own unconfirmed publishes.
+ * for the acknowledgements sent before it; a front end first waits for its own unconfirmed publishes. An operation without a client
+ * takes the {@link Client.signal} itself.
  */
 
 import type { Settings } from "@amqp/topology";
@@ -42,12 +43,21 @@ export function isReplyAddress(routingKey: string): boolean {
 /** The owner of exclusive queues and subscriptions: one client connection. */
 export interface Client {
   readonly id: string;
+  /** Aborted when nobody waits for its commands any more. A command that has not made its first write then rejects. */
+  readonly signal?: AbortSignal;
+  /** Aborts {@link signal}: the connection is lost, or the time for its orderly close is over. */
+  leave?(): void;
   /** Records a refusal that the client has received, for monitoring. */
   refused(refusal: Refusal): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
   /** A client without a connection describes its consumers here, for monitoring. */
   readonly consumers?: Set<() => Omit<ConsumerReport, "connection">>;
+}
+
+/** The same client with another signal. Its cleanup has none, because that must run after it has left. */
+export function withSignal(client: Client, signal?: AbortSignal): Client {
+  return { id: client.id, refused: (refusal) => client.refused(refusal), ...(signal && { signal }) };
 }
 
 /** How a queue was declared, and its bindings to exchanges other than the default one. */
@@ -229,7 +239,7 @@ export interface VirtualHost {
   readonly defaultQueueType?: QueueSpec["type"] | undefined;
   /** Policies and metadata, as of the last {@link sync}. */
   readonly settings?: Settings;
-  changeSettings?(change: SettingsChange): Promise<Refusal | undefined>;
+  changeSettings?(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined>;
   /** Deletes the delayed messages that are not due yet. */
   purgeDelayed?(): Promise<Refusal | undefined>;
   readDelayed?(query: DelayedQuery): Promise<Refusal | DelayedReport>;
@@ -261,10 +271,14 @@ export interface VirtualHost {
   checkNew(what: Named, name: string): Refusal | undefined;
   /** The refusal if the binding's key is invalid for an exchange of that kind, which need not exist. */
   checkBindingKey(binding: BindingSpec, kind: ExchangeKind): Refusal | undefined;
-  declareExchange(spec: ExchangeSpec): Promise<Refusal | undefined>;
+  declareExchange(spec: ExchangeSpec, signal?: AbortSignal): Promise<Refusal | undefined>;
   /** A passive declare. */
   checkExchange(name: string): Promise<Refusal | undefined>;
-  deleteExchange(name: string, options: { readonly ifUnused: boolean }): Promise<Refusal | undefined>;
+  deleteExchange(
+    name: string,
+    options: { readonly ifUnused: boolean },
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined>;
 
   declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts>;
   /** A passive declare: checks that the queue exists and this client may use it, and counts its messages and consumers. */
@@ -285,7 +299,11 @@ export interface VirtualHost {
   ): Promise<{ readonly done: number; readonly refusal: Refusal | undefined }>;
   unbind(client: Client, binding: BindingSpec): Promise<Refusal | undefined>;
   /** Adds or removes an exchange-to-exchange binding. */
-  changeExchangeBinding?(change: "bind" | "unbind", binding: ExchangeBindingSpec): Promise<Refusal | undefined>;
+  changeExchangeBinding?(
+    change: "bind" | "unbind",
+    binding: ExchangeBindingSpec,
+    signal?: AbortSignal,
+  ): Promise<Refusal | undefined>;
 
   /** A queue as far as this replica has seen: `undefined` is provisional, see {@link sync}. */
   describeQueue(name: string): QueueDescription | undefined;
@@ -421,9 +439,10 @@ export async function changeExchangeBinding(
   virtualHost: VirtualHost,
   change: "bind" | "unbind",
   binding: ExchangeBindingSpec,
+  signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
   if (virtualHost.changeExchangeBinding === undefined) return refuse("exchange-binding");
-  return await virtualHost.changeExchangeBinding(change, binding);
+  return await virtualHost.changeExchangeBinding(change, binding, signal);
 }
 
 /** The route of a publish. As in RabbitMQ, a missing write right is reported before a missing exchange. */

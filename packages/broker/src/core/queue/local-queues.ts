@@ -183,11 +183,6 @@ export class LocalQueues {
     for (const localQueue of this.#queues.values()) localQueue.leaseLost();
   }
 
-  /** Fails the requests that wait for an owner. */
-  abandonRequests(): void {
-    for (const localQueue of this.#queues.values()) localQueue.owner.abandonRequests();
-  }
-
   /** See `LocalQueue.leaseRegained`. */
   leaseRegained(areVoid: boolean): void {
     for (const localQueue of this.#queues.values()) localQueue.leaseRegained(areVoid);

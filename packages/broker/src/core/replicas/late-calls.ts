@@ -5,6 +5,8 @@
  * remove the queue that was declared again, with its messages. A late attempt is refused with {@link NotLeading}, so that a
  * caller that still waits repeats it.
  */
+
+import { Discarded } from "../ports/jetstream.ts";
 import { NotLeading } from "./leader-election.ts";
 import { uniqueId } from "./replica-lease.ts";
 import type { CallStamp } from "./rpc.ts";
@@ -41,7 +43,7 @@ export class CallStamps {
 export class LateCalls {
   /** The highest {@link CallStamp.abandoned} of each caller that has abandoned an attempt. */
   readonly #abandoned: Map<string, number> = new Map<string, number>();
-  readonly #running: Map<string, Promise<unknown>> = new Map<string, Promise<unknown>>();
+  readonly #running: Map<string, { readonly answer: Promise<unknown>; readonly wanted: AbortController }> = new Map();
 
   /** Throws if the caller had abandoned more attempts at a call that has arrived already. */
   refuseOvertaken({ caller, abandoned }: CallStamp): void {
@@ -54,12 +56,24 @@ export class LateCalls {
    * Runs an operation of the leader, or joins an earlier attempt of the same call.
    * @param ledSince the bucket's revision at which this replica took the lead
    */
-  async lead({ caller, call, revision }: CallStamp, ledSince: number, work: () => Promise<unknown>): Promise<unknown> {
+  async lead(
+    { caller, call, revision }: CallStamp,
+    ledSince: number,
+    work: (signal: AbortSignal) => Promise<unknown>,
+  ): Promise<unknown> {
     // Another leader may have answered its repeat.
     if (revision < ledSince) throw new NotLeading("the call was sent before this replica took the lead");
     const key = `${caller} ${call}`;
-    const running = this.#running.get(key) ?? work().finally(() => this.#running.delete(key));
-    this.#running.set(key, running);
-    return await running;
+    const running = this.#running.get(key);
+    if (running !== undefined) return await running.answer;
+    const wanted = new AbortController();
+    const answer = work(wanted.signal).finally(() => this.#running.delete(key));
+    this.#running.set(key, { answer, wanted });
+    return await answer;
+  }
+
+  /** The call's client has left. */
+  cancel({ caller, call }: CallStamp): void {
+    this.#running.get(`${caller} ${call}`)?.wanted.abort(new Discarded());
   }
 }

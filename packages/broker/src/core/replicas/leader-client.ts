@@ -4,7 +4,7 @@
  * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
  * Every operation may be repeated after an unknown outcome.
  */
-import { Deadline } from "@amqp/jetstream/util";
+import { Deadline, Lifetime, sleep } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
 import type { CallAttempts } from "./late-calls.ts";
@@ -53,10 +53,16 @@ export interface LeaderClientParts {
   readonly operations: LeaderOperations;
   /** How long a call waits while no replica leads. */
   readonly timeoutMs: number;
-  /** See `Health.timeoutCheck`. */
-  timeoutCheck(): () => void;
+
   /** True once NATS has lost data: no leader will answer this replica again. */
   isRolledBack(): boolean;
+}
+
+interface CallOptions {
+  /** See `Client.signal`. */
+  readonly signal?: AbortSignal | undefined;
+  /** Asked after each attempt that no leader has answered. */
+  readonly shouldRetry?: () => boolean;
 }
 
 export class LeaderClient {
@@ -67,37 +73,37 @@ export class LeaderClient {
     this.#parts = parts;
   }
 
-  /**
-   * Runs the operation on the leader; resolves when the local cache shows the result. `mayWait` is called while no replica
-   * leads; false gives the call up.
-   */
+  /** Runs the operation on the leader; resolves when the local cache shows the result. */
   async call<V extends Operation>(
     operation: V,
     question: Question<V>,
-    mayWait: () => boolean = () => true,
+    { signal, shouldRetry }: CallOptions = {},
   ): Promise<Answer<V>> {
     const { topology, replicas, timeoutMs, isRolledBack } = this.#parts;
     const attempts = replicas.stamps.begin();
-    const checkTimeout = this.#parts.timeoutCheck();
+
     // One failure can cause two elections in a row: that of the bucket or the cluster, and then that of a new consumer.
     const whole = new Deadline(timeoutMs + ELECTION_TIMEOUT_MS);
     let leaderless = new Deadline(timeoutMs);
     try {
       for (;;) {
         if (isRolledBack()) throw new NoLeader("NATS has lost data");
-        const answered = await this.#try(operation, question, attempts);
+        signal?.throwIfAborted();
+        const answered = await this.#try(operation, question, attempts, signal);
         if (typeof answered === "object") {
           await topology.applied(answered.revision);
           // JSON has no undefined.
           return answered.value ?? (undefined as Answer<V>);
         }
         attempts.abandon();
-        if (!mayWait()) throw new NoLeader(this.#noLeaderReason(false));
+        if (signal?.aborted === true) this.#cancel(attempts);
+        signal?.throwIfAborted();
+        if (shouldRetry?.() === false) throw new NoLeader(this.#noLeaderReason(false));
         this.#search ??= this.#findLeader().finally(() => {
           this.#search = undefined;
         });
         const isLed = await this.#search;
-        checkTimeout();
+
         if (isLed || answered === "deposed") {
           leaderless.cancel();
           leaderless = new Deadline(timeoutMs);
@@ -110,11 +116,19 @@ export class LeaderClient {
     }
   }
 
+  /** The leader may have the call, and still be waiting to begin it. The stamp also makes it refuse an attempt that comes late. */
+  #cancel(attempts: CallAttempts): void {
+    const { topology, replicas, rpc } = this.#parts;
+    const leader = topology.leader();
+    if (leader !== undefined && leader !== replicas.self)
+      void rpc.call(leader, "cancel", null, MAX_SEARCH_MS, attempts.stamp()).catch(() => undefined);
+  }
+
   /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */
   async #findLeader(): Promise<boolean> {
     const { topology, election, replicas, isRolledBack } = this.#parts;
     for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !isRolledBack(); ) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+      await sleep(POLL_INTERVAL_MS);
       await election.campaign();
       const leader = topology.leader();
       if (election.isLeader) return true;
@@ -126,11 +140,14 @@ export class LeaderClient {
   }
 
   /** A call from another replica. Throws {@link NotLeading} if this one does not lead. */
-  async serve(operation: string, question: unknown): Promise<Answered<Operation>> {
+  async serve(operation: string, question: unknown, signal?: AbortSignal): Promise<Answered<Operation>> {
     const { topology, election, operations } = this.#parts;
     if (!election.isLeader) throw new NotLeading("another replica leads");
-    const work = operations[operation as Operation] as (question: unknown) => Promise<Answer<Operation>>;
-    const value = await work.call(operations, question);
+    const work = operations[operation as Operation] as (
+      question: unknown,
+      signal?: AbortSignal,
+    ) => Promise<Answer<Operation>>;
+    const value = await work.call(operations, question, signal);
     return { value, revision: topology.revision };
   }
 
@@ -145,20 +162,24 @@ export class LeaderClient {
   }
 
   /** A leader that was stopped or cut off never answers: wait only as long as it holds its lease. */
-  async #whileLeading<T>(leader: string, answer: Promise<T>): Promise<T | "deposed" | "nobody"> {
+  async #whileLeading<T>(
+    leader: string,
+    answer: Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T | "deposed" | "nobody"> {
     const { topology, replicas, isRolledBack } = this.#parts;
     const { reconnects } = replicas;
-    let timer: NodeJS.Timeout | undefined;
+    const waiting = new Lifetime();
     const deposed = new Promise<"deposed" | "nobody">((resolve) => {
-      timer = setInterval(() => {
+      waiting.every(POLL_INTERVAL_MS, () => {
         if (topology.leader() !== leader || isRolledBack()) resolve("deposed");
-        else if (reconnects !== replicas.reconnects) resolve("nobody");
-      }, POLL_INTERVAL_MS);
+        else if (reconnects !== replicas.reconnects || signal?.aborted === true) resolve("nobody");
+      });
     });
     try {
       return await Promise.race([answer, deposed]);
     } finally {
-      clearInterval(timer);
+      waiting.end();
     }
   }
 
@@ -167,15 +188,16 @@ export class LeaderClient {
     operation: V,
     question: Question<V>,
     attempts: CallAttempts,
+    signal: AbortSignal | undefined,
   ): Promise<Answered<V> | "deposed" | "nobody"> {
     const { topology, election, replicas, rpc } = this.#parts;
     const led = election.isLeader;
     try {
-      if (led) return (await this.serve(operation, question)) as Answered<V>;
+      if (led) return (await this.serve(operation, question, signal)) as Answered<V>;
       const leader = topology.leader();
       if (leader === undefined || leader === replicas.self) return "nobody";
       const asked = rpc.call(leader, `lead.${operation}`, question, CALL_TIMEOUT_MS, attempts.stamp());
-      return await this.#whileLeading(leader, asked as Promise<Answered<V>>);
+      return await this.#whileLeading(leader, asked as Promise<Answered<V>>, signal);
     } catch (error) {
       if (error instanceof NotLeading || (error instanceof RemoteError && error.code === "NotLeading"))
         return "deposed";

@@ -91,38 +91,48 @@ export const UNKNOWN_QUESTION = "this version does not know the question";
 /** A refusal, or undefined if it was done. */
 export type Done = Refusal | undefined;
 
+/** An operation with a `signal` checks it before its first write. */
 export interface LeaderOperations {
   /** Answered once a leader has reconciled. */
   ready(question: null): Promise<true>;
-  changeSettings(change: SettingsChange): Promise<Done>;
-  declareExchange(spec: ExchangeSpec): Promise<Done>;
-  deleteExchange(question: { readonly name: string; readonly ifUnused: boolean }): Promise<Done>;
+  changeSettings(change: SettingsChange, signal?: AbortSignal): Promise<Done>;
+  declareExchange(spec: ExchangeSpec, signal?: AbortSignal): Promise<Done>;
+  deleteExchange(question: { readonly name: string; readonly ifUnused: boolean }, signal?: AbortSignal): Promise<Done>;
   /** `made`: it did not exist, so it is empty. */
-  declareQueue(question: {
-    readonly asker: Owner;
-    readonly spec: QueueSpec;
-  }): Promise<Refusal | { readonly made: boolean }>;
-  deleteQueue(question: {
-    readonly asker: Owner;
-    readonly name: string;
-    readonly ifUnused: boolean;
-    readonly ifEmpty: boolean;
-  }): Promise<Refusal | { readonly messages: number }>;
+  declareQueue(
+    question: {
+      readonly asker: Owner;
+      readonly spec: QueueSpec;
+    },
+    signal?: AbortSignal,
+  ): Promise<Refusal | { readonly made: boolean }>;
+  deleteQueue(
+    question: {
+      readonly asker: Owner;
+      readonly name: string;
+      readonly ifUnused: boolean;
+      readonly ifEmpty: boolean;
+    },
+    signal?: AbortSignal,
+  ): Promise<Refusal | { readonly messages: number }>;
   /** A client has used a queue with `x-expires`, which restarts its idle time. */
   used(question: { readonly queue: string }): Promise<Done>;
   /** Deletes exclusive queues of a connection that was closed. */
   deleteOwned(question: { readonly asker: Owner; readonly names: readonly string[] }): Promise<Done>;
   /** The replica has a new id, and keeps the queues and subscriptions of the old one. */
   renamed(question: { readonly before: string; readonly after: string }): Promise<Done>;
-  bind(question: {
-    readonly asker: Owner;
-    readonly bindings: readonly BindingSpec[];
-  }): Promise<{ readonly done: number; readonly refusal?: Refusal }>;
-  unbind(question: { readonly asker: Owner; readonly binding: BindingSpec }): Promise<Done>;
-  bindExchange(binding: ExchangeBindingSpec): Promise<Done>;
+  bind(
+    question: {
+      readonly asker: Owner;
+      readonly bindings: readonly BindingSpec[];
+    },
+    signal?: AbortSignal,
+  ): Promise<{ readonly done: number; readonly refusal?: Refusal }>;
+  unbind(question: { readonly asker: Owner; readonly binding: BindingSpec }, signal?: AbortSignal): Promise<Done>;
+  bindExchange(binding: ExchangeBindingSpec, signal?: AbortSignal): Promise<Done>;
   unbindExchange(binding: ExchangeBindingSpec): Promise<Done>;
   /** A replica subscribes to a queue for the first time. */
-  consume(question: Subscribed & { readonly asker: Owner }): Promise<Done>;
+  consume(question: Subscribed & { readonly asker: Owner }, signal?: AbortSignal): Promise<Done>;
   /** Resolves when every replica knows the priority level, or to the reason why there is none. */
   declareLevel(level: NonNullable<Queue["level"]>): Promise<string | undefined>;
   /** Resolves when the stream of delayed messages exists, and the leader follows it. */

@@ -39,7 +39,7 @@ async function call(leader: string, ledFrom: number, answersFrom: number): Promi
     rpc: { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
     operations: { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
     timeoutMs: 30_000,
-    timeoutCheck: () => () => undefined,
+
     isRolledBack: () => false,
   });
   const ended = client.call("ready", null).then(

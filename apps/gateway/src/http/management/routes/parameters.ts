@@ -22,6 +22,7 @@ import { FILE_PARAMETERS, InvalidShovel, PASSWORD_MASK } from "../../../shovels/
 import { type Access, ADMIN, denialOf, OBSERVER, POLICYMAKER } from "../access.ts";
 import { type Answer, badRequest, done, forbidden, found, ok, stored, unlessRefused } from "../answer.ts";
 import { nodesOf } from "../reports/nodes.ts";
+import type { ApiRequest } from "../request.ts";
 import { type Handler, list, type RequestTo, type Route, route } from "../route.ts";
 import type { Session } from "../sessions.ts";
 
@@ -65,18 +66,23 @@ async function existing({ session, component = SHOVEL, vhost, name }: ShovelRequ
   return found(component === SHOVEL ? findShovel(await currentRoot(session), vhost, name) : undefined);
 }
 
-const removeShovel: Handler<ShovelRequest> = async (request) => clear(request.session, await existing(request));
+const removeShovel: Handler<ShovelRequest> = async (request) => clear(request, await existing(request));
 
 const findGlobal = async ({ session, name }: RequestTo<":name">): Promise<object | undefined> =>
   globalParameters(await session.root()).find((each) => each.name === name);
 
-async function set(session: Session, parameter: Parameter, isNew = false): Promise<Answer> {
-  unlessRefused(await (await session.root()).changeSettings({ part: "parameters", set: parameter }));
+async function set({ session, signal }: ApiRequest, parameter: Parameter, isNew = false): Promise<Answer> {
+  unlessRefused(await (await session.root()).until(signal).changeSettings({ part: "parameters", set: parameter }));
   return stored(isNew);
 }
 
-async function clear(session: Session, { component, vhost, name }: Omit<Parameter, "value">): Promise<Answer> {
-  return await done((await session.root()).changeSettings({ part: "parameters", clear: { component, vhost, name } }));
+async function clear(
+  { session, signal }: ApiRequest,
+  { component, vhost, name }: Omit<Parameter, "value">,
+): Promise<Answer> {
+  return await done(
+    (await session.root()).until(signal).changeSettings({ part: "parameters", clear: { component, vhost, name } }),
+  );
 }
 
 /** A shovel must not lend its author the gateway's files, a stored login, or rights that the author lacks. @throws Failure */
@@ -118,7 +124,7 @@ export const PARAMETER_ROUTES: readonly Route[] = [
       const before = findShovel(root, vhost, name);
       try {
         checkAuthor(session.record, body.value, before);
-        const answer = await set(session, toShovelParameter(root, vhost, name, body.value), before === undefined);
+        const answer = await set(request, toShovelParameter(root, vhost, name, body.value), before === undefined);
         return { ...answer, audit: describeEnds(body.value) };
       } catch (error) {
         throw error instanceof InvalidShovel ? badRequest(`Validation failed: ${error.message}`) : error;
@@ -136,7 +142,7 @@ export const PARAMETER_ROUTES: readonly Route[] = [
   }),
   route("DELETE shovels/vhost/:vhost/:name", POLICYMAKER, removeShovel),
   route("DELETE shovels/vhost/:vhost/:name/restart", POLICYMAKER, async (request) =>
-    set(request.session, { ...(await existing(request)), restartedAt: Date.now() }),
+    set(request, { ...(await existing(request)), restartedAt: Date.now() }),
   ),
   route("GET federation-links/:vhostName?", OBSERVER, () => ok([])),
 
@@ -145,17 +151,17 @@ export const PARAMETER_ROUTES: readonly Route[] = [
   route("PUT global-parameters/:name", ADMIN, {
     body: v.object({ value: v.unknown() }),
     run: async ({ body: { value }, ...request }) =>
-      set(request.session, { component: "", vhost: "", name: request.name, value }, !(await findGlobal(request))),
+      set(request, { component: "", vhost: "", name: request.name, value }, !(await findGlobal(request))),
   }),
   route("DELETE global-parameters/:name", ADMIN, async (request) => {
     found(await findGlobal(request));
-    return await clear(request.session, { component: "", vhost: "", name: request.name });
+    return await clear(request, { component: "", vhost: "", name: request.name });
   }),
   route("GET cluster-name", OBSERVER, async ({ session }, { about }) =>
     ok({ name: await clusterNameOf(session, about.clusterName) }),
   ),
   route("PUT cluster-name", ADMIN, {
     body: v.object({ name: text }),
-    run: ({ session, body }) => set(session, { component: "", vhost: "", name: CLUSTER_NAME, value: body.name }),
+    run: (request) => set(request, { component: "", vhost: "", name: CLUSTER_NAME, value: request.body.name }),
   }),
 ];

@@ -136,32 +136,42 @@ export class LocalQueue implements OwnerListener {
   }
 
   /** Takes one ready message, if there is one; `messages` counts those behind it. */
-  async get(): Promise<{ readonly delivery: UnackedDelivery | undefined; readonly messages: number }> {
+  async get(
+    signal?: AbortSignal,
+  ): Promise<{ readonly delivery: UnackedDelivery | undefined; readonly messages: number }> {
     const none = { delivery: undefined, messages: 0 };
     for (;;) {
-      const taking = this.owner.request("take", { consumer: 0, count: 1 }, (messages, [event]) => {
-        const delivery = event && this.deliveries.accept(event, true);
-        return event !== undefined && delivery === undefined ? undefined : { delivery, messages };
-      });
+      const taking = this.owner.request(
+        "take",
+        { consumer: 0, count: 1 },
+        (messages, [event]) => {
+          if (event !== undefined && signal?.aborted === true) {
+            this.#returnUnseen(event);
+            return undefined;
+          }
+          const delivery = event && this.deliveries.accept(event, true);
+          return event !== undefined && delivery === undefined ? undefined : { delivery, messages };
+        },
+        signal,
+      );
       const taken = await this.#unlessDeleted(taking, none);
       if (taken !== undefined) return taken;
     }
   }
 
   /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. */
-  async count(): Promise<{ readonly messages: number; readonly consumers: number }> {
+  async count(signal?: AbortSignal): Promise<{ readonly messages: number; readonly consumers: number }> {
     await this.deliveries.written;
-    return await this.#unlessDeleted(this.owner.request("count", null), { messages: 0, consumers: 0 });
+    return await this.#unlessDeleted(this.owner.request("count", null, undefined, signal), {
+      messages: 0,
+      consumers: 0,
+    });
   }
 
-  /**
-   * Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count.
-   * `checkTimeout` throws if the stream's end was read too late.
-   */
-  async purge(checkTimeout?: () => void): Promise<number> {
+  /** Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count. */
+  async purge(signal?: AbortSignal): Promise<number> {
     const upTo = await this.#context.jetstream.lastSequence();
-    checkTimeout?.();
-    return await this.#unlessDeleted(this.#purge(upTo), 0);
+    return await this.#unlessDeleted(this.#purge(upTo, signal), 0);
   }
 
   /** See `Limits.reserve`. `end` is called when the room has to be given back, or is void. */
@@ -297,12 +307,15 @@ export class LocalQueue implements OwnerListener {
   }
 
   /** A purge that is repeated in a new session does not find what its first attempt removed, so the survey counts for it. */
-  async #purge(upTo: number): Promise<number> {
+  async #purge(upTo: number, signal: AbortSignal | undefined): Promise<number> {
     const { owner } = this;
-    const { ready, held } = await owner.request("survey", { upTo });
+    const { ready, held } = await owner.request("survey", { upTo }, undefined, signal);
     const { sessionId } = owner;
-    return await owner.request("purge", { upTo, held }, ({ purged, returned }) =>
-      owner.sessionId === sessionId ? purged : Math.max(purged, ready + returned),
+    return await owner.request(
+      "purge",
+      { upTo, held },
+      ({ purged, returned }) => (owner.sessionId === sessionId ? purged : Math.max(purged, ready + returned)),
+      signal,
     );
   }
 
@@ -324,16 +337,7 @@ export class LocalQueue implements OwnerListener {
     let fetched = 0;
     const deliver = (events: readonly DeliverEvent[]): number => {
       for (const event of events) {
-        const { level, failures, message } = event;
-        if (!this.#subscriptions.has(id))
-          this.owner.send({
-            type: "settle",
-            outcome: "unseen",
-            level,
-            sequence: message.sequence,
-            failures,
-            consumer: id,
-          });
+        if (!this.#subscriptions.has(id)) this.#returnUnseen(event);
         else if (this.deliveries.deliver(subscription, event, false)) fetched++;
       }
       return events.length;
@@ -347,6 +351,10 @@ export class LocalQueue implements OwnerListener {
       isEmpty = (await this.#unlessDeleted(taking, 0)) < wanted;
     }
     return fetched;
+  }
+
+  #returnUnseen({ level, failures, consumer, message: { sequence } }: DeliverEvent): void {
+    this.owner.send({ type: "settle", outcome: "unseen", level, sequence, failures, consumer });
   }
 
   #release(isVoid: boolean): void {

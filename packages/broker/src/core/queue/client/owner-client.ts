@@ -44,6 +44,7 @@ export interface OwnerListener {
 
 interface Pending {
   readonly event: GatewayEvent & { readonly type: "request" };
+  readonly signal: AbortSignal | undefined;
   deliveries: DeliverEvent[];
   answered(value: never, deliveries: readonly DeliverEvent[], id: number): void;
   failed(error: Error): void;
@@ -122,18 +123,20 @@ export class OwnerClient {
     if (this.#session !== undefined) this.#schedule();
   }
 
-  /** `take` turns the answer and its deliveries into the result, in the tick of their arrival. */
+  /** `take` turns the answer and its deliveries into the result, in the tick of their arrival. After `signal`, it is not sent again. */
   request<O extends Operation, T = Answer<O>>(
     operation: O,
     request: Request<O>,
     take: (value: Answer<O>, deliveries: readonly DeliverEvent[], id: number) => T = (value) => value as T,
+    signal?: AbortSignal,
   ): Promise<T> {
     return new Promise((resolve, failed) => {
       if (this.#isClosed) return failed(this.#unavailable());
+      signal?.throwIfAborted();
       const event = { type: "request", id: this.#context.nextNumber(), operation, request } as const;
       const answered: Pending["answered"] = (...answer) => resolve(take(...answer));
       if (this.#requests.size === 0) this.#heardAt = this.#context.clock.elapsed();
-      this.#requests.set(event.id, { event, deliveries: [], answered, failed });
+      this.#requests.set(event.id, { event, signal, deliveries: [], answered, failed });
       this.#flushCredit();
       this.send(event);
     });
@@ -177,6 +180,7 @@ export class OwnerClient {
 
   tick(): void {
     const { clock, jetstream } = this.#context;
+    if (this.#session === undefined) this.#discardAborted();
     if (this.isLocal) this.#heardAt = clock.elapsed();
     if (clock.elapsed() - this.#heardAt > jetstream.outageTimeoutMs) this.abandonRequests();
     if (this.#session?.link === undefined || !this.#isNeeded) return;
@@ -221,6 +225,14 @@ export class OwnerClient {
     this.#outbox = [];
     this.#ping = undefined;
     if (had !== undefined) this.#listener.left();
+  }
+
+  #discardAborted(): void {
+    for (const [id, { signal, failed }] of this.#requests) {
+      if (signal?.aborted !== true) continue;
+      this.#requests.delete(id);
+      failed(signal.reason);
+    }
   }
 
   #failAll(): void {
@@ -289,6 +301,7 @@ export class OwnerClient {
     this.#changes++;
     this.#outbox = [this.#listener.join()];
     this.#flushCredit();
+    this.#discardAborted();
     for (const pending of this.#requests.values()) {
       pending.deliveries = [];
       this.#outbox.push(pending.event);

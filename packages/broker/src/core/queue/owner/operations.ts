@@ -15,6 +15,9 @@ const DEAD_LETTER_WAIT_MS = 1_000;
 /** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
 
+/** A skip also takes the messages that were published since the purge began, whose client may have left during an outage. */
+const MAX_SKIP_DELAY_MS = 3_000;
+
 export interface OperationParts extends QueueParts {
   readonly reads: Reads;
   readonly limits: Limits;
@@ -87,11 +90,12 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return survey;
     },
     purge: async ({ upTo, held }) => {
+      const skipBy = parts.clock.elapsed() + MAX_SKIP_DELAY_MS;
       await parts.serving();
       const returned = held.filter((sequence) => state.ledger.entries.get(sequence)?.isReady !== false).length;
       const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
       let count = -purged();
-      for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo);
+      for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo, skipBy);
       state.purge(upTo, parts.clock.now());
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.readers().map((reader) => reads.readAll(reader, end)));
@@ -146,7 +150,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
 }
 
 /** Has the leader purge a long backlog without pulling it. Resolves to the number of skipped messages. */
-async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number): Promise<number> {
+async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number, deadline: number): Promise<number> {
   const { jetstream, state, peers } = parts;
   const { level } = reader;
   if (upTo - level.position < SKIP_MIN_MESSAGES) return 0;
@@ -159,6 +163,7 @@ async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number):
     state.purgeArrived(level, upTo, parts.clock.now());
     try {
       await jetstream.settled(level.name);
+      if (parts.clock.elapsed() > deadline) return 0;
       const skipped = await peers.skip(level.name, level.position, upTo);
       if (skipped > 0) state.skipped(level, upTo);
       return skipped;
