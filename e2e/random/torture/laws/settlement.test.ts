@@ -22,11 +22,7 @@ describe("settled is not delivered again", () => {
       (history: History) =>
         history.faults.push(fault("nats-kill", -1, 1_900, 2_500), fault("gateway-kill", 1, 2_600, 3_000)),
     ],
-    [
-      "its gateway was stopped meanwhile",
-      (history: History) => history.faults.push(fault("gateway-stop", 1, 1_021, 1_025)),
-    ],
-    ["its gateway's lease lapsed", (history: History) => history.faults.push(fault("lease-lapsed", 1, 1_035, 1_035))],
+
     [
       "somebody else had been given it",
       (history: History) => history.deliveries.push(delivery({ at: 1_025, redelivered: true, settlement: "requeue" })),
@@ -41,8 +37,13 @@ describe("settled is not delivered again", () => {
     ).toEqual([]);
   });
 
-  it("is broken where the fault was another gateway's, or only NATS was killed", () => {
-    for (const other of [fault("gateway-stop", 0, 1_021, 1_025), fault("nats-kill", -1, 1_900, 2_500)]) {
+  it("is broken where the fault was only a gateway's, or only NATS was killed", () => {
+    for (const other of [
+      fault("gateway-stop", 0, 1_021, 1_025),
+      fault("gateway-stop", 1, 1_021, 1_025),
+      fault("lease-lapsed", 1, 1_035, 1_035),
+      fault("nats-kill", -1, 1_900, 2_500),
+    ]) {
       expect(
         wrong((history) => {
           history.faults.push(other);

@@ -30,8 +30,8 @@ export function settledIsSettled(history: History): Violation[] {
 }
 
 /**
- * It was settled for good; the gateway answered a later question that waits for settlements; it lived and held its lease all the
- * while, and until it could repeat what a NATS server that was killed had forgotten; and nobody else was given the message meanwhile.
+ * It was settled for good; the gateway answered a later question that waits for settlements; it lived and held its lease
+ * until it could repeat what a NATS server that was killed had forgotten; and nobody else was given the message meanwhile.
  */
 function isSurelySettled(settled: Delivery, all: readonly Delivery[], faults: readonly Fault[]): boolean {
   const { settlement, settledAt, syncedAt, at, gateway } = settled;
@@ -39,7 +39,9 @@ function isSurelySettled(settled: Delivery, all: readonly Delivery[], faults: re
     return false;
   }
   const repeatedBy = forgottenUntil(settledAt, syncedAt, faults);
-  const isShaken = isDisturbed(gateway, at, repeatedBy ?? syncedAt, faults, repeatedBy !== undefined);
+  // A passive declare fails behind acknowledgements that a lapse has made void. A consumer without them has no such proof.
+  const mayBeVoid = repeatedBy !== undefined || settlement === "sent";
+  const isShaken = mayBeVoid && isDisturbed(gateway, at, repeatedBy ?? syncedAt, faults, repeatedBy !== undefined);
   return !isShaken && !all.some((each) => each !== settled && each.at >= at && each.at <= syncedAt);
 }
 

@@ -299,3 +299,17 @@ it.for([
     [0, 1, 2].flatMap((count) => delayOf(policy, outcome, count) ?? []);
   expect([delays("requeue"), delays("release")]).toEqual(expected);
 });
+
+it.for([
+  [5, 0, [1, 2, 3, 4, 5]],
+  [5, 2, [1, 2, 3, 4, 5, 6, 7]],
+  [5, 3, [6, 7, 8]],
+  [5, 4, [7, 8, 9]],
+  [0, 4, [2, 3, 4]],
+] as const)("under a limit of 3, %i possible repeats and %i newer messages leave %j", ([repeats, newer, left]) => {
+  for (const limit of [{ maxLength: 3 }, { maxBytes: 3 }]) {
+    const queue = new TestQueue(limit);
+    queue.level().suspect(repeats);
+    expect(queue.publish(repeats + newer).ready).toEqual(left);
+  }
+});

@@ -24,6 +24,7 @@ import type { Quota } from "../../server/quota.ts";
 import type { Traffic } from "../../traffic.ts";
 import type { Outbox } from "../outbox.ts";
 import { toCloseReason } from "../reply.ts";
+import { AckProof } from "./ack-proof.ts";
 import { CommandQueue, type Content, type InboundLimits, type Outcome } from "./command-queue.ts";
 import { Confirms } from "./confirms.ts";
 import type { Consumer, ConsumerChannel, UnackedDelivery } from "./consumer.ts";
@@ -104,6 +105,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   /** Shared by the channel's consumers: basic.qos with `global`. */
   readonly prefetch: Prefetch = new Prefetch();
   readonly confirms: Confirms;
+  readonly ackProof: AckProof = new AckProof();
   readonly publisher: ChannelPublisher;
   /** The limit for consumers created from now on: basic.qos without `global`. */
   prefetchCount = 0;

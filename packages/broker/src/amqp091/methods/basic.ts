@@ -201,6 +201,7 @@ function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how
  */
 export function settle(channel: Channel, unacked: readonly UnackedDelivery[], how: SettleOutcome): void {
   for (const { delivery } of unacked) delivery.settle(how);
+  if (how === "complete" || how === "discard") for (const { delivery } of unacked) channel.ackProof.settled(delivery);
   if (how === "complete") {
     channel.traffic.acknowledged += unacked.length;
     for (const { delivery } of unacked) channel.outbox.acknowledged(delivery);

@@ -21,7 +21,7 @@ export const QUEUE: Handlers<"queue"> = {
       name === REPLY_TO || isReplyAddress(name)
         ? await checkReplies(channel, name)
         : passive
-          ? await channel.virtualHost.checkQueue(channel.connection.client, name)
+          ? await check(channel, name)
           : await inTurn(channel, () => declare(channel, { ...fields, queue: name })).catch(refuseAtLimit);
     if (isRefusal(declared)) return declared;
     const { name: queue, messages: messageCount, consumers: consumerCount } = declared;
@@ -100,6 +100,11 @@ function inTurn<T>(channel: Channel, work: () => Promise<T>): Promise<T | Refusa
 async function checkReplies(channel: Channel, name: string): Promise<Refusal | QueueCounts> {
   const isOpen = name === REPLY_TO || (await channel.virtualHost.hearsReplies(name));
   return isOpen ? { name, messages: 0, consumers: 1 } : refuse("no-queue", { queue: toWord("queue", name) });
+}
+
+async function check({ virtualHost, connection, ackProof }: Channel, name: string): Promise<Refusal | QueueCounts> {
+  const counts = await virtualHost.checkQueue(connection.client, name);
+  return isRefusal(counts) ? counts : ackProof.check(counts);
 }
 
 async function declare(

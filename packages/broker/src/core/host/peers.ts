@@ -9,7 +9,7 @@ import type { Crashes } from "../replicas/crashes.ts";
 import type { LeaderClient } from "../replicas/leader-client.ts";
 import { uniqueId, withRequeued } from "../replicas/replica-lease.ts";
 import type { Replicas } from "../replicas/replicas.ts";
-import type { Grant, Ownership, ReplicaRpc } from "../replicas/rpc.ts";
+import type { Grant, Ownership, RefusedCheckpoint, ReplicaRpc } from "../replicas/rpc.ts";
 
 const CALL_TIMEOUT_MS = 2_000;
 /** The size of all handovers in the bucket. The oldest are dropped, and the amendments and counts of the latest before its flags. */
@@ -134,6 +134,15 @@ export class ReplicaPeers implements Peers {
     const { replicas, visits } = this.#options;
     if (!replicas.areCurrent || (visits && replicas.serving.length === 0)) return false;
     return await this.#options.leader().call("redeliver", { queue, attempt }, { shouldRetry: () => this.holdsLease });
+  }
+
+  async recordSettled(checkpoint: RefusedCheckpoint): Promise<boolean> {
+    const end = performance.now() + CALL_TIMEOUT_MS;
+    const calling = this.#options
+      .leader()
+      .call("recordSettled", checkpoint, { shouldRetry: () => performance.now() < end });
+    // The disk may be full, or the leader of an earlier release.
+    return await calling.catch(() => false);
   }
 
   async skip(queue: string, above: number, upTo: number): Promise<number> {

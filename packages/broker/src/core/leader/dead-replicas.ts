@@ -4,6 +4,8 @@
  */
 
 import { untilDone } from "@amqp/jetstream/util";
+import type { Queue } from "@amqp/topology";
+import { dropHeadLimit } from "../policies/effective.ts";
 import { reliesOnCheckpoints } from "../ports/specs.ts";
 import { type LeaderContext, leaderTask } from "./context.ts";
 import type { Queues } from "./queues.ts";
@@ -45,6 +47,15 @@ export class DeadReplicas {
       await this.flagAll();
       await this.#queues.replicaExpired();
     });
+  }
+
+  /** After a crash of all replicas, or a restore. The possible repeats must not count towards a limit after the next restart either. */
+  async flagLimited(upTo: number): Promise<void> {
+    const { topology } = this.#context;
+    const isLimited = ({ name, level }: Queue): boolean =>
+      dropHeadLimit(topology.queue(level?.queue ?? name)?.policy) !== undefined;
+    const queues = [...topology.queues()].filter((queue) => isLimited(queue) && !reliesOnCheckpoints(queue));
+    await Promise.all(queues.map((queue) => this.#queues.flagRedelivered(queue, upTo)));
   }
 
   /** If a replica died together with JetStream, its clients may have received any message of the stream. */

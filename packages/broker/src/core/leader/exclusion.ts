@@ -5,10 +5,12 @@
  * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
  */
 
+import { merged, NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import type { Delivery } from "../ports/message.ts";
+import type { RefusedCheckpoint } from "../replicas/rpc.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
-import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import { changeQueue, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 
 /** Each gap makes an exact count of the queue take more requests. */
 const MAX_GAPS = 100;
@@ -40,6 +42,31 @@ export async function exclude(
   });
   await replicas.barrier(topology.revision);
   return undefined;
+}
+
+/** Runs on the topology leader, for a checkpoint that a full stream has refused. */
+export async function recordSettled(
+  context: LeaderContext,
+  { queue: name, epoch, settled, seenUpTo }: RefusedCheckpoint,
+): Promise<boolean> {
+  const { topology, mutex, replicas } = context;
+  return await mutex.run(queueLock(name), async () => {
+    const queue = topology.queue(name);
+    if (queue?.epoch !== epoch || !replicas.areCurrent) return false;
+    const { from: start, purged, suspect = 0 } = queue;
+    const all = merged(
+      { ...NO_CHECKPOINT, settled },
+      { ...NO_CHECKPOINT, settled: [[0, start], ...(purged?.gaps ?? [])] },
+    );
+    const [from, gaps] = [settledUpTo(all), all.settled.slice(1)];
+    if (gaps.length > MAX_GAPS) return false;
+    await changeQueue(context, queue, () => ({
+      from,
+      purged: { at: 0, messages: 0, ...purged, gaps },
+      suspect: Math.max(suspect, seenUpTo),
+    }));
+    return true;
+  });
 }
 
 /** The queue's gaps, without the single messages that its consumer has acknowledged since. */

@@ -24,7 +24,7 @@ import { type LeaderContext, leaderTask, queueLock, readyQueue } from "./context
 import { Conversion } from "./conversion.ts";
 import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
-import { exclude } from "./exclusion.ts";
+import { exclude, recordSettled } from "./exclusion.ts";
 import { Expiry } from "./expiry.ts";
 import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
@@ -131,6 +131,9 @@ export class Leader {
     this.#cleanup.searchOrphansLater();
     await this.#queues.deleteUnsubscribed();
     await this.#deadReplicas.flagAll();
+    const flagging = leaderTask(this.#context, "recovery", "recording possible repeats failed");
+    if (starting && this.#flaggedUpTo > 0)
+      void untilDone(flagging, () => this.#deadReplicas.flagLimited(this.#flaggedUpTo));
     if (!this.#context.replicas.isVisiting) this.#rebuilds.add(lost);
     this.#expiry.begin();
     if (serves(this.#context.profile, "delayed-messages")) this.#context.dueMessages.begin();
@@ -387,5 +390,6 @@ function toOperations(
     skip: (request) => backlogSkip.skip(request),
     ...ownership,
     exclude: (question) => exclude(context, question),
+    recordSettled: (question) => recordSettled(context, question),
   };
 }

@@ -524,7 +524,7 @@ function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, 
     policy,
     applied: queue.applied,
     // An unacknowledged message that no client holds was requeued.
-    ready: pending + Math.max(0, ackPending - unacked),
+    ready: Math.max(0, pending - (use?.repeats ?? 0)) + Math.max(0, ackPending - unacked),
     unacked,
     consumers: use?.consumers ?? 0,
     owner: exclusive?.connection,
@@ -542,7 +542,14 @@ function toStreamReport(queue: Queue, state: StreamState, use: QueueUse | undefi
 
 function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
   const all = new Map<string, QueueUse>();
-  for (const { queue, consumers, unacked, counters: own = NO_TRAFFIC, gateway = all.get(queue)?.gateway } of uses) {
+  for (const {
+    queue,
+    consumers,
+    unacked,
+    counters: own = NO_TRAFFIC,
+    gateway = all.get(queue)?.gateway,
+    repeats = all.get(queue)?.repeats,
+  } of uses) {
     const { consumers: others = 0, unacked: more = 0, counters: before = NO_TRAFFIC } = all.get(queue) ?? {};
     const counters = {
       delivered: before.delivered + own.delivered,
@@ -550,7 +557,7 @@ function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
       acknowledged: before.acknowledged + own.acknowledged,
       removed: before.removed + own.removed,
     };
-    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters, gateway });
+    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters, gateway, repeats });
   }
   return all;
 }

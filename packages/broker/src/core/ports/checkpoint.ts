@@ -2,6 +2,7 @@
  * A checkpoint names the settled messages of one consumer, so that a consumer which NATS has lost can be rebuilt without repeats.
  * A settled message stays settled, so a checkpoint that is old, late or missing loses nothing.
  */
+import type { Topology } from "@amqp/topology";
 
 /** The sequences above the first number, up to the second. */
 export type Range = readonly [above: number, until: number];
@@ -26,7 +27,7 @@ export function lastSettled({ settled }: Checkpoint): number {
   return settled.at(-1)?.[1] ?? 0;
 }
 
-export function isSettled({ settled }: Checkpoint, sequence: number): boolean {
+export function isSettled({ settled }: Pick<Checkpoint, "settled">, sequence: number): boolean {
   let [low, high] = [0, settled.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -34,6 +35,21 @@ export function isSettled({ settled }: Checkpoint, sequence: number): boolean {
     else high = middle;
   }
   return (settled[low]?.[0] ?? sequence) < sequence;
+}
+
+/**
+ * Whether a stored message is in a queue or priority level: a binding holds it, no purge has taken it, and it is not settled. Whoever
+ * reads the stream beside the queue's owner asks here. `undecided`: its binding is being undone. A `no` needs a current topology.
+ */
+export function isInQueue(
+  topology: Pick<Topology, "holds" | "isUndecided">,
+  queue: string,
+  checkpoint: Pick<Checkpoint, "settled">,
+  { subject, sequence }: { readonly subject: string; readonly sequence: number },
+): "yes" | "no" | "undecided" {
+  if (isSettled(checkpoint, sequence)) return "no";
+  if (topology.holds(queue, subject, sequence)) return "yes";
+  return topology.isUndecided(queue, subject, sequence) ? "undecided" : "no";
 }
 
 /** All that either knows. Their ranges may be in any order. */

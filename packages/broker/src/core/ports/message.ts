@@ -148,6 +148,8 @@ export interface Delivery {
   readonly isRetained?: true;
   /** Whether it can still be settled: false once it is settled, or its queue or this replica's lease is lost. */
   readonly isPending: boolean;
+  /** Why its settlement has had no effect: it `waits` for this replica's lease, or is `void` because the message was requeued meanwhile. */
+  readonly lapse?: "waits" | "void" | undefined;
   /**
    * Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. `properties`
    * replace the message's own in this queue's later deliveries and in its dead letter.

@@ -295,6 +295,8 @@ export interface QueueUse {
   readonly unacked: number;
   /** Absent from a gateway of an earlier version. */
   readonly counters?: QueueCounters;
+  /** The settled messages that the queue's consumer counts as pending. */
+  readonly repeats?: number | undefined;
   /** That gateway's id, if it owns the queue. */
   readonly gateway?: string | undefined;
 }

@@ -72,6 +72,8 @@ export interface QueueCounts {
   /** Ready messages: neither unacknowledged nor outside every binding. */
   readonly messages: number;
   readonly consumers: number;
+  /** NATS had no room to store the latest acknowledgements, so a restart may repeat their messages. */
+  readonly hasUnstoredAcks?: true;
 }
 
 /** Where a publish goes. Valid as long as {@link VirtualHost.topologyVersion} does not change. */

@@ -5,6 +5,7 @@ import { needsWatching } from "../policies/effective.ts";
 import { settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
 import type { QueueUse } from "../ports/reports.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { QueuePosition, QueueUses } from "../replicas/rpc.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
@@ -15,6 +16,7 @@ import type { QueueContext } from "./queue-context.ts";
 import type { Progress } from "./state/progress.ts";
 
 const TICK_MS = 1_000;
+const MAX_LOGGED_QUEUES = 10;
 /** How long after a restart of JetStream the leader may not have checked every consumer yet. */
 const RESTART_DOUBT_MS = 30_000;
 
@@ -92,9 +94,10 @@ export class LocalQueues {
       const { removed = 0, dying = 0 } = claim.owner?.state.ledger ?? {};
       const counters = { ...deliveries.traffic, removed: claim.removedBefore + removed };
       const unacked = deliveries.unacked.count + dying;
+      const repeats = claim.owner?.state.levels.reduce((sum, level) => sum + level.repeatsAbove(level.position), 0);
       const gateway = claim.owner && this.#context.peers.self;
       const isUsed = consumers + unacked + counters.delivered + counters.removed > 0 || gateway !== undefined;
-      return isUsed ? [{ queue, consumers, unacked, counters, gateway }] : [];
+      return isUsed ? [{ queue, consumers, unacked, counters, gateway, ...(repeats && { repeats }) }] : [];
     });
   }
 
@@ -202,7 +205,14 @@ export class LocalQueues {
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
     if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
     try {
-      if (levels().some(({ isUnstored }) => isUnstored)) await peers.recordCrash();
+      const unstored = all.filter(({ claim }) => [...claim.progress.values()].some(({ isUnstored }) => isUnstored));
+      if (unstored.length > 0) {
+        log.warn(
+          { queues: unstored.slice(0, MAX_LOGGED_QUEUES).map(({ record }) => shownName(record)) },
+          "this stop counts as a crash: acknowledgements were not stored, so their messages may repeat",
+        );
+        await peers.recordCrash();
+      }
       this.lacksCheckpoints = false;
     } catch (err) {
       failed(err);

@@ -5,8 +5,11 @@
  * A session begins with a `join`, which reports everything that the gateway has of the queue. After any doubt, such as a lost
  * batch or a new owner, the gateway joins again. So nothing is ever retransmitted.
  */
+
+import type { Range } from "../ports/checkpoint.ts";
 import type { Held, PulledMessage } from "../ports/jetstream.ts";
 import type { Outcome } from "../ports/message.ts";
+import type { QueueCounts } from "../ports/virtual-host.ts";
 
 /** Stands for no limit, since JSON has no infinity. */
 export const UNLIMITED: number = 2 ** 50;
@@ -92,7 +95,7 @@ export interface OwnerOperations {
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
   /** Also proves that JetStream has processed the acknowledgements, and waits for their checkpoint. */
-  count(request: null): Promise<{ readonly messages: number; readonly consumers: number }>;
+  count(request: null): Promise<Omit<QueueCounts, "name">>;
   /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
   /** Before a purge: the number of ready messages up to that sequence, and the sequences of the other unsettled ones. */
@@ -104,12 +107,13 @@ export interface OwnerOperations {
   }): Promise<{ readonly purged: number; readonly returned: number }>;
   /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/limits.ts`. */
   reserve(load: Size, id: number): Promise<{ readonly room: Size; readonly isAll: boolean }>;
-  /** For a browser: the level's ready messages in that range. All above `position` are ready too. */
-  view(request: {
-    readonly level: string;
-    readonly above: number;
-    readonly upTo: number;
-  }): Promise<{ readonly position: number; readonly first: number; readonly ready: readonly ReadyReport[] }>;
+  /** For a browser: the level's ready messages in that range. All above `position` are ready too, unless they are `settled`. */
+  view(request: { readonly level: string; readonly above: number; readonly upTo: number }): Promise<{
+    readonly position: number;
+    readonly first: number;
+    readonly ready: readonly ReadyReport[];
+    readonly settled?: readonly Range[];
+  }>;
   /** For the trim. */
   held(request: { readonly level: string }): Promise<Held>;
   /** For a conversion: stores an exact checkpoint. `isCaughtUp`: the level's consumer knows all of its settlements. */

@@ -6,7 +6,7 @@ import type { JetStream } from "../ports/jetstream.ts";
 import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
-import type { Grant, Ownership } from "../replicas/rpc.ts";
+import type { Grant, Ownership, RefusedCheckpoint } from "../replicas/rpc.ts";
 import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
@@ -69,6 +69,8 @@ export interface Peers {
   repair(queue: string): Promise<void>;
   /** See `LeaderOperations.redeliver`. False if no leader has done it. */
   redeliver(queue: string, attempt: number): Promise<boolean>;
+  /** See `LeaderOperations.recordSettled`. Never rejects. */
+  recordSettled(checkpoint: RefusedCheckpoint): Promise<boolean>;
   /** See `LeaderOperations.skip`. */
   skip(queue: string, above: number, upTo: number): Promise<number>;
 }

@@ -6,6 +6,7 @@
  */
 import type { Owner, Queue } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
+import type { Checkpoint } from "../ports/checkpoint.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
@@ -159,6 +160,14 @@ export interface LeaderOperations {
   repair(question: { readonly queue: string }): Promise<Done>;
   /** Takes one message out of a queue or priority level; resolves when every replica knows that. */
   exclude(question: { readonly queue: string; readonly sequence: number }): Promise<undefined>;
+  /** Stores them in the queue's record, as a purge would. False if they do not fit. */
+  recordSettled(settled: RefusedCheckpoint): Promise<boolean>;
+}
+
+/** The settlements of a checkpoint that the stream had no room for. */
+export interface RefusedCheckpoint extends Pick<Checkpoint, "settled" | "seenUpTo"> {
+  readonly queue: string;
+  readonly epoch: string;
 }
 
 /** A replica's claim to a queue. */

@@ -230,6 +230,7 @@ export class Cursor {
       bequeath: async (handovers) => {
         while ((await site.topology.writeFleet({ handovers })) === "conflict");
       },
+      recordSettled: async () => false,
       recordCrash: async () => undefined,
       suspectUpTo: async () => 0,
       repair: async () => undefined,

@@ -71,13 +71,17 @@ const removeShovel: Handler<ShovelRequest> = async (request) => clear(request, a
 const findGlobal = async ({ session, name }: RequestTo<":name">): Promise<object | undefined> =>
   globalParameters(await session.root()).find((each) => each.name === name);
 
-async function set({ session, signal }: ApiRequest, parameter: Parameter, isNew = false): Promise<Answer> {
+async function set(
+  { session, signal }: Pick<ApiRequest, "session" | "signal">,
+  parameter: Parameter,
+  isNew = false,
+): Promise<Answer> {
   unlessRefused(await (await session.root()).until(signal).changeSettings({ part: "parameters", set: parameter }));
   return stored(isNew);
 }
 
 async function clear(
-  { session, signal }: ApiRequest,
+  { session, signal }: Pick<ApiRequest, "session" | "signal">,
   { component, vhost, name }: Omit<Parameter, "value">,
 ): Promise<Answer> {
   return await done(
@@ -113,7 +117,7 @@ export const PARAMETER_ROUTES: readonly Route[] = [
   route("PUT parameters/:component/:vhost/:name", POLICYMAKER, {
     // Any other value passes here, so that the refusal can name its component or its key.
     body: v.object({ value: v.optional(v.union([v.unknown(), ShovelValue])) }),
-    run: async ({ session, component, vhost, name, body }, { auth }) => {
+    run: async ({ signal, session, component, vhost, name, body }, { auth }) => {
       if (component !== SHOVEL)
         throw badRequest(
           `Validation failed: ${component.startsWith("federation") ? NO_FEDERATION : "the only component is shovel"}`,
@@ -124,7 +128,11 @@ export const PARAMETER_ROUTES: readonly Route[] = [
       const before = findShovel(root, vhost, name);
       try {
         checkAuthor(session.record, body.value, before);
-        const answer = await set(request, toShovelParameter(root, vhost, name, body.value), before === undefined);
+        const answer = await set(
+          { session, signal },
+          toShovelParameter(root, vhost, name, body.value),
+          before === undefined,
+        );
         return { ...answer, audit: describeEnds(body.value) };
       } catch (error) {
         throw error instanceof InvalidShovel ? badRequest(`Validation failed: ${error.message}`) : error;

@@ -8,6 +8,7 @@
 import type { Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
 import { ownPriority } from "../../policies/priorities.ts";
+import { isInQueue } from "../../ports/checkpoint.ts";
 import type { PulledMessage, StreamCursor } from "../../ports/jetstream.ts";
 import { Fetch } from "../../ports/jetstream.ts";
 import { type Delivery, ownLifetime } from "../../ports/message.ts";
@@ -148,7 +149,7 @@ export class QueueBrowser implements Browser {
       const { sequence, subject, time, format, body, routed } = stored;
       const [, isRedelivered = false, amended] = arrived.get(sequence) ?? [];
       const isReady = view !== undefined && (sequence > view.position || arrived.has(sequence));
-      const isInside = holds(stored) || topology.isUndecided(level, subject, sequence);
+      const isInside = isInQueue(topology, level, { settled: view?.settled ?? [] }, stored) !== "no";
       const lifetime = Math.min(ttl, ownLifetime(stored, codec) ?? ttl);
       const address = fromSubject(routed?.origin ?? subject, topology.root);
       if (!isReady || !isInside || lifetime === 0 || clock.now() - time > lifetime || address === undefined) return [];

@@ -109,7 +109,10 @@ export class Deliveries implements Settler {
 
   /** There is a lease again after a lapse. `areVoid`: the deliveries may have gone to other clients meanwhile. */
   leaseRegained(areVoid: boolean): void {
-    if (areVoid) this.unacked.forget();
+    if (areVoid) {
+      for (const delivery of this.unacked.values()) delivery.lapse = "void";
+      this.unacked.forget();
+    }
     this.resume();
   }
 
@@ -136,7 +139,9 @@ export class Deliveries implements Settler {
   }
 
   #end(delivery: UnackedDelivery, outcome: Outcome): void {
-    if (!this.#context.peers.holdsLease) this.#postponed.push([delivery, outcome]);
+    if (delivery.lapse === "void") return;
+    delivery.lapse = this.#context.peers.holdsLease ? undefined : "waits";
+    if (delivery.lapse !== undefined) this.#postponed.push([delivery, outcome]);
     else if (outcome !== "complete") {
       const event = this.unacked.settle(delivery, outcome);
       if (event !== undefined) this.#owner.send(event);

@@ -10,7 +10,7 @@ import type { ConsumerActivity } from "../../ports/reports.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
-import type { DeliverEvent, JoinEvent, Size } from "../protocol.ts";
+import type { DeliverEvent, JoinEvent, OwnerOperations, Size } from "../protocol.ts";
 import { RecentAcks } from "../state/recent-acks.ts";
 import { browseLevels, QueueBrowser } from "./browse.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -160,7 +160,7 @@ export class LocalQueue implements OwnerListener {
   }
 
   /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. */
-  async count(signal?: AbortSignal): Promise<{ readonly messages: number; readonly consumers: number }> {
+  async count(signal?: AbortSignal): ReturnType<OwnerOperations["count"]> {
     await this.deliveries.written;
     return await this.#unlessDeleted(this.owner.request("count", null, undefined, signal), {
       messages: 0,

@@ -36,6 +36,7 @@ export class UnackedDelivery implements Delivery {
   /** Its part of the memory budget; 0 if it needs no acknowledgement. */
   memoryBytes: number;
   isAmended: boolean = false;
+  lapse: Delivery["lapse"];
   /** Absent once it ended, and for a delivery without acknowledgement. */
   #settler: Settler | undefined;
 

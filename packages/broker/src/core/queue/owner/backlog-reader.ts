@@ -95,7 +95,7 @@ export class BacklogReader {
   #add(message: PulledMessage): void {
     if (message.sequence <= this.#position) return;
     this.#readTo = message.sequence;
-    if (this.#reader.membership.holds(message))
+    if (this.#reader.membership.has(message))
       this.#parts.state.foundInBacklog(this.#reader.level, message.sequence, message.body.length);
   }
 }

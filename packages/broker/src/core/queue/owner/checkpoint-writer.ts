@@ -1,5 +1,6 @@
 /** Keeps the stored checkpoint of one level up to date. A refused checkpoint never stops the queue: it can only cause repeats. */
 import { TaskStatus } from "@amqp/jetstream/util";
+import { JetStreamUnavailable, type PublishOutcome } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { checkpointSubject, encodeCheckpoint } from "../../storage/checkpoints.ts";
 import { pause } from "../clock.ts";
@@ -17,6 +18,7 @@ export class CheckpointWriter {
   /** The latest write, until it is stored or its retry is due. */
   #latest: { readonly changes: number; readonly isStored: Promise<boolean> } | undefined;
   #bytes = 0;
+  #outcome: PublishOutcome = "stored";
   #isDue: boolean = false;
 
   constructor(parts: OwnerParts, level: Level) {
@@ -44,6 +46,38 @@ export class CheckpointWriter {
     return await (this.#latest?.changes === changes ? this.#latest.isStored : this.write(false));
   }
 
+  /** For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for them. */
+  async secure(): Promise<boolean> {
+    const { clock, jetstream } = this.#parts;
+    for (const deadline = clock.elapsed() + jetstream.outageTimeoutMs; !(await this.settled()); ) {
+      if (this.#isRefused && this.#parts.isActive()) return await this.#storeInRecord();
+      if (clock.elapsed() > deadline)
+        throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(this.#level.name)} was not stored`);
+      await pause(clock, RETRY_DELAY_MS / 4);
+      await this.#parts.serving();
+    }
+    return true;
+  }
+
+  get #isRefused(): boolean {
+    return this.#outcome !== "stored" && this.#outcome !== "unknown";
+  }
+
+  /** The bucket usually has room when the stream has none. */
+  async #storeInRecord(): Promise<boolean> {
+    const { name: queue, progress } = this.#level;
+    this.#parts.state.checkpoint(this.#level);
+    const {
+      epoch,
+      changes,
+      checkpoint: { settled, seenUpTo },
+    } = progress;
+    if (epoch === undefined) return true;
+    const isStored = await this.#parts.peers.recordSettled({ queue, epoch, settled, seenUpTo });
+    if (isStored && epoch === progress.epoch) progress.wasStored(changes, seenUpTo);
+    return isStored;
+  }
+
   /** Precedes the first pull from a consumer that has forgotten deliveries, after which the next owner could not tell that. */
   async flagged(delivered: number): Promise<void> {
     const { flaggedUpTo, highestDelivered, progress } = this.#level;
@@ -54,6 +88,7 @@ export class CheckpointWriter {
   /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
   async close(): Promise<void> {
     if (this.#bytes > 0 || this.#level.progress.isUnstored) await this.write(true);
+    if (this.#level.progress.isUnstored && this.#isRefused) await this.#storeInRecord();
   }
 
   /** `isSynced`: it waits for the disk, where the gateway syncs the store. */
@@ -69,6 +104,7 @@ export class CheckpointWriter {
     this.#bytes = payload.length;
     const isStored = jetstream.record(checkpointSubject(topology.root, name), payload, isSynced).then((outcome) => {
       if (outcome === "stored" && epoch === progress.epoch) progress.wasStored(changes, seenUpTo);
+      this.#outcome = outcome;
       void this.#ended(isStored, outcome);
       return outcome === "stored";
     });

@@ -2,7 +2,10 @@
  * Which messages of the stream are in a level. Its consumer's filters may be wider than its bindings for a while, and the consumer
  * may lag behind a PubAck, so the bindings and the stream decide.
  */
-import { holdsAny } from "../../storage/stream-search.ts";
+
+import { isInQueue, lastSettled } from "../../ports/checkpoint.ts";
+import { isRejection } from "../../ports/jetstream.ts";
+import { holdsAny, scan } from "../../storage/stream-search.ts";
 import type { Message } from "../protocol.ts";
 import type { Entry, Level } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
@@ -27,9 +30,32 @@ export class Membership {
     this.#level = level;
   }
 
-  /** According to the cache: `false` is provisional. */
+  /** Whether a binding holds it, according to the cache: `false` is provisional. */
   holds({ subject, sequence }: Pick<Message, "subject" | "sequence">): boolean {
     return this.#parts.topology.holds(this.#level.name, subject, sequence);
+  }
+
+  /** Whether a message that has not arrived is certainly in the level. */
+  has(message: Pick<Message, "subject" | "sequence">): boolean {
+    const { topology, acks } = this.#parts;
+    const { name, progress } = this.#level;
+    return isInQueue(topology, name, progress.checkpoint, message) === "yes" && !acks.has(message.sequence);
+  }
+
+  /** The settled messages above that position, which a rebuilt consumer is going to deliver again. */
+  async findRepeats(position: number): Promise<number[]> {
+    const { jetstream, topology } = this.#parts;
+    const { name, progress, highestDelivered } = this.#level;
+    const end = Math.max(highestDelivered, lastSettled(progress.checkpoint));
+    const repeats: number[] = [];
+    try {
+      for await (const batch of scan(jetstream, topology.filters(name), position, end))
+        for (const message of batch) if (this.holds(message) && !this.has(message)) repeats.push(message.sequence);
+    } catch (error) {
+      // Without a spare consumer for the list, the counts are too high, and the queue still delivers.
+      if (!isRejection(error)) throw error;
+    }
+    return repeats;
   }
 
   /** The bindings or the consumer's position changed. */

@@ -1,5 +1,5 @@
 /** Answers the requests of one gateway's session. */
-import { lastSettled } from "../../ports/checkpoint.ts";
+import { lastSettled, type Range } from "../../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
@@ -48,8 +48,11 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
     return reader;
   };
-  const settled = (): Promise<unknown> =>
-    Promise.all(parts.readers().flatMap((reader) => [reader.settled(), reader.checkpoints.settled()]));
+  /** Resolves to whether the settlements until now survive a restart. */
+  const settled = async (): Promise<boolean> => {
+    const proofs = parts.readers().flatMap((reader) => [reader.settled(), reader.checkpoints.secure()]);
+    return !(await Promise.all(proofs)).includes(false);
+  };
   return {
     ping: async () => null,
     prepare: async () => {
@@ -60,9 +63,9 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     },
     count: async () => {
       await parts.serving();
-      const [messages] = await Promise.all([withinLimit().then((end) => reads.count(end)), settled()]);
+      const [messages, isStored] = await Promise.all([withinLimit().then((end) => reads.count(end)), settled()]);
       await letters.sent(DEAD_LETTER_WAIT_MS);
-      return { messages, consumers: state.consumers.size };
+      return { messages, consumers: state.consumers.size, ...(!isStored && { hasUnstoredAcks: true }) };
     },
     take: async ({ consumer: id, count }, request) => {
       const consumer = gateway.consumers.get(id);
@@ -100,7 +103,8 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.readers().map((reader) => reads.readAll(reader, end)));
       state.purgeUndecided(parts.clock.now());
-      await settled();
+      if (!(await settled()))
+        throw new JetStreamUnavailable("NATS has no room to store the purge, which a restart may undo");
       return { purged: count + purged(), returned };
     },
     reserve: (load, id) => {
@@ -111,13 +115,14 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return limits.reserve(gateway, load, { id, reclaim, isWanted });
     },
     view: async ({ level: name, above, upTo }) => {
-      const { ready, position } = (await readerOf(name)).level;
+      const { ready, position, repeats } = (await readerOf(name)).level;
+      const settled = repeats.filter((each) => each > above && each <= upTo).map((each): Range => [each - 1, each]);
       const reports: ReadyReport[] = [];
       for (let index = ready.countUpTo(above), end = ready.countUpTo(upTo); index < end; index++) {
         const { sequence, isSeen, properties } = ready.at(index) as Entry;
         reports.push(properties === undefined ? [sequence, isSeen] : [sequence, isSeen, toBase64(properties) ?? ""]);
       }
-      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports };
+      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports, settled };
     },
     held: async ({ level: name }) => {
       // All other messages are about to be deleted, so JetStream has to agree on the number of these.
@@ -164,9 +169,10 @@ async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number, 
     try {
       await jetstream.settled(level.name);
       if (parts.clock.elapsed() > deadline) return 0;
+      const repeats = level.repeatsAbove(level.position);
       const skipped = await peers.skip(level.name, level.position, upTo);
       if (skipped > 0) state.skipped(level, upTo);
-      return skipped;
+      return Math.max(0, skipped - repeats);
     } finally {
       reader.resync();
     }

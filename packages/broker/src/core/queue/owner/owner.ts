@@ -127,7 +127,7 @@ export class Owner {
       this.#readers.get(level)?.resync();
       level.progress.begin(record, isVolatile(record));
     }
-    level.flagUpTo(record.suspect ?? 0);
+    level.suspect(record.suspect ?? 0);
     const excluded = record.purged?.gaps?.flatMap(([above, until]) => (until === above + 1 ? until : []));
     if (excluded !== undefined) this.state.excluded(level, excluded);
     if (record.purged !== undefined) this.bindingChanged(record.name);
@@ -238,7 +238,7 @@ export class Owner {
     const progress = this.#inheritance.progress.get(record.name) ?? new Progress(record, isVolatile(record));
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
-    level.flagUpTo(flaggedUpTo);
+    level.suspect(flaggedUpTo);
     const reader = new Reader(this.#parts, level, {
       // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
       census: (isRequeueing) =>

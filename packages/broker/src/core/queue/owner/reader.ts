@@ -324,6 +324,7 @@ export class Reader {
       },
       mayRequeue: async () => (isFirst ? await this.#steps.census(true) : undefined),
       arrived: (message) => this.#arrived(message),
+      findRepeats: (position) => this.membership.findRepeats(position),
     });
     const state = await takeover.run();
     check();

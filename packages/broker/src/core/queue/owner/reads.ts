@@ -148,12 +148,13 @@ export class Reads {
       const queue = topology.queue(level.name);
       if (faults !== reader.faults || (state === undefined && !isRead)) continue;
       if (state === undefined || queue === undefined) return level.ready.length;
-      const { messages: pending, above } = await pendingCount.read(state, queue, isQuick ? undefined : end.known);
+      const { messages: unread, above } = await pendingCount.read(state, queue, isQuick ? undefined : end.known);
+      const pending = Math.max(0, unread - level.repeatsAbove(above));
       const arrived = (): number => level.ready.countUpTo(above);
       if (isQuick) return arrived() + pending;
       // The server that counts may be behind the stream's leader.
       const hasUncounted = (): Promise<boolean> => membership.hasAbove(above, end.known);
-      if (pending === 0 && (await lag.isBehindOrFail(level.name, hasUncounted))) continue;
+      if (unread === 0 && (await lag.isBehindOrFail(level.name, hasUncounted))) continue;
       if (arrived() > 0 || pending === 0 || !(await this.#hasExpiredHead(reader, state.filters)))
         return arrived() + pending;
       await this.#readHead(reader, end);
@@ -164,7 +165,8 @@ export class Reads {
   announcedCount(): number | undefined {
     const [reader, other] = this.#parts.readers();
     if (reader === undefined || other !== undefined || !reader.pendingCount.isPlain) return undefined;
-    const { ready, pending } = reader.level;
+    const { ready, position } = reader.level;
+    const pending = reader.level.pending - reader.level.repeatsAbove(position);
     const isFresh = this.#parts.clock.elapsed() - reader.pendingAt < MAX_ANNOUNCEMENT_AGE_MS;
     return isFresh && pending >= MIN_ANNOUNCED_MESSAGES ? ready.length + pending : undefined;
   }

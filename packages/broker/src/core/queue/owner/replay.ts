@@ -69,7 +69,11 @@ export class Replay {
       level.progress.learn(stored);
       level.progress.wasStored(0, stored.seenUpTo);
     }
-    level.flagUpTo(level.progress.checkpoint.seenUpTo);
+    const { seenUpTo } = level.progress.checkpoint;
+    const { suspect = 0 } = this.#parts.topology.fleet();
+    level.flagUpTo(seenUpTo);
+    // An earlier owner may have begun with a consumer that was rebuilt after that crash.
+    if (suspect <= seenUpTo) level.suspect(suspect);
   }
 
   /** A returning server creates its consumers again with their old starts, which are wrong if the stream has lost its tail since. */
@@ -87,7 +91,7 @@ export class Replay {
     if (isBehind || (!this.#isFirst && created !== this.#created)) level.replays(lastSettled(progress.checkpoint));
     this.#created = created;
     if (this.#isFirst && progress.epoch !== undefined) {
-      if (isBehind || deliveredSequence === 0) level.flagUpTo(await this.#parts.peers.suspectUpTo());
+      if (isBehind || deliveredSequence === 0) level.suspect(await this.#parts.peers.suspectUpTo());
       // The consumer may know settlements that a crashed owner has not stored.
       else progress.changes++;
     }

@@ -24,6 +24,7 @@ export interface TakeoverSteps {
   /** Resolves when the messages that no gateway has reported may be requeued. */
   mayRequeue(): Promise<void>;
   arrived(message: PulledMessage): void;
+  findRepeats(position: number): Promise<readonly number[]>;
 }
 
 export class Takeover {
@@ -52,8 +53,15 @@ export class Takeover {
       const observed = await this.#observe(state, maxEntries);
       const { step, progress } = nextStep(before, observed);
       before = progress;
-      if (step.kind === "done")
-        return { ...state, undeliverable: Math.max(0, observed.missing), committed: await this.#readCommitted() };
+      if (step.kind === "done") {
+        const repeats = queue.ledger.entries.size < maxEntries ? [] : await this.#steps.findRepeats(state.delivered);
+        return {
+          ...state,
+          undeliverable: Math.max(0, observed.missing),
+          repeats,
+          committed: await this.#readCommitted(),
+        };
+      }
       if (!("pauseMs" in step))
         throw new JetStreamUnavailable(`JetStream does not deliver the unacknowledged messages of ${this.#level.name}`);
       if (step.pauseMs > 0) await pause(clock, step.pauseMs);

@@ -78,6 +78,8 @@ export class Level {
   position: number = 0;
   /** A rebuilt consumer delivers settled messages up to this sequence again. */
   replaysUpTo: number = 0;
+  /** Those of them that the latest takeover has left above the position, ascending. */
+  repeats: readonly number[] = [];
   /** The stream may have a message above the position, so lower levels wait. */
   hasMore: boolean = true;
   /** JetStream's count of the messages behind the latest arrival. */
@@ -88,6 +90,8 @@ export class Level {
   reserved: number = 0;
   /** A message up to this sequence may have been delivered under an earlier owner. */
   flaggedUpTo: number = 0;
+  /** A message up to this sequence may even have been acknowledged, before a crash or a restore lost the record of that. */
+  suspectUpTo: number = 0;
   highestDelivered: number = 0;
   /** The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of takeovers. */
   knowsCounts: boolean = false;
@@ -109,6 +113,17 @@ export class Level {
   /** Clients may have received the messages up to that sequence under an earlier owner. */
   flagUpTo(sequence: number): void {
     this.flaggedUpTo = Math.max(this.flaggedUpTo, sequence);
+  }
+
+  /** The deliveries and settlements up to that sequence are not known. */
+  suspect(upTo: number): void {
+    this.suspectUpTo = Math.max(this.suspectUpTo, upTo);
+    this.flagUpTo(upTo);
+  }
+
+  /** How many of the messages that JetStream counts above that sequence are settled. */
+  repeatsAbove(sequence: number): number {
+    return this.repeats.length - 1 - this.repeats.findLastIndex((each) => each <= sequence);
   }
 
   /** Records the settlement of a message that has no entry any more. */

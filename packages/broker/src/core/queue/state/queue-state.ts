@@ -44,6 +44,7 @@ export type Mark = Handover["marks"][number];
 /** The result of a takeover. */
 export interface Recovered extends Pick<ConsumerState, "delivered" | "pending"> {
   readonly undeliverable: number;
+  readonly repeats?: readonly number[];
   readonly committed: ReadonlySet<number> | undefined;
 }
 
@@ -132,7 +133,7 @@ export class QueueState {
    * Every unacknowledged message has an entry now, except for so many `undeliverable` ones. Reported messages that JetStream did not
    * deliver were settled before, and so were those that a transaction has `committed`.
    */
-  takeoverCompleted(level: Level, { delivered, pending, undeliverable, committed }: Recovered): void {
+  takeoverCompleted(level: Level, { delivered, pending, undeliverable, repeats = [], committed }: Recovered): void {
     const { ledger } = this;
     for (const entry of ledger.entriesOf(level)) {
       const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
@@ -146,7 +147,9 @@ export class QueueState {
     level.unknownUpTo = undeliverable > 0 ? delivered : 0;
     // From now on, only this owner raises the counts of JetStream.
     level.knowsCounts = true;
-    level.backlog.removeUpTo(delivered);
+    level.repeats = repeats;
+    level.backlog.removeUpTo(Math.max(delivered, this.#uncountedUpTo(level)));
+    if (repeats.length > 0) level.backlog.remove(new Set(repeats));
     level.announced(pending, false);
     level.isSynced = true;
   }
@@ -169,7 +172,13 @@ export class QueueState {
 
   /** A cursor has found a message above the level's position, which counts towards the length limit. */
   foundInBacklog(level: Level, sequence: number, bodyBytes: number): void {
-    level.backlog.add(sequence, bodyBytes);
+    if (sequence > this.#uncountedUpTo(level) && !this.ledger.entries.has(sequence))
+      level.backlog.add(sequence, bodyBytes);
+  }
+
+  /** A message that may be a repeat must not push out an older one, which nobody may have acknowledged. */
+  #uncountedUpTo(level: Level): number {
+    return dropHeadLimit(this.policy) === undefined ? 0 : level.suspectUpTo;
   }
 
   addLevel(name: string, priority: number, progress?: Progress): Level {
@@ -434,20 +443,42 @@ export class QueueState {
     else this.ledger.kill(entry, reason);
   }
 
+  /** The size without the messages that may be repeats; undefined while a binding is undecided. */
+  get #certainSize(): Size | undefined {
+    let { messages, bytes } = this.size;
+    for (const level of this.levels) {
+      for (let index = 0; index < level.ready.length; index++) {
+        const { isUndecided, sequence, bodyBytes } = level.ready.at(index) as Entry;
+        // A message that turns out not to be in the queue must displace none.
+        if (isUndecided) return undefined;
+        if (sequence > level.suspectUpTo) continue;
+        messages--;
+        bytes -= bodyBytes;
+      }
+    }
+    return { messages, bytes };
+  }
+
   /** As in RabbitMQ, the head of the queue is dropped, which has the highest priority. */
   #trim(limit: Size, now: number): void {
-    let { messages, bytes } = this.size;
-    if (messages <= limit.messages && bytes <= limit.bytes) return;
-    // A message that turns out not to be in the queue must displace none.
-    for (const { ready } of this.levels)
-      for (let index = 0; index < ready.length; index++) if (ready.at(index)?.isUndecided === true) return;
+    const { size } = this;
+    const certain = size.messages <= limit.messages && size.bytes <= limit.bytes ? undefined : this.#certainSize;
+    if (certain === undefined) return;
+    let { messages, bytes } = certain;
     for (const level of this.levels) {
       const { ready, backlog } = level;
-      while ((messages > limit.messages || bytes > limit.bytes) && ready.length + backlog.length > 0) {
+      while (ready.length + backlog.length > 0) {
+        const head = ready.at(0);
+        // A possible repeat counts only against itself.
+        if (head !== undefined && head.sequence <= level.suspectUpTo) {
+          messages++;
+          bytes += head.bodyBytes;
+        }
+        if (messages <= limit.messages && bytes <= limit.bytes) return;
         const before = ready.bytes + backlog.bytes;
-        if (ready.length === 0) level.overflowUpTo = backlog.shift() as number;
+        if (head === undefined) level.overflowUpTo = backlog.shift() as number;
         else if (this.isCongested) return;
-        else this.#drop(level, 0, this.#isExpired(ready.at(0) as Entry, now) ? "expired" : "maxlen");
+        else this.#drop(level, 0, this.#isExpired(head, now) ? "expired" : "maxlen");
         messages--;
         bytes -= before - ready.bytes - backlog.bytes;
       }

@@ -452,6 +452,7 @@ export class Gateway {
           if (cluster.refusesHandovers) throw new Error("the bucket is full");
           if (handovers.length > 0) cluster.handovers = JSON.parse(JSON.stringify(handovers));
         }),
+      recordSettled: async () => false,
       recordCrash: () =>
         this.#call(() => {
           cluster.suspectUpTo = cluster.stream.messages.length;
