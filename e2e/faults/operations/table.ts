@@ -1,12 +1,15 @@
 // Every operation that changes state: what it needs, how its effect is seen, and a later change of the same thing.
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { connect } from "amqplib";
+import rhea from "rhea";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { BIN, type Gateway } from "../../harness/gateway.ts";
+import { Http } from "../../harness/http.ts";
 import { connectionString, putToken } from "../../harness/servicebus/entity-file.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import type { Site } from "./site.ts";
@@ -18,13 +21,23 @@ export class SureFailure extends Error {}
 const closed = (client: { close(): Promise<void> }) =>
   Promise.race([client.close().catch(() => undefined), sleep(2_000)]);
 
+/** Another way to a gateway, for clients that are going to lose their connections. */
+export interface Detour {
+  readonly port: number;
+  readonly managementPort: number;
+  /** A client is about to send its request, and waits for this. */
+  connected(): Promise<void>;
+}
+
 /** The clients of one gateway. Each call has a connection of its own. `name` is unique to one run of an operation. */
 export class Clients {
   readonly name: string;
   readonly #site: Site;
   readonly #slot: number;
+  readonly #detour: Detour | undefined;
 
-  constructor(site: Site, slot: number, name: string) {
+  constructor(site: Site, slot: number, name: string, detour?: Detour) {
+    this.#detour = detour;
     this.#site = site;
     this.#slot = slot;
     this.name = name;
@@ -35,9 +48,13 @@ export class Clients {
   }
 
   async channel<T>(work: (channel: ConfirmChannel) => Promise<T>): Promise<T> {
-    const connection = (await connect(this.#gateway.url, { noDelay: true })).on("error", () => undefined);
+    const connection = (
+      await connect(`amqp://guest:guest@127.0.0.1:${(this.#detour ?? this.#gateway).port}`, { noDelay: true })
+    ).on("error", () => undefined);
     try {
-      return await work((await connection.createConfirmChannel()).on("error", () => undefined));
+      const channel = (await connection.createConfirmChannel()).on("error", () => undefined);
+      await this.#detour?.connected();
+      return await work(channel);
     } catch (error) {
       const { code = 0, message } = error as Error & { code?: number };
       throw code >= 400 && code < 500 ? new SureFailure(message) : error;
@@ -46,12 +63,39 @@ export class Clients {
     }
   }
 
+  /** A request to the management node of AMQP 1.0. */
+  async manage(subject: string, to: string): Promise<void> {
+    const { port } = this.#detour ?? this.#gateway;
+    const connection = rhea
+      .create_container()
+      .connect({ host: "127.0.0.1", port, username: "guest", password: "guest", reconnect: false });
+    const lost = new Promise<never>((_, reject) => {
+      for (const event of ["disconnected", "connection_error"]) connection.on(event, () => reject(new Error(event)));
+    });
+    const link = { name: "management", source: "/management", target: "/management", properties: { paired: true } };
+    const sender = connection.open_sender({ ...link, snd_settle_mode: 1 });
+    // rhea finds a link by its name, so each of the pair needs its own session.
+    const session = connection.create_session();
+    session.begin();
+    const receiver = session.open_receiver({ ...link, snd_settle_mode: 1 });
+    try {
+      await Promise.race([lost, Promise.all([once(sender, "sendable"), once(receiver, "receiver_open")])]);
+      await this.#detour?.connected();
+      sender.send({ subject, to, reply_to: "$me", message_id: "1", body: null });
+      const [{ message }] = await Promise.race([lost, once(receiver, "message")]);
+      if (Number(message.subject) >= 400) throw new (Number(message.subject) < 500 ? SureFailure : Error)(message.body);
+    } finally {
+      connection.close();
+    }
+  }
+
   /** Rejects unless the transaction is committed. */
   async transaction(isServiceBus: boolean, work: (client: Transactor, id: Uint8Array) => Promise<unknown>) {
-    const { port } = this.#gateway;
+    const { port } = this.#detour ?? this.#gateway;
     const client = await Transactor.connect(port, isServiceBus ? putToken(port) : undefined);
     try {
       const id = await client.declare();
+      await this.#detour?.connected();
       await work(client, id);
       const outcome = await client.discharge(id);
       if (outcome.type === "accepted") return;
@@ -77,7 +121,11 @@ export class Clients {
   }
 
   async http(method: string, path: string, body?: unknown): Promise<void> {
-    const { status, body: answer } = await this.#site.http(this.#gateway).ask(method, path, body);
+    await this.#detour?.connected();
+    const http = this.#detour
+      ? new Http(`http://127.0.0.1:${this.#detour.managementPort}`)
+      : this.#site.http(this.#gateway);
+    const { status, body: answer } = await http.ask(method, path, body);
     if (status >= 400) throw new (status < 500 ? SureFailure : Error)(`${status} ${JSON.stringify(answer)}`);
   }
 
@@ -429,6 +477,33 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
         await client.send(target, "a", id);
       }),
     done: "b|a",
+  },
+  "an AMQP 1.0 purge": {
+    ...queue("a b"),
+    run: (each) => each.manage("DELETE", `/queues/${each.name}/messages`),
+    done: "|",
+    between: "b|",
+  },
+  "an AMQP 1.0 deletion of a queue": {
+    ...queue("a"),
+    run: (each) => each.manage("DELETE", `/queues/${each.name}`),
+    done: "missing|",
+  },
+  "an AMQP 1.0 deletion of an exchange": {
+    ...route("direct", true),
+    run: (each) => each.manage("DELETE", `/exchanges/${each.name}`),
+    done: "missing",
+  },
+  "DELETE of a queue": {
+    ...queue("a"),
+    run: (each) => each.http("DELETE", `queues/%2F/${each.name}`),
+    done: "missing|",
+  },
+  "DELETE of a queue's contents": {
+    ...queue("a b"),
+    run: (each) => each.http("DELETE", `queues/%2F/${each.name}/contents`),
+    done: "|",
+    between: "b|",
   },
   "PUT of a policy": policy.put,
   "DELETE of a policy": policy.delete,

@@ -70,6 +70,7 @@ export class QueueLifecycle {
     spec: QueueSpec,
     exclusive: Owner | null,
     level?: Queue["level"],
+    signal?: AbortSignal,
   ): Promise<Queue | "conflict" | Refusal> {
     const { topology, election } = this.#context;
     const record: QueueRecord = {
@@ -91,11 +92,14 @@ export class QueueLifecycle {
       const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
       await createStream(this.#context, { name, id, ...effective });
       election.requireLease();
+      signal?.throwIfAborted();
       return await topology.createQueue(name, effective, id);
     }
     const placed = await this.#place({ ...record, name, id });
     if (isRefusal(placed)) return placed;
     election.requireLease();
+    // The caller cleans up a consumer without a record.
+    signal?.throwIfAborted();
     const made = await topology.createQueue(name, { ...record, ...placed }, id);
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;

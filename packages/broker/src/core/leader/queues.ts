@@ -79,12 +79,12 @@ export class Queues {
         if (present !== undefined) await this.#finish(present);
         if (spec.exclusive) await this.#requireLease(asker.replica);
         signal?.throwIfAborted();
-        return await this.#createWithinLimits(asker, spec);
+        return await this.#createWithinLimits(asker, spec, signal);
       }),
     );
   }
 
-  async #createWithinLimits(asker: Owner, spec: QueueSpec): Promise<Creation> {
+  async #createWithinLimits(asker: Owner, spec: QueueSpec, signal?: AbortSignal): Promise<Creation> {
     const { topology, replicatedQueues, keyPrefix = "" } = this.#context;
     const { maxQueues = -1 } = topology.settings().metadata;
     if (maxQueues >= 0) {
@@ -92,10 +92,11 @@ export class Queues {
       if (topology.size.queues + unrecorded.length >= maxQueues)
         return refuse("queue-limit", { queue: spec.name, present: `${maxQueues}` });
     }
-    if (replicatedQueues === undefined || !this.#lifecycle.isReplicated(spec)) return await this.#create(asker, spec);
+    if (replicatedQueues === undefined || !this.#lifecycle.isReplicated(spec))
+      return await this.#create(asker, spec, signal);
     const key = keyPrefix + queueKey(spec.name);
     const create = async (): Promise<Creation> => {
-      const creation = await this.#create(asker, spec);
+      const creation = await this.#create(asker, spec, signal);
       // A tenant with its own stream has its own watch, which can be ahead of the one that counts.
       const queue = topology.queue(spec.name);
       if (queue?.state === "ready") replicatedQueues.changed(key, isReplicated(queue));
@@ -104,14 +105,14 @@ export class Queues {
     return await replicatedQueues.admit([key], create, (text) => refuse("queue-nats-limit", { text }));
   }
 
-  async #create(asker: Owner, spec: QueueSpec): Promise<Creation> {
+  async #create(asker: Owner, spec: QueueSpec, signal?: AbortSignal): Promise<Creation> {
     const { topology, replicas } = this.#context;
     const { name } = spec;
     try {
       const owner = { ...asker, replica: replicas.presentId(asker.replica) ?? asker.replica };
       this.#creating.add(name);
       const made = await this.#lifecycle
-        .make(name, spec, spec.exclusive ? owner : null)
+        .make(name, spec, spec.exclusive ? owner : null, undefined, signal)
         .finally(() => this.#creating.delete(name));
       if (made === "conflict" || isRefusal(made)) return made;
       queueChurn.created++;
