@@ -75,7 +75,7 @@ export class Clients {
   /** Idempotent. */
   close(id: string): void {
     const traffic = this.#open.get(id)?.connection?.traffic;
-    this.#open.get(id)?.leave();
+
     this.#open.delete(id);
     if (traffic === undefined) return;
     this.#closedTraffic.add(traffic);

@@ -309,8 +309,12 @@ class Run {
     laws.require(`${taken}` === `${sorted}`, `the order is ${taken}`);
     laws.require(messages === taken.length, `${messages} were counted, and ${taken.length} were there`);
     laws.require(laws.open(deadLetters).length === 0, `${laws.open(deadLetters)} lost`);
+    // A message whose acknowledgement a crash may have lost pushes out no other.
+    const { flaggedUpTo, suspectUpTo } = this.cluster;
+    const lostUpTo = this.#kind === "drop-head" ? Math.max(flaggedUpTo, suspectUpTo, records[0].suspect ?? 0) : 0;
+    const counted = taken.filter((sequence, index) => sequence > lostUpTo || index === 0);
     if (this.#kind === "drop-head" || (this.#kind === "reject-publish" && this.#isGentle && this.#disturbedUntil === 0))
-      laws.require(taken.length <= LIMIT, `${taken.length} messages were over the limit`);
+      laws.require(counted.length <= LIMIT, `${taken.length} messages were over the limit`);
     if (!laws.hasLostMemory) laws.require(new Set(deadLetters).size === deadLetters.length, "a dead letter came twice");
     for (const { queue } of serving) await queue.count();
     for (const { name, state } of stream.consumers.values())
