@@ -16,19 +16,17 @@ const REPOSITORY = fileURLToPath(new URL("../../../", import.meta.url));
 const ROUNDS = 200;
 const RECONNECTS = 4;
 
-/** The tasks that repeat by timeouts, by the end of their files' names. Those with an interval are found in the sources. */
+/** The tasks that repeat by timeouts, by the end of their files' names. Those with an interval are found in the sources, and those of a lifetime register themselves. */
 const LOOPS: readonly string[] = [
   "health/watch",
   "reports/sampler",
   "disk/synced-store",
-  "retention/trim",
-  "bucket-sweeps",
+
   "provision/guard",
   "stream/overdue",
   "servicebus/expiry",
   "local-queues",
   "lease",
-  "alarms",
 ];
 
 /** The intervals that do not run as long as this gateway does. */
@@ -37,10 +35,10 @@ const NOT_HERE: Readonly<Record<string, string>> = {
   "management/listener": "lasts for one request",
   "shovels/pump": "lasts for one stop",
   "auth/nats": "lasts for one login",
-  "leader-client": "lasts for one call",
-  "log-wait": "lasts for one start",
+  "util/wait": "lasts for one wait",
+
   "stream/space": "lasts while the storage is full",
-  "leader/single-copy": "needs a cluster",
+
   "connection-registry": "lasts while connections are refused",
 };
 
@@ -93,7 +91,9 @@ it("heap, listeners and descriptors stay level while the periodic tasks run", { 
     },
   });
   await furnish(gateway);
-  const tasks = [...LOOPS, ...intervalFiles()];
+  const running = async () => (await signal(gateway, "SIGWINCH", "rounds")).running as string[];
+  const tasks = [...LOOPS, ...intervalFiles(), ...(await running()).filter((file) => !file.endsWith("leader-client"))];
+  expect(tasks).toEqual(expect.arrayContaining(["core/retention/trim", "core/leader/conversion"]));
   const readRounds = async (): Promise<readonly number[]> => {
     const rounds = Object.entries((await signal(gateway, "SIGWINCH", "rounds")).rounds as Record<string, number>);
     return tasks.map((task) => rounds.find(([file]) => file.endsWith(task))?.[1] ?? 0);

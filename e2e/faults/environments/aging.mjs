@@ -6,6 +6,7 @@ import process from "node:process";
 import promises from "node:timers/promises";
 import { getCallSites } from "node:util";
 import { queryObjects } from "node:v8";
+import { Lifetime } from "../../../packages/jetstream/src/util/lifetime.ts";
 
 const PERIOD_MS = 40;
 const MIN_SHORTENED_MS = 200;
@@ -21,7 +22,11 @@ function shorten(owner, name, isInterval, delayAt) {
       .slice(1)
       .find(({ scriptName }) => !scriptName.endsWith("/clock.ts"))?.scriptName;
     const file = /^(?!.*node_modules).*\/src\/(.*)\.ts$/.exec(caller)?.[1];
-    if (file === undefined || !(isInterval || LOOPS.some((loop) => `/${file}`.endsWith(`/${loop}`))))
+    if (
+      file === undefined ||
+      file === "util/wait" ||
+      !(isInterval || LOOPS.some((loop) => `/${file}`.endsWith(`/${loop}`)))
+    )
       return original(...args);
     const count = () => (rounds[file] = (rounds[file] ?? 0) + 1);
     args[delayAt] = PERIOD_MS;
@@ -35,6 +40,23 @@ shorten(globalThis, "setInterval", true, 1);
 shorten(globalThis, "setTimeout", false, 1);
 shorten(promises, "setTimeout", false, 0);
 syncBuiltinESMExports();
+
+const { every } = Lifetime.prototype;
+const registered = new Set();
+Lifetime.prototype.every = function (_, task) {
+  const entry = { lifetime: this, file: /\/src\/(.*)\.ts$/.exec(getCallSites(2)[1].scriptName)[1] };
+  for (const each of registered) if (each.lifetime.hasEnded) registered.delete(each);
+  registered.add(entry);
+  const stop = every.call(this, PERIOD_MS, async () => {
+    rounds[entry.file] = (rounds[entry.file] ?? 0) + 1;
+    await task();
+  });
+  return () => {
+    registered.delete(entry);
+    stop();
+  };
+};
+const running = () => [...registered].flatMap(({ lifetime, file }) => (lifetime.hasEnded ? [] : file));
 
 // A sweep is due when the wall clock has moved.
 const { now } = Date;
@@ -52,7 +74,9 @@ process.on("SIGURG", () => {
   for (const socket of dialled) socket.destroy();
 });
 
-process.on("SIGWINCH", () => process.stdout.write(`${JSON.stringify({ msg: "rounds", rounds })}\n`));
+process.on("SIGWINCH", () =>
+  process.stdout.write(`${JSON.stringify({ msg: "rounds", rounds, running: running() })}\n`),
+);
 
 /** Every listener is a function. */
 process.on("SIGUSR2", () => {

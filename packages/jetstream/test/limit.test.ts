@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { Window } from "../src/nats/window.ts";
+import { Limiter } from "../src/util.ts";
 
 it("lets so many run at once, in order, and goes on after a failure", async () => {
-  const window = new Window(3);
+  const window = new Limiter(3);
   const started: number[] = [];
   let running = 0;
   let most = 0;
@@ -20,4 +20,14 @@ it("lets so many run at once, in order, and goes on after a failure", async () =
   expect(most).toBe(3);
   expect(started).toEqual(Array.from({ length: 20 }, (_, i) => i));
   expect(results.filter(({ status }) => status === "rejected")).toHaveLength(5);
+});
+
+it("tasks of low priority wait behind all others", async () => {
+  const [limiter, order] = [new Limiter(1), [] as number[]];
+  await Promise.all(
+    (["low", "low", "high", "low", "high"] as const).map((priority, index) =>
+      limiter.run(async () => order.push(index), priority),
+    ),
+  );
+  expect(order).toEqual([0, 2, 4, 1, 3]);
 });

@@ -10,6 +10,7 @@ import {
   unless,
   type WriteOptions,
 } from "@amqp/jetstream";
+import { Limiter } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Bucket, BucketListener, Entry, Watch, Written } from "./bucket.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./bucket-spec.ts";
@@ -17,7 +18,6 @@ import { isGone, isGoneBlock, streamApi, withBucketErrors } from "./nats/api.ts"
 import { encodeManifest, MANIFEST_KEY, Manifest } from "./nats/manifest.ts";
 import { takeInventory } from "./nats/sweep.ts";
 import { BucketWatch, type Watched } from "./nats/watch.ts";
-import { Window } from "./nats/window.ts";
 
 /** Which bucket, and how it is kept. */
 export interface BucketOptions {
@@ -96,7 +96,8 @@ class KvBucket implements Bucket {
   readonly #prefix: string;
   /** Where to publish to: in another domain behind its API's prefix. */
   readonly #writePrefix: string;
-  readonly #window = new Window(MAX_CONCURRENT_WRITES);
+  /** Ten thousand bindings at once must not time out in the server's queue, which would leave their outcomes unknown. */
+  readonly #window = new Limiter(MAX_CONCURRENT_WRITES);
   /** The keys deleted last by this process, with the revisions of their markers. */
   readonly #deleted = new Map<string, number>();
   /** The view without a prefix, which keeps the manifest for all views. */

@@ -3,10 +3,9 @@
 // queues are deleted, and then the client is answered.
 
 import { createHash } from "node:crypto";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { fields, lookup, type Open, SaslCode, type Value } from "@amqp/codec10";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
-import { atMostUntil, Deadline } from "@amqp/jetstream/util";
+import { atMostUntil, Deadline, nextTurn } from "@amqp/jetstream/util";
 import type { Credentials } from "../auth/authenticator.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import type { Credit } from "../core/ports/credit.ts";

@@ -1,4 +1,6 @@
 /** The virtual hosts that were created at run time. They stay open without clients, so that their messages expire. */
+
+import { Lifetime } from "@amqp/jetstream/util";
 import type { FindVirtualHost } from "../auth/anonymous.ts";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import type { Log } from "../logger.ts";
@@ -16,27 +18,27 @@ export function withCreated(
 ): OtherVirtualHosts {
   const open = async (name: string): Promise<Awaited<ReturnType<FindVirtualHost>>> =>
     await (configured.find(name) ?? onDemand.find(name));
-  const held = new Map<string, { readonly attempts: AbortController; readonly opening: ReturnType<typeof open> }>();
-  const timer = setInterval(() => {
+  const held = new Map<string, { readonly attempts: Lifetime; readonly opening: ReturnType<typeof open> }>();
+  const lifetime = new Lifetime();
+  lifetime.every(FOLLOW_INTERVAL_MS, () => {
     const listed = new Set(root.settings.vhosts);
     for (const name of listed) {
       if (held.has(name)) continue;
-      const attempts = new AbortController();
+      const attempts = new Lifetime(lifetime);
       held.set(name, { attempts, opening: openEventually("vhost", name, { log, signal: attempts.signal }, open) });
     }
     for (const [name, { attempts, opening }] of held) {
       if (listed.has(name)) continue;
       held.delete(name);
-      attempts.abort();
+      attempts.end();
       void opening.then((reference) => reference?.leave());
     }
-  }, FOLLOW_INTERVAL_MS).unref();
+  });
   return {
     names: async () => [...new Set([...(await configured.names()), ...root.settings.vhosts])],
     find: (name) => (root.settings.vhosts.includes(name) ? open(name) : configured.find(name)),
     close: async () => {
-      clearInterval(timer);
-      for (const { attempts } of held.values()) attempts.abort();
+      lifetime.end();
       await Promise.all([...new Set([configured, onDemand])].map((hosts) => hosts.close()));
     },
   };

@@ -3,7 +3,7 @@
  */
 
 import { fullSpaces, LATENCY_BOUNDS, Latencies, type LatencyCounts } from "@amqp/jetstream/internal";
-import { backgroundFailures } from "@amqp/jetstream/util";
+import { backgroundFailures, within } from "@amqp/jetstream/util";
 import { toName } from "@amqp/translator";
 import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
 import { queueChurn } from "../core/monitoring/queue-churn.ts";
@@ -304,9 +304,12 @@ function failureOf(what: string, read: Promise<unknown>): Promise<readonly strin
 }
 
 async function withTimeout<T>(answer: Promise<T>, timeoutMs: number = CHECK_TIMEOUT_MS): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`JetStream does not answer within ${timeoutMs} ms`)), timeoutMs);
-  });
-  return await Promise.race([answer, late]).finally(() => clearTimeout(timer));
+  if (
+    (await within(
+      timeoutMs,
+      answer.then(() => true),
+    )) === true
+  )
+    return await answer;
+  throw new Error(`JetStream does not answer within ${timeoutMs} ms`);
 }

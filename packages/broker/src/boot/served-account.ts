@@ -7,7 +7,8 @@
  *
  * One account's failure does not affect the others.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { sleep } from "@amqp/jetstream/util";
 import type { Account, KnownAccount } from "../auth/nats.ts";
 import type { JetStreamListeners } from "../core/host/health.ts";
 import type { Log } from "../logger.ts";
@@ -73,7 +74,7 @@ export class ServedAccount implements KnownAccount {
         const why = error instanceof Error ? error.message : error;
         if (why !== logged) log.error({}, `the account ${name} is not served: ${why}`);
         logged = why;
-        await sleep(REOPEN_DELAY_MS, undefined, { signal }).catch(() => undefined);
+        await sleep(REOPEN_DELAY_MS, signal).catch(() => undefined);
         continue;
       }
       log.info({}, `the account ${name} is served`);

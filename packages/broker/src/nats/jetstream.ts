@@ -5,7 +5,6 @@
  * must not overtake an acknowledgement, and a client that reads slowly may cost that connection.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { RequestOptions, RollbackGuard, SharedInbox, StreamLeadership } from "@amqp/jetstream/internal";
 import {
   Acks,
@@ -24,7 +23,7 @@ import {
   StreamGuard,
   sharedBy,
 } from "@amqp/jetstream/internal";
-import { fittedName } from "@amqp/jetstream/util";
+import { fittedName, sleep } from "@amqp/jetstream/util";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
 import type { Subscription } from "@nats-io/nats-core";
 import type {

@@ -7,7 +7,8 @@
  * A `Login` asks the authenticator within the time and rate limits, holds the user and its virtual host, tracks the expiry and
  * relays the virtual host's health. It may end before its connection, and a connection may end before it logs in.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { sleep } from "@amqp/jetstream/util";
 import {
   type AuthenticatedUser,
   type Authenticator,

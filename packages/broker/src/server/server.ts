@@ -6,8 +6,7 @@
  */
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
-import { untilDone } from "@amqp/jetstream/util";
+import { sleep, untilDone } from "@amqp/jetstream/util";
 import {
   type AuthenticatedUser,
   type Authenticator,

@@ -1,5 +1,6 @@
 /** Lasting faults that no client is told of. Each is logged when it begins and ends, and is a metric in between. */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { Lifetime } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 
 /** A fault that lasts at this moment. */
@@ -36,7 +37,7 @@ export class AlarmWatch {
   raised: ReadonlyMap<string, Alarm> = new Map();
   readonly #kind: Alarm["kind"];
   readonly #log: Log;
-  readonly #closed: AbortController = new AbortController();
+  readonly #lifetime: Lifetime = new Lifetime();
 
   /** Calls `find` at the interval for the objects that have the fault. If it rejects, the alarms stay as they are. */
   constructor(
@@ -48,22 +49,15 @@ export class AlarmWatch {
     this.#kind = kind;
     this.#log = log;
     watches.add(this);
-    void this.#run(find, intervalMs);
+    this.#lifetime.every(intervalMs, async () => {
+      const found = await find().catch((err: unknown) => log.debug({ err }, `${kind} was not checked`));
+      if (found !== undefined && !this.#lifetime.hasEnded) this.#set(found);
+    });
   }
 
   close(): void {
-    this.#closed.abort();
+    this.#lifetime.end();
     watches.delete(this);
-  }
-
-  async #run(find: () => Promise<readonly AlarmLabels[]>, intervalMs: number): Promise<void> {
-    const { signal } = this.#closed;
-    for (;;) {
-      await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined);
-      if (signal.aborted) return;
-      const found = await find().catch((err: unknown) => this.#log.debug({ err }, `${this.#kind} was not checked`));
-      if (found !== undefined && !signal.aborted) this.#set(found);
-    }
   }
 
   #set(found: readonly AlarmLabels[]): void {

@@ -4,8 +4,12 @@ import { setImmediate, setTimeout as timeout } from "node:timers/promises";
 const POLL_INTERVAL_MS = 10;
 
 /** A pause within work that a caller awaits. Rejects if the signal ends it. Background work sleeps on its `Lifetime`. */
-export function sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-  return timeout(delayMs, undefined, { signal });
+export function sleep(
+  delayMs: number,
+  signal?: AbortSignal,
+  { ref = true }: { readonly ref?: boolean } = {},
+): Promise<void> {
+  return timeout(delayMs, undefined, { signal, ref });
 }
 
 /** Resolves after the event loop has read its sockets. */
@@ -30,4 +34,15 @@ export async function atMost(timeoutMs: number, work: Promise<unknown>): Promise
 export async function atMostUntil(timeoutMs: number, condition: () => boolean): Promise<void> {
   const end = performance.now() + timeoutMs;
   while (!condition() && performance.now() < end) await sleep(POLL_INTERVAL_MS);
+}
+
+/** Resolves when `work` settles, or when waiting for it `isFutile`. */
+export async function settledOr(work: Promise<unknown>, isFutile: () => boolean): Promise<void> {
+  if (isFutile()) return void work.catch(() => undefined);
+  let timer: NodeJS.Timeout | undefined;
+  await new Promise((resolve) => {
+    work.then(resolve, resolve);
+    timer = setInterval(() => isFutile() && resolve(undefined), POLL_INTERVAL_MS);
+  });
+  clearInterval(timer);
 }

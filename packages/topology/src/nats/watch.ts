@@ -16,6 +16,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Code, type Consumers, hasCode, parseAckSubject } from "@amqp/jetstream";
+import { within } from "@amqp/jetstream/util";
 import {
   createInbox,
   type Msg,
@@ -165,7 +166,7 @@ export class BucketWatch implements Watch {
     };
     const adding = consumers.put(config, "create");
     try {
-      await (isHurried && connection.info?.cluster !== undefined ? Promise.race([adding, placementTimeout()]) : adding);
+      await (isHurried && connection.info?.cluster !== undefined ? promptly(adding) : adding);
     } catch (error) {
       if (!hasCode(error, Code.clusterNotAvailable)) throw error;
       // A server that is cut off from the cluster's leader refuses a request that the leader may still execute.
@@ -291,7 +292,7 @@ export class BucketWatch implements Watch {
   async #isSending(): Promise<boolean> {
     const info = this.#bucket.consumers.require(this.#consumer);
     try {
-      const { num_pending: pending, delivered } = await Promise.race([info, placementTimeout()]);
+      const { num_pending: pending, delivered } = await promptly(info);
       return pending > 0 || delivered.consumer_seq > this.#delivered;
     } catch (error) {
       if (hasCode(error, Code.consumerNotFound, Code.streamNotFound)) throw error;
@@ -348,7 +349,8 @@ export class BucketWatch implements Watch {
 /** The bucket is no longer the one that was watched. */
 class BucketGone extends Error {}
 
-async function placementTimeout(): Promise<never> {
-  await sleep(PLACEMENT_TIMEOUT_MS);
+async function promptly<T extends object>(request: Promise<T>): Promise<T> {
+  const answer = await within(PLACEMENT_TIMEOUT_MS, request);
+  if (answer !== undefined) return answer;
   throw new BucketSilent("the server of the watch does not answer");
 }

@@ -1,6 +1,5 @@
-/** Finds out within two seconds whether NATS is unavailable to this gateway, and which of its servers are down. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningBroker } from "@amqp/broker";
+import { within } from "@amqp/jetstream/util";
 import type { NatsAddress } from "../../nats/nats.ts";
 import { probeServers, type Reachability } from "../../nats/reachability.ts";
 import { unready } from "./deployment.ts";
@@ -77,9 +76,4 @@ export function ofServers({ down, running, isLost }: Reachability): readonly Tro
   if (isLost && running.length > 0 && down.length === 0)
     troubles.push(trouble("nats-server-down", `${running.join(" and ")} cannot reach the other NATS servers`));
   return troubles;
-}
-
-/** Resolves to undefined if the work takes longer. */
-export function within<T>(timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
-  return Promise.race([work, sleep(timeoutMs, undefined, { ref: false })]);
 }

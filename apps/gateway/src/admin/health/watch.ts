@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, RunningBroker } from "@amqp/broker";
+import { within } from "@amqp/jetstream/util";
 import type { ConfigOnNats } from "../../config/config.ts";
 import { readExpectedGateways } from "../../config/expected-gateways.ts";
 import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
@@ -13,7 +14,7 @@ import { DeadLetters } from "./dead-letters.ts";
 import { ofDefaultPasswords } from "./default-passwords.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
-import { OutageWatch, within } from "./outage.ts";
+import { OutageWatch } from "./outage.ts";
 import { Rise } from "./rise.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 

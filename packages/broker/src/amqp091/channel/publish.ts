@@ -6,7 +6,6 @@
  * sync began share it.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   decodeProperties,
   encodeProperties,
@@ -15,7 +14,7 @@ import {
   peekProperty,
   replaceProperty,
 } from "@amqp/codec";
-import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
+import { MIN_FREED_BYTES, sleep } from "@amqp/jetstream/util";
 import { serves } from "../../core/ports/behaviours.ts";
 import type { PublishOutcome } from "../../core/ports/jetstream.ts";
 import { checkSize } from "../../core/ports/message.ts";

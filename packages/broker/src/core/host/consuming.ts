@@ -1,6 +1,5 @@
 /** Reads of queues by the clients of this replica, whose permissions are checked: subscribe, get, browse and requeue. */
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, nextTurn } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";

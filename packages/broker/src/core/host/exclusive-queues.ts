@@ -1,10 +1,13 @@
 /** Deletes the exclusive queues of this replica's connections when those close. While the replica lives, no other one does. */
+
+import type { Lifetime } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 
 /** The delay before a deletion is retried. */
 const RETRY_DELAY_MS = 2_000;
 
 export interface ExclusiveQueuesOptions {
+  readonly lifetime: Lifetime;
   isOpen(connection: string): boolean;
   /** Has the leader delete those of the queues that are exclusive to the connection. */
   deleteOwned(connection: string, names: readonly string[]): Promise<unknown>;
@@ -40,7 +43,7 @@ export class ExclusiveQueues {
       await this.#options.deleteOwned(connection, names);
     } catch (error) {
       this.#byConnection.set(connection, new Set([...names, ...(this.#byConnection.get(connection) ?? [])]));
-      setTimeout(() => this.#deleteInBackground(connection), RETRY_DELAY_MS).unref();
+      this.#options.lifetime.after(RETRY_DELAY_MS, () => this.#deleteInBackground(connection));
       throw error;
     }
   }

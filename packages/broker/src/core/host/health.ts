@@ -64,6 +64,8 @@ export class Health implements JetStreamListener {
   /** The virtual host is closed. */
   detach(): void {
     this.#listener = undefined;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
   }
 
   join(frontEnd: FrontEnd): void {

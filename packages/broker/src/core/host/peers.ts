@@ -1,7 +1,6 @@
 /** What the queues need of the other replicas and of the leader (`queue/queue-context.ts`). */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { atMost, natsNow } from "@amqp/jetstream/util";
+import { atMost, natsNow, sleep } from "@amqp/jetstream/util";
 import type { Handover, Topology } from "@amqp/topology";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { Peers } from "../queue/queue-context.ts";

@@ -4,7 +4,7 @@
  * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
  */
 
-import { atMostUntil } from "@amqp/jetstream/util";
+import { Lifetime, settledOr } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, isClosing, type Queue, type ReplicaRecord, Topology } from "@amqp/topology";
 import { type NameRule, ROOT } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
@@ -26,6 +26,7 @@ import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
+import type { QueueContext } from "../queue/queue-context.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
@@ -92,6 +93,8 @@ export interface ReplicaOptions {
   readonly replicatesClassicQueues?: boolean | undefined;
   /** Set for a tenant: see {@link Replicas.gatewayLeases}. */
   readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
+  /** Shared by the virtual hosts of a gateway; by default, by all of this process. */
+  readonly budgets?: Budgets;
   readonly health: Health;
   readonly log: Log;
   /** Called once: the topology cannot be followed any more. Connections are closed by then; accept no others. */
@@ -103,8 +106,13 @@ export interface ReplicaOptions {
   readonly keyPrefix?: string | undefined;
 }
 
-const RECOVERIES: RecoveryBudget = new RecoveryBudget(SYSTEM_CLOCK);
-const CHECKPOINTS: CheckpointPace = new CheckpointPace(SYSTEM_CLOCK);
+type Budgets = Pick<QueueContext, "recoveries" | "checkpoints">;
+
+export function newBudgets(): Budgets {
+  return { recoveries: new RecoveryBudget(SYSTEM_CLOCK), checkpoints: new CheckpointPace(SYSTEM_CLOCK) };
+}
+
+const PROCESS_BUDGETS: Budgets = newBudgets();
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
 const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
@@ -159,12 +167,12 @@ export class Replica {
   /** See `VirtualHost.upgraded`. */
   upgraded: Promise<void> | undefined;
   #endUpgrade: () => void = () => undefined;
-  #endSweeps: () => void = () => undefined;
+
   readonly #routingOptions: RoutingOptions;
   /** Its own, and one for each login. */
   readonly #routings: Set<Routing> = new Set();
   readonly #stalls: AlarmWatch;
-  readonly #crashes: Crashes;
+
   readonly #rpc: ReplicaRpc;
   readonly #lateCalls: LateCalls = new LateCalls();
   readonly #lease: ReplicaLease;
@@ -239,7 +247,7 @@ export class Replica {
         await logWait(log, "the topology leader to check the queues", replica.leaderClient.call("ready", null));
         // The records are repaired now, so the stream's end covers all their sequences.
         options.witness?.sawSequence(await jetstream.lastSequence());
-        if (options.root === ROOT) replica.#endSweeps = await startSweeps(bucket, starting, log);
+        if (options.root === ROOT) await startSweeps(bucket, starting, log, replica.context.lifetime);
       }
       replica.#election.logRole();
       replica.#starting = false;
@@ -259,6 +267,7 @@ export class Replica {
     boot: { readonly starting: boolean; readonly flaggedUpTo: number },
   ) {
     const { jetstream, bucket, health, log, rpc, vhost = "/" } = options;
+    const lifetime = new Lifetime();
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
     const { names = "strict", profile = "hip", codec } = options;
@@ -289,11 +298,11 @@ export class Replica {
       () => this.routing.flushed(),
     );
     replicas.gatewayLeases = options.gatewayLeases;
-    this.#crashes = new Crashes({ jetstream, topology, replicas, log });
+    const crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
     const repair = (queue: string): Promise<void> => this.#repair(queue);
     const peers = new ReplicaPeers({
       repair,
-      crashes: this.#crashes,
+      crashes,
       topology,
       replicas,
       rpc,
@@ -306,8 +315,7 @@ export class Replica {
     const localQueues: LocalQueues = new LocalQueues({
       ...queueContext,
       clock: SYSTEM_CLOCK,
-      recoveries: RECOVERIES,
-      checkpoints: CHECKPOINTS,
+      ...(options.budgets ?? PROCESS_BUDGETS),
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
     });
     // A visitor leads only if it has a change to make and no gateway could make it.
@@ -322,6 +330,7 @@ export class Replica {
       topology,
       replicas,
       mutex: new KeyedMutex(),
+      lifetime,
       replicatedQueues: options.replicatedQueues,
       keyPrefix: options.keyPrefix,
       localQueues,
@@ -362,6 +371,7 @@ export class Replica {
       isRolledBack: () => options.witness?.isRolledBack === true,
     });
     this.exclusiveQueues = new ExclusiveQueues({
+      lifetime,
       isOpen: (connection) => this.clients.find(connection) !== undefined,
       deleteOwned: (connection, names) =>
         this.leaderClient.call(
@@ -394,7 +404,7 @@ export class Replica {
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);
-          if (!isReleased && !this.#visits) void this.#crashes.expired(id);
+          if (!isReleased && !this.#visits) void crashes.expired(id);
         }
         this.#checkOlder();
       },
@@ -506,8 +516,7 @@ export class Replica {
   async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     this.#stalls.close();
-    this.#crashes.close();
-    this.#endSweeps();
+    this.context.lifetime.end();
     this.#tenantLeases?.close();
     // A step that fails because JetStream is unavailable must not keep the others from running. No step is awaited during an
     // outage: leases expire by themselves.
@@ -522,13 +531,10 @@ export class Replica {
       () => topology.close(),
       async () => this.health.detach(),
     ]) {
-      let isOver = false;
-      const ended = step()
-        .catch((error: unknown) => log.warn({ err: error }, "a step of the broker's shutdown failed"))
-        .finally(() => {
-          isOver = true;
-        });
-      await Promise.race([ended, atMostUntil(Number.POSITIVE_INFINITY, () => isOver || this.health.isAway)]);
+      const ended = step().catch((error: unknown) =>
+        log.warn({ err: error }, "a step of the broker's shutdown failed"),
+      );
+      await settledOr(ended, () => this.health.isAway);
     }
   }
 

@@ -32,11 +32,11 @@ export class Cleanup {
   readonly #closer: IntervalCloser;
   /** Called for an exchange that lost a binding here. */
   readonly #unbound: (exchange: string) => void;
-  readonly #timers: Map<string, NodeJS.Timeout> = new Map<string, NodeJS.Timeout>();
+  /** The functions that cancel the scheduled cleanups. */
+  readonly #timers: Map<string, () => void> = new Map();
   /** The consumers without a queue that are not to be deleted. */
   readonly #kept: Set<string> = new Set();
-  #search: NodeJS.Timeout | undefined;
-  #closed = false;
+  #cancelSearch: (() => void) | undefined;
 
   constructor(
     context: LeaderContext,
@@ -56,8 +56,7 @@ export class Cleanup {
 
   /** A queue has a closed interval, or an interrupted deletion: clean it up now, and again until it is done. */
   schedule(queue: string): void {
-    const timer = this.#timers.get(queue);
-    if (timer !== undefined) clearTimeout(timer);
+    this.#timers.get(queue)?.();
     this.#schedule(queue, 0, FIRST_DELAY_MS);
   }
 
@@ -71,15 +70,15 @@ export class Cleanup {
    * consumer exists, so neither a deletion nor one search is final.
    */
   searchOrphansLater(isRepeat: boolean = false): void {
-    clearTimeout(this.#search);
+    this.#cancelSearch?.();
     const task = leaderTask(this.#context, "orphans", "looking for consumers without a queue failed");
     const search = async (): Promise<void> => {
       await untilDone({ ...task, delayMs: ELECTION_TIMEOUT_MS }, () => this.#searchOrphans(isRepeat));
-      const isLatest = this.#search === timer && !this.#closed && this.#context.election.mayWrite;
+      const isLatest = this.#cancelSearch === cancel && this.#context.election.mayWrite;
       if (isLatest && this.#context.jetstream.isClustered) this.searchOrphansLater(true);
     };
-    const timer = setTimeout(() => void search(), ELECTION_TIMEOUT_MS).unref();
-    this.#search = timer;
+    const cancel = this.#context.lifetime.after(ELECTION_TIMEOUT_MS, () => void search());
+    this.#cancelSearch = cancel;
   }
 
   async #searchOrphans(isRepeat: boolean): Promise<void> {
@@ -92,18 +91,10 @@ export class Cleanup {
     if (!isRepeat && serves(this.#context.profile, "stream-queues")) await deleteOrphanStreams(this.#context);
   }
 
-  close(): void {
-    this.#closed = true;
-    clearTimeout(this.#search);
-    for (const timer of this.#timers.values()) clearTimeout(timer);
-    this.#timers.clear();
-  }
-
   #schedule(queue: string, delay: number, next: number, earlier?: TaskStatus): void {
-    if (this.#closed) return;
     const status =
       earlier ?? new TaskStatus(leaderTask(this.#context, "cleanup", "cleaning up a queue failed", { queue }));
-    const timer = setTimeout(() => {
+    const cancel = this.#context.lifetime.after(delay, () => {
       this.#timers.delete(queue);
       void this.#context.mutex
         .run(queueLock(queue), async () => {
@@ -118,15 +109,14 @@ export class Cleanup {
         .then((done) => {
           if (!done && !this.#timers.has(queue)) this.#schedule(queue, next, Math.min(next * 2, MAX_DELAY_MS), status);
         });
-    }, delay);
-    timer.unref();
-    this.#timers.set(queue, timer);
+    });
+    this.#timers.set(queue, cancel);
   }
 
   /** Resolves to whether nothing is left to do. */
   async #cleanUp(name: string): Promise<boolean> {
     // The next leader finds the remaining work when it reconciles.
-    if (this.#closed || !this.#context.election.mayWrite) return true;
+    if (this.#context.lifetime.hasEnded || !this.#context.election.mayWrite) return true;
     let queue = this.#context.topology.queue(name);
     if (queue === undefined) {
       await this.#context.topology.sync();

@@ -2,7 +2,8 @@
  * Updates the consumers of queues, and remembers their configurations. An update replaces the whole configuration and has no
  * compare-and-set, so only the leader sends one, under the queue's mutex.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { type ConsumerSpec, type ConsumerState, type CreatedConsumer, isTimeout } from "../ports/jetstream.ts";
 import { findConsumer, type ServerWatch } from "../storage/consumer-state.ts";

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { RetriedTask } from "@amqp/jetstream/util";
+import type { Lifetime, RetriedTask } from "@amqp/jetstream/util";
 import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
@@ -36,6 +36,8 @@ export interface LeaderContext {
   /** The prefix of a namespace's keys in the whole bucket. */
   readonly keyPrefix?: string | undefined;
   readonly purgeFence: PurgeFence;
+  /** Ends when the replica begins to stop. */
+  readonly lifetime: Lifetime;
   readonly log: Log;
   /** The same on every replica. */
   readonly names: NameRule;
@@ -113,10 +115,18 @@ const LEADER_RETRY_MS = 1_000;
 
 /** A background task of the topology leader. It ends with the lease: the next leader starts its own when it takes over. */
 export function leaderTask(
-  { election, log }: LeaderContext,
+  { election, log, lifetime }: LeaderContext,
   name: string,
   failure: string,
   fields: object = {},
 ): RetriedTask {
-  return { name, failure, fields, log, delayMs: LEADER_RETRY_MS, isWanted: () => election.mayWrite };
+  return {
+    name,
+    failure,
+    fields,
+    log,
+    delayMs: LEADER_RETRY_MS,
+    signal: lifetime.signal,
+    isWanted: () => election.mayWrite,
+  };
 }

@@ -25,8 +25,6 @@ export class Conversion {
   readonly #restorer: ConsumerRestorer;
   readonly #repair: Repair;
   readonly #status: TaskStatus;
-  #timer: NodeJS.Timeout | undefined;
-  #isClosed: boolean = false;
 
   constructor(context: LeaderContext, singleCopies: SingleCopyQueues, restorer: ConsumerRestorer, repair: Repair) {
     this.#context = context;
@@ -34,19 +32,7 @@ export class Conversion {
     this.#restorer = restorer;
     this.#repair = repair;
     this.#status = new TaskStatus(leaderTask(context, "conversion", "converting a classic queue failed"));
-    this.#schedule(INTERVAL_MS);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    clearTimeout(this.#timer);
-  }
-
-  #schedule(delayMs: number): void {
-    if (this.#isClosed) return;
-    this.#timer = setTimeout(() => {
-      void this.#round().then((isDone) => this.#schedule(isDone ? INTERVAL_MS : RETRY_DELAY_MS));
-    }, delayMs).unref();
+    context.lifetime.every(INTERVAL_MS, async () => ((await this.#round()) ? INTERVAL_MS : RETRY_DELAY_MS));
   }
 
   async #round(): Promise<boolean> {
@@ -60,12 +46,12 @@ export class Conversion {
     if (due.some((queue) => this.#singleCopies.takes(queue)) && !(await this.#singleCopies.mayWatch())) return false;
     let converted = 0;
     await forEachConcurrently(due, CONCURRENCY, async (queue) => {
-      if (this.#isClosed || !election.isLeader) return;
+      if (this.#context.lifetime.hasEnded || !election.isLeader) return;
       try {
         await this.#convert(queue);
         converted++;
       } catch (error) {
-        if (!this.#isClosed && topology.queue(queue.name)?.id === queue.id) this.#status.failed(error);
+        if (!this.#context.lifetime.hasEnded && topology.queue(queue.name)?.id === queue.id) this.#status.failed(error);
       }
     });
     if (converted > 0) log.info({ queues: converted }, "converted the consumers of classic queues");
@@ -114,7 +100,7 @@ export class Conversion {
     return mutex.run(queueLock(name), async () => {
       const present = topology.queue(name);
       const isSame = present?.id === id && isDue(present, this.#singleCopies.wantsCheckpoints(present));
-      if (this.#isClosed || !isSame) throw new Error("the queue has changed");
+      if (this.#context.lifetime.hasEnded || !isSame) throw new Error("the queue has changed");
       await step(present);
     });
   }

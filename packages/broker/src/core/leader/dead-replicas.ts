@@ -31,7 +31,7 @@ export class DeadReplicas {
   async expired(id: string, isReleased: boolean): Promise<void> {
     const { replicas, election, log } = this.#context;
     if (!election.isLeader) {
-      if (election.mayWrite) setTimeout(() => void this.expired(id, isReleased), RETRY_DELAY_MS).unref();
+      if (election.mayWrite) this.#context.lifetime.after(RETRY_DELAY_MS, () => void this.expired(id, isReleased));
       return;
     }
     await replicas.untilReturned();

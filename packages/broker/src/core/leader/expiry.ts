@@ -30,7 +30,7 @@ export class Expiry {
   readonly #remove: (queue: Queue) => Promise<void>;
   readonly #watched: Map<string, Watched> = new Map<string, Watched>();
   #skipped = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #stopChecks: (() => void) | undefined;
 
   /** `remove` deletes a queue that has expired. */
   constructor(
@@ -58,7 +58,7 @@ export class Expiry {
     if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue))) this.#watched.delete(name);
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
       this.#watched.set(name, { queue, usedAt: performance.now(), isBusy: false });
-      this.#timer ??= setInterval(() => this.#checkAll(), CHECK_INTERVAL_MS).unref();
+      this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
     }
   }
 
@@ -68,16 +68,11 @@ export class Expiry {
     if (watched !== undefined) watched.usedAt = performance.now();
   }
 
-  close(): void {
-    clearInterval(this.#timer);
-    this.#watched.clear();
-  }
-
   #checkAll(): void {
     const { election, jetstream, localQueues } = this.#context;
     if (this.#watched.size === 0) {
-      clearInterval(this.#timer);
-      this.#timer = undefined;
+      this.#stopChecks?.();
+      this.#stopChecks = undefined;
     }
     if (++this.#skipped < this.#watched.size / MAX_CHECKED_QUEUES || !election.isLeader || !jetstream.isConnected)
       return;

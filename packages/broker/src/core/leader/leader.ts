@@ -207,15 +207,11 @@ export class Leader {
     await this.#deadReplicas.expired(id, isReleased);
   }
 
-  /** Starts nothing more; resolves when running operations have ended. */
+  /** After the end of the replica's lifetime: resolves when running operations have ended. */
   async close(): Promise<void> {
     await this.#context.dueMessages.close();
-    await this.#trim?.close();
-    this.#expiry.close();
-    this.#singleCopies.close();
-    this.#rebuilds.close();
-    this.#conversion.close();
-    this.#cleanup.close();
+    await this.#trim?.idle();
+
     await this.#context.mutex.idle();
   }
 

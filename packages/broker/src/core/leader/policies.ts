@@ -3,9 +3,8 @@
  * leader matches patterns. A new leader completes its predecessor's updates.
  */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { atMost, forEachConcurrently, untilDone } from "@amqp/jetstream/util";
+import { atMost, forEachConcurrently, nextTurn, untilDone } from "@amqp/jetstream/util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
 import { type Refusal, refuse } from "../../refusals.ts";

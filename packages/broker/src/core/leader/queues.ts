@@ -5,8 +5,7 @@
  * replicas.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently, sleep } from "@amqp/jetstream/util";
 import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";

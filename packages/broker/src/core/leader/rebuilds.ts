@@ -2,7 +2,7 @@
  * Checks consumers that NATS may have lost, a few at a time: first those of queues that are in use. The others can wait, because a queue
  * without a consumer keeps its messages, and a request for it moves it ahead.
  */
-import { TaskStatus } from "@amqp/jetstream/util";
+import { Limiter, TaskStatus } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { NotLeading } from "../replicas/leader-election.ts";
 import { type LeaderContext, leaderTask } from "./context.ts";
@@ -22,13 +22,13 @@ export class Rebuilds {
   readonly #checks: Map<string, PromiseWithResolvers<void>> = new Map();
   readonly #used: Set<string> = new Set();
   readonly #idle: Set<string> = new Set();
-  #running = 0;
-  #isClosed: boolean = false;
+  readonly #turns: Limiter;
 
   constructor(context: LeaderContext, check: (name: string) => Promise<void>, isUsed: (queue: Queue) => boolean) {
     this.#context = context;
     this.#check = check;
     this.#isUsed = isUsed;
+    this.#turns = new Limiter(context.jetstream.isClustered ? CLUSTER_CONCURRENCY : CONCURRENCY);
     this.#status = new TaskStatus(leaderTask(context, "repair", "rebuilding a queue's consumer failed"));
   }
 
@@ -42,52 +42,41 @@ export class Rebuilds {
         (error: unknown) => {
           if (this.#hasEnded) return;
           this.#status.failed(error);
-          setTimeout(() => this.add([this.#context.topology.queue(name) ?? []].flat()), RETRY_DELAY_MS).unref();
+          this.#context.lifetime.after(RETRY_DELAY_MS, () =>
+            this.add([this.#context.topology.queue(name) ?? []].flat()),
+          );
         },
       );
     }
-    this.#start();
   }
 
   /** For a client that waits. */
   request(name: string): Promise<void> {
     if (this.#idle.delete(name)) this.#used.add(name);
-    const checked = this.#checks.get(name)?.promise ?? this.#enqueue(name, this.#used);
-    this.#start();
-    return checked;
-  }
-
-  close(): void {
-    this.#isClosed = true;
+    return this.#checks.get(name)?.promise ?? this.#enqueue(name, this.#used);
   }
 
   /** The next leader finds the remaining work when it reconciles. */
   get #hasEnded(): boolean {
-    return this.#isClosed || !this.#context.election.mayWrite;
+    return this.#context.lifetime.hasEnded || !this.#context.election.mayWrite;
   }
 
   #enqueue(name: string, line: Set<string>): Promise<void> {
     const check = Promise.withResolvers<void>();
     this.#checks.set(name, check);
     line.add(name);
+    void this.#turns.run(() => this.#checkNext());
     return check.promise;
   }
 
-  #start(): void {
-    const limit = this.#context.jetstream.isClustered ? CLUSTER_CONCURRENCY : CONCURRENCY;
-    for (const line of [this.#used, this.#idle])
-      for (const name of line) {
-        if (this.#running >= limit) return;
-        line.delete(name);
-        this.#running++;
-        const checking = this.#hasEnded ? Promise.reject(new NotLeading("another replica leads")) : this.#check(name);
-        this.#checks.get(name)?.resolve(
-          checking.finally(() => {
-            this.#checks.delete(name);
-            this.#running--;
-            this.#start();
-          }),
-        );
-      }
+  async #checkNext(): Promise<void> {
+    // The queues of one call are all in their lines by then.
+    await undefined;
+    const line = this.#used.size > 0 ? this.#used : this.#idle;
+    const [name = ""] = line;
+    line.delete(name);
+    const { resolve, reject } = this.#checks.get(name) as PromiseWithResolvers<void>;
+    const checking = this.#hasEnded ? Promise.reject(new NotLeading("another replica leads")) : this.#check(name);
+    await checking.finally(() => this.#checks.delete(name)).then(resolve, reject);
   }
 }

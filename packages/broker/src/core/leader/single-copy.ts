@@ -24,8 +24,7 @@ export class SingleCopyQueues {
   readonly #context: LeaderContext;
   readonly #lost: (queues: readonly Queue[]) => void;
   readonly #servers: Servers;
-  readonly #timer: NodeJS.Timeout;
-  #probes: NodeJS.Timeout | undefined;
+  #stopProbes: (() => void) | undefined;
   #unanswered: number = Number.NEGATIVE_INFINITY;
 
   /** `lost` gets the queues whose consumers may be gone, again and again until their records name another server. */
@@ -33,7 +32,7 @@ export class SingleCopyQueues {
     this.#context = context;
     this.#lost = lost;
     this.#servers = new Servers((heard) => context.jetstream.askServers(heard));
-    this.#timer = setInterval(() => this.#checkServers(), PING_INTERVAL_MS).unref();
+    context.lifetime.every(PING_INTERVAL_MS, () => this.#checkServers());
   }
 
   /** Whether such a queue should have an epoch; undefined while it has to stay as it is. */
@@ -98,14 +97,9 @@ export class SingleCopyQueues {
     return (await Promise.all(found)).flat().map(({ name }) => name);
   }
 
-  close(): void {
-    clearInterval(this.#timer);
-    clearInterval(this.#probes);
-  }
-
   #checkServers(): void {
     const { election, topology, jetstream } = this.#context;
-    clearInterval(this.#probes);
+    this.#stopProbes?.();
     // Also during an election and while reconciling, so that it is known afterwards which servers do not answer.
     if (!election.mayWrite && election.hasReplicaLease) return;
     const samples = new Map<string, { readonly name: string; readonly server: ServerRun }>();
@@ -128,6 +122,6 @@ export class SingleCopyQueues {
     };
     for (const { server } of samples.values()) if (this.#servers.hasEnded(server)) leave(server);
     probe();
-    this.#probes = setInterval(probe, PROBE_INTERVAL_MS).unref();
+    this.#stopProbes = this.#context.lifetime.every(PROBE_INTERVAL_MS, probe);
   }
 }

@@ -8,8 +8,7 @@
  * The queue's owner pauses for this, and no takeover accepts a parked consumer. If the leader dies, the next one repairs it.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { natsNow } from "@amqp/jetstream/util";
+import { natsNow, sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";

@@ -2,13 +2,13 @@
  * Limits the takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each would be slow enough
  * to start over, and their requests would cost the gateway its lease.
  */
-import { Fifo } from "@amqp/jetstream/util";
+import { Limiter } from "@amqp/jetstream/util";
 import { type Clock, within } from "./clock.ts";
 
 const MAX_TAKEOVERS = 64;
 const MAX_REBUILDS = 256;
 /** An audit may wait for a takeover, so audits never use up the budget. */
-const MAX_RUNNING_FOR_AUDIT = 16;
+const MAX_AUDITS = 16;
 /** A task that waits for an election must not hold up the queues whose consumers have a leader. */
 const MAX_TURN_MS = 5_000;
 /** The repeated audits of thousands of idle queues would keep NATS busy. */
@@ -18,11 +18,9 @@ type Task = () => Promise<void>;
 
 export class RecoveryBudget {
   readonly #clock: Clock;
-  readonly #takeovers: Fifo<Task> = new Fifo();
-  readonly #audits: Fifo<Task> = new Fifo();
-  readonly #waitingRebuilds: Fifo<() => void> = new Fifo();
-  #running = 0;
-  #rebuilds = 0;
+  readonly #turns: Limiter = new Limiter(MAX_TAKEOVERS);
+  readonly #audits: Limiter = new Limiter(MAX_AUDITS);
+  readonly #rebuilds: Limiter = new Limiter(MAX_REBUILDS);
   #nextRoutineAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -30,21 +28,19 @@ export class RecoveryBudget {
   }
 
   run(task: Task): Promise<void> {
-    return this.#enqueue(this.#takeovers, task);
+    return new Promise((resolve, reject) => void this.#turn(() => task().then(resolve, reject), "high"));
   }
 
   /** As {@link run}, behind all of its tasks. */
   runWhenIdle(task: Task): Promise<void> {
-    return this.#enqueue(this.#audits, task);
+    return new Promise(
+      (resolve, reject) => void this.#audits.run(() => this.#turn(() => task().then(resolve, reject), "low")),
+    );
   }
 
   /** Runs a call for the rebuild of a consumer, which mostly waits for the leader and must not hold up takeovers. */
-  async runRebuild<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#rebuilds++ >= MAX_REBUILDS) await new Promise<void>((resolve) => this.#waitingRebuilds.push(resolve));
-    return await call().finally(() => {
-      this.#rebuilds--;
-      this.#waitingRebuilds.shift()?.();
-    });
+  runRebuild<T>(call: () => Promise<T>): Promise<T> {
+    return this.#rebuilds.run(call);
   }
 
   /** Reserves a turn for a routine audit, and returns the seconds until then. */
@@ -54,21 +50,7 @@ export class RecoveryBudget {
     return Math.floor((this.#nextRoutineAt - now) / 1_000);
   }
 
-  #enqueue(line: Fifo<Task>, task: Task): Promise<void> {
-    return new Promise((resolve, reject) => {
-      line.push(() => task().then(resolve, reject));
-      this.#startNext();
-    });
-  }
-
-  #startNext(): void {
-    if (this.#running >= MAX_TAKEOVERS) return;
-    const task = this.#takeovers.shift() ?? (this.#running < MAX_RUNNING_FOR_AUDIT ? this.#audits.shift() : undefined);
-    if (task === undefined) return;
-    this.#running++;
-    void within(this.#clock, MAX_TURN_MS, task()).then(() => {
-      this.#running--;
-      this.#startNext();
-    });
+  #turn(task: Task, priority: "high" | "low"): Promise<void> {
+    return this.#turns.run(() => within(this.#clock, MAX_TURN_MS, task()), priority);
   }
 }

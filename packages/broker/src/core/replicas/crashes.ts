@@ -2,7 +2,7 @@
  * Records in `Fleet.suspect` the stream's end at the latest crash of a replica. Its last deliveries are in no checkpoint, and the
  * consumers in memory that know them may be lost at any later time. Every replica writes it, because the leader may be the one that crashed.
  */
-import { untilDone } from "@amqp/jetstream/util";
+import { type Lifetime, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
@@ -15,12 +15,12 @@ interface CrashContext {
   readonly topology: Topology;
   readonly replicas: Replicas;
   readonly log: Log;
+  readonly lifetime: Lifetime;
 }
 
 export class Crashes {
   readonly #context: CrashContext;
   readonly #unrecorded: Set<string> = new Set();
-  readonly #closed: AbortController = new AbortController();
 
   constructor(context: CrashContext) {
     this.#context = context;
@@ -31,7 +31,12 @@ export class Crashes {
     const { topology, replicas, log } = this.#context;
     if (![...topology.queues()].some(({ epoch }) => epoch !== undefined)) return;
     this.#unrecorded.add(id);
-    const task = { name: "recovery", failure: "recording a replica's crash failed", log, signal: this.#closed.signal };
+    const task = {
+      name: "recovery",
+      failure: "recording a replica's crash failed",
+      log,
+      signal: this.#context.lifetime.signal,
+    };
     await untilDone({ ...task, delayMs: RETRY_DELAY_MS }, async () => {
       await replicas.untilReturned();
       if (!replicas.owns(id)) await this.record();
@@ -51,9 +56,5 @@ export class Crashes {
     if (this.#unrecorded.size > 0) await replicas.untilReturned();
     const isRecorded = [...this.#unrecorded].every((id) => replicas.owns(id));
     return isRecorded ? (topology.fleet().suspect ?? 0) : await jetstream.lastSequence();
-  }
-
-  close(): void {
-    this.#closed.abort();
   }
 }

@@ -7,7 +7,7 @@
  * took over.
  */
 
-import { TaskStatus } from "@amqp/jetstream/util";
+import { Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import { LEADER_KEY, type LeaseCheck, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { HeldLease, Leases, ReplicaLease } from "./replica-lease.ts";
@@ -35,7 +35,8 @@ export class LeaderElection {
   #lease: HeldLease | undefined;
   #ledSince = 0;
   #trying: Promise<void> | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #lifetime: Lifetime = new Lifetime();
+  #cancelRetry: (() => void) | undefined;
 
   /**
    * While `mayLead` is false it does not take the lease. `reconcile` runs before this replica leads, when it may already write.
@@ -105,7 +106,7 @@ export class LeaderElection {
 
   async close(): Promise<void> {
     this.#state = "closed";
-    clearTimeout(this.#timer);
+    this.#lifetime.end();
     await this.#trying?.catch(() => undefined);
     await this.#lease?.release();
     this.#lease = undefined;
@@ -159,8 +160,8 @@ export class LeaderElection {
   }
 
   #retryLater(): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.campaign(), RETRY_DELAY_MS).unref();
+    this.#cancelRetry?.();
+    this.#cancelRetry = this.#lifetime.after(RETRY_DELAY_MS, () => void this.campaign());
   }
 
   #lost(): void {

@@ -6,7 +6,7 @@
  *   taking → held → lapsed (taking a new one, taking over what the old one owned) → held … → released
  */
 import { randomBytes } from "node:crypto";
-import { atMostUntil, untilDone } from "@amqp/jetstream/util";
+import { atMostUntil, Lifetime, untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
@@ -121,6 +121,7 @@ export class ReplicaLease {
   /** Every former id of this process. The lease lists them, so that other replicas know who owns their queues now. */
   readonly #former: Set<string> = new Set<string>();
 
+  readonly #lifetime: Lifetime = new Lifetime();
   readonly #visits: boolean;
   readonly #wantsCheckpoints: boolean;
 
@@ -192,6 +193,7 @@ export class ReplicaLease {
   /** `isCrash`: the lease is left to expire, which tells the other replicas that this one has not stored what it knew. */
   async release(isCrash: boolean = false): Promise<void> {
     this.#state = "released";
+    this.#lifetime.end();
     const lease = this.#lease;
     this.#lease = undefined;
     if (isCrash) lease?.abandon();
@@ -236,7 +238,7 @@ export class ReplicaLease {
       name: "lease",
       failure: "no replica lease yet",
       log: this.#log,
-      isWanted: () => !this.#isReleased(),
+      signal: this.#lifetime.signal,
     };
     await untilDone({ ...task, delayMs: FIRST_RETRY_DELAY_MS, maxDelayMs: MAX_RETRY_DELAY_MS }, async () => {
       do {

@@ -2,7 +2,7 @@
  * Tracks which other replicas are alive, and calls them, as for the barrier (§6). A single replica makes no calls.
  */
 
-import { atMostUntil } from "@amqp/jetstream/util";
+import { settledOr, sleep } from "@amqp/jetstream/util";
 import type { Owner, ReplicaRecord, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
@@ -173,8 +173,7 @@ export class Replicas {
    */
   async untilReturned(): Promise<void> {
     const isMissing = (): boolean => [...this.#ended.keys()].some((id) => !this.owns(id));
-    while (performance.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing())
-      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+    while (performance.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing()) await sleep(RETRY_DELAY_MS);
   }
 
   /** Whether that id is, or was, a live replica's. */
@@ -228,7 +227,7 @@ export class Replicas {
             // Also retried for a replica that lost its connection or its cache: its lease will expire.
             if (!isUnanswered(error)) throw error;
             attempts.abandon();
-            await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+            await sleep(RETRY_DELAY_MS);
           }
         }
       }),
@@ -279,6 +278,6 @@ async function settlesBefore(promise: Promise<unknown>, isOver: () => boolean): 
   const settled = Promise.allSettled([promise]).then(() => {
     isSettled = true;
   });
-  await Promise.race([settled, atMostUntil(Number.POSITIVE_INFINITY, () => isSettled || isOver())]);
+  await settledOr(settled, isOver);
   return isSettled;
 }

@@ -6,7 +6,7 @@
  * after an unanswered write or removal. Their long time to live only covers the case that no gateway of this release runs.
  */
 
-import { atMostUntil, TaskStatus } from "@amqp/jetstream/util";
+import { atMostUntil, Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
@@ -37,7 +37,7 @@ export class TenantLeases {
   readonly #options: TenantLeasesOptions;
   readonly #status: TaskStatus;
   readonly #own: Set<OwnLease> = new Set();
-  readonly #timer: NodeJS.Timeout = setInterval(() => this.sweep(), SWEEP_INTERVAL_MS).unref();
+  readonly #stopSweeps: () => void = new Lifetime().every(SWEEP_INTERVAL_MS, () => this.sweep());
   #awaitingParent: Promise<void> | undefined;
   #isSweeping: boolean = false;
 
@@ -75,7 +75,7 @@ export class TenantLeases {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#stopSweeps();
   }
 
   async #take(key: string, value: { readonly replica: string }, lapsed: () => void): Promise<HeldLease | "conflict"> {

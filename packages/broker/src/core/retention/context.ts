@@ -1,4 +1,6 @@
 /** What the trim and the compaction need of their replica. */
+
+import type { Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
@@ -10,5 +12,7 @@ export interface RetentionContext {
   readonly topology: Topology;
   readonly election: LeaderElection;
   readonly purgeFence: PurgeFence;
+  /** Ends when the replica begins to stop. */
+  readonly lifetime: Lifetime;
   readonly log: Log;
 }

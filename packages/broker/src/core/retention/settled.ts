@@ -4,7 +4,6 @@
  * The trim ends at the held message, and a purge of its subject would remove it. So the others are removed one by one. That
  * costs JetStream as much as their acknowledgements did, and is done only if they are many.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { TaskStatus } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../ports/jetstream.ts";
@@ -44,7 +43,6 @@ export class SettledMessages {
   readonly #status: TaskStatus;
   #running: Promise<void> | undefined;
   #next = Number.POSITIVE_INFINITY;
-  #isClosed: boolean = false;
 
   constructor(context: RetentionContext, stream: TrimmedStream) {
     this.#context = context;
@@ -52,8 +50,7 @@ export class SettledMessages {
     this.#status = new TaskStatus({ name: "trim", failure: "removing settled messages failed", log: context.log });
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
+  async idle(): Promise<void> {
     await this.#running;
   }
 
@@ -141,7 +138,7 @@ export class SettledMessages {
   ): Promise<number> {
     const upTo = Math.min(held.upTo, view.stream.lastSequence);
     let removed = 0;
-    for (let above = ackFloor; above < upTo && !this.#isClosed; ) {
+    for (let above = ackFloor; above < upTo && !this.#context.lifetime.hasEnded; ) {
       const began = performance.now();
       const messages = await this.#stream.list(filters, above, BATCH_MESSAGES);
       const last = messages.at(-1)?.sequence ?? upTo;
@@ -156,7 +153,7 @@ export class SettledMessages {
       above = last;
       // Sleep half of the time, unless publishers may be waiting for space.
       if (!isNearlyFull(await this.#stream.streamState()))
-        await sleep(performance.now() - began, undefined, { ref: false });
+        await this.#context.lifetime.sleep(performance.now() - began);
     }
     return removed;
   }

@@ -3,7 +3,6 @@
  *
  * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import { forEachConcurrently, TaskStatus } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
@@ -63,10 +62,9 @@ export class Trim {
   readonly #status: TaskStatus;
   /** The missing consumers that were logged last. */
   #missing: string = "";
-  #timer: NodeJS.Timeout | undefined;
-  #checking: Promise<void> = Promise.resolve();
+  /** Resolves to the pause after the latest check. */
+  #checking: Promise<number> = Promise.resolve(CHECK_INTERVAL_MS);
   #pausedUntil: number = Number.NEGATIVE_INFINITY;
-  #isClosed: boolean = false;
 
   constructor(context: RetentionContext, options: TrimOptions, filters: ConsumerFilters) {
     const { stream, keep, lateCommitMs = DEFAULT_LATE_COMMIT_MS } = options;
@@ -81,7 +79,10 @@ export class Trim {
     this.#scattered = new ScatteredMessages(context, stream);
     this.#compaction = new Compaction(context, stream, this.#scattered);
     this.#settled = new SettledMessages(context, stream);
-    this.#schedule(CHECK_INTERVAL_MS);
+    context.lifetime.every(CHECK_INTERVAL_MS, () => {
+      this.#checking = this.#checking.then((pause) => this.#next(pause));
+      return this.#checking;
+    });
   }
 
   /** The consumer that needs the stream's first message, as of the latest check that found one. */
@@ -94,17 +95,8 @@ export class Trim {
     this.#pausedUntil = performance.now() + REPAIR_PAUSE_MS;
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    clearTimeout(this.#timer);
-    await Promise.all([this.#checking, this.#settled.close()]);
-  }
-
-  #schedule(pause: number): void {
-    if (this.#isClosed) return;
-    this.#timer = setTimeout(() => {
-      this.#checking = this.#next(pause).then((next) => this.#schedule(next));
-    }, pause).unref();
+  async idle(): Promise<void> {
+    await Promise.all([this.#checking, this.#settled.idle()]);
   }
 
   /** Resolves to the pause until the next check. */
@@ -340,7 +332,7 @@ export class Trim {
         await view.purge(filter, last + 1);
         const took = performance.now() - began;
         longest = Math.max(longest, took);
-        await sleep(took, undefined, { ref: false });
+        await this.#context.lifetime.sleep(took);
       }
     }
     return longest;

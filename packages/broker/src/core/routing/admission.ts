@@ -3,7 +3,8 @@
  * (`queue/owner/limits.ts`). Near the limit that is all the room, as counted after the waiting messages arrived. Far below it, the
  * room is a share, which later messages use too.
  */
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+
+import { nextTurn, sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import type { Wait } from "./waiting-publishes.ts";
 

@@ -8,8 +8,7 @@
  * Under the RabbitMQ profile every change of routing ends with a barrier, so a gateway that holds its lease routes from its cache.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { natsNow, TaskStatus } from "@amqp/jetstream/util";
+import { natsNow, sleep, TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";

@@ -1,6 +1,6 @@
 /** Sweeps the bucket regularly, so that the markers of deleted records do not accumulate. Any gateway may do it. */
 
-import { atMost, TaskStatus } from "@amqp/jetstream/util";
+import { atMost, type Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import type { Bucket } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 
@@ -11,24 +11,20 @@ const MAX_START_DELAY_MS = 2_000;
 
 /**
  * Sweeps at once if no other gateway runs, or if a sweep is due: the deletions of an earlier release are final only after the
- * first one. Resolves to the function that ends the sweeps.
+ * first one.
  */
-export async function startSweeps(bucket: Bucket, isAlone: boolean, log: Log): Promise<() => void> {
+export async function startSweeps(bucket: Bucket, isAlone: boolean, log: Log, lifetime: Lifetime): Promise<void> {
   const status = new TaskStatus({ name: "sweep", failure: "the markers of deleted records were not removed", log });
-  let timer: NodeJS.Timeout | undefined;
-  let isEnded = false;
+
   const sweep = async (minAgeMs: number): Promise<void> => {
     try {
       await bucket.sweep?.(minAgeMs);
       status.succeeded();
     } catch (error) {
-      if (!isEnded) status.failed(error);
+      if (!lifetime.hasEnded) status.failed(error);
     }
-    if (!isEnded) timer = setTimeout(() => void sweep(SWEEP_INTERVAL_MS), CHECK_INTERVAL_MS).unref();
   };
-  await atMost(MAX_START_DELAY_MS, sweep(isAlone ? 0 : SWEEP_INTERVAL_MS));
-  return () => {
-    isEnded = true;
-    clearTimeout(timer);
-  };
+  const first = sweep(isAlone ? 0 : SWEEP_INTERVAL_MS);
+  lifetime.every(CHECK_INTERVAL_MS, () => first.then(() => sweep(SWEEP_INTERVAL_MS)));
+  await atMost(MAX_START_DELAY_MS, first);
 }

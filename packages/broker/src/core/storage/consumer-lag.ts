@@ -2,7 +2,8 @@
  * Waits for a consumer that has not seen the latest messages of its stream. A single server's consumer is milliseconds behind. On a
  * cluster, what only the last leader knew to be confirmed is applied after the next election.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { sleep } from "@amqp/jetstream/util";
 import { JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 

@@ -5,7 +5,8 @@
  * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1 in 30
  * states, 1 in 300 fetches): get, purge and count check them here.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
+import { sleep } from "@amqp/jetstream/util";
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
 import { JetStreamUnavailable, type StoredMessage, type StreamReader } from "../ports/jetstream.ts";
@@ -106,7 +107,8 @@ export async function* scan(
     above = listed.at(-1)?.sequence ?? above;
     if (listed.length > 0) continue;
     // The server that lists is behind the stream's leader.
-    waitedMs += await sleep(SCAN_RETRY_DELAY_MS, SCAN_RETRY_DELAY_MS);
+    await sleep(SCAN_RETRY_DELAY_MS);
+    waitedMs += SCAN_RETRY_DELAY_MS;
     if (waitedMs > stream.outageTimeoutMs) throw new JetStreamUnavailable("JetStream does not list a queue's messages");
   }
 }

@@ -5,8 +5,7 @@
  * delivers it twice and never loses it. A message that a full queue rejects stays there, which takes no room, and is read again later.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { atMost, natsNow, type RetriedTask, TaskStatus, untilDone } from "@amqp/jetstream/util";
+import { atMost, natsNow, type RetriedTask, sleep, TaskStatus, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";

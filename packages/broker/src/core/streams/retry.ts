@@ -3,8 +3,7 @@
  * since every takeover of the queue requeues what no client holds.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { natsNow } from "@amqp/jetstream/util";
+import { natsNow, sleep } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toSubject } from "@amqp/translator";
 import type { Delivery } from "../ports/message.ts";

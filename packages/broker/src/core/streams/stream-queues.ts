@@ -2,7 +2,8 @@
  * Stream queues on this replica. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
  * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { nextTurn } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
 import { childLogger, type Log } from "../../logger.ts";
@@ -223,7 +224,7 @@ class StreamConsumer implements CreditWaiter, Receiver {
     while (delivered < count && !this.#isClosed && (this.#unsent !== undefined || (await this.#tail.hasMore()))) {
       const outcome = this.#deliverNext([]);
       // The queue is not empty. The subscriber asks again, unless it ends in the next turn.
-      if (outcome === "unsent") return await nextTurn(count);
+      if (outcome === "unsent") return await nextTurn().then(() => count);
       if (outcome === "sent") delivered++;
     }
     return delivered;

@@ -5,7 +5,7 @@
  * message that arrived: so none is skipped or repeated. A stream that was deleted and created again is read from its start.
  */
 
-import { Fifo, untilDone } from "@amqp/jetstream/util";
+import { Fifo, Lifetime, untilDone, within } from "@amqp/jetstream/util";
 import type { Log } from "../../logger.ts";
 import type { Pull, PulledMessage, SideReader, StreamCursor } from "../ports/jetstream.ts";
 
@@ -39,7 +39,7 @@ export class Tail {
   readonly #unfollow: () => void;
   #reading: Reading | undefined;
   #isOpening: boolean = false;
-  #isClosed: boolean = false;
+  readonly #lifetime: Lifetime = new Lifetime();
   #wake: (() => void) | undefined;
 
   /** Reads above sequence `above`. `arrived` is called for each message that {@link take} can return. */
@@ -67,32 +67,28 @@ export class Tail {
 
   /** Resolves to true when there is a message to take; to false if the stream has no more now. One call at a time. */
   async hasMore(): Promise<boolean> {
-    while (this.#buffer.length === 0 && !this.#isClosed) {
+    while (this.#buffer.length === 0 && !this.#lifetime.hasEnded) {
       const last = this.#last;
       const next = await this.#reader.nextAbove(last);
       if (last !== this.#last) continue;
       if (next === undefined) return false;
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, RECHECK_INTERVAL_MS).unref();
-        this.#wake = () => {
-          this.#wake = undefined;
-          clearTimeout(timer);
-          resolve();
-        };
-      });
+      const { promise: woken, resolve } = Promise.withResolvers<void>();
+      this.#wake = resolve;
+      await within(RECHECK_INTERVAL_MS, woken);
+      this.#wake = undefined;
     }
-    return !this.#isClosed;
+    return !this.#lifetime.hasEnded;
   }
 
   close(): void {
-    if (!this.#isClosed) this.#unfollow();
-    this.#isClosed = true;
+    if (!this.#lifetime.hasEnded) this.#unfollow();
+    this.#lifetime.end();
     this.#leave();
     this.#wake?.();
   }
 
   #request(): void {
-    if (this.#isClosed || this.#bufferedBytes >= READ_AHEAD_BYTES) return;
+    if (this.#lifetime.hasEnded || this.#bufferedBytes >= READ_AHEAD_BYTES) return;
     const reading = this.#reading;
     if (reading === undefined) {
       if (!this.#isOpening) void this.#open();
@@ -108,7 +104,7 @@ export class Tail {
   async #open(): Promise<void> {
     this.#isOpening = true;
     const task = { name: "side-reader", failure: "a stream cannot be read", log: this.#log, delayMs: RETRY_DELAY_MS };
-    const cursor = await untilDone({ ...task, isWanted: () => !this.#isClosed }, async () => {
+    const cursor = await untilDone({ ...task, signal: this.#lifetime.signal }, async () => {
       const { created, lastSequence } = await this.#reader.state();
       const isLater =
         this.#lastTime > 0 ? Date.parse(created) >= Math.floor(this.#lastTime) : lastSequence < this.#last;
@@ -117,7 +113,7 @@ export class Tail {
       return await this.#reader.openCursor(this.#last);
     });
     this.#isOpening = false;
-    if (cursor === undefined || this.#isClosed) return cursor?.close();
+    if (cursor === undefined || this.#lifetime.hasEnded) return cursor?.close();
     const pull = cursor.openPull({
       message: (message) => {
         if (this.#reading === reading) this.#received(reading, message);

@@ -7,8 +7,7 @@
  * With the strategy `at-least-once`, it is held until it has a target queue and all its target queues have taken it.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { natsNow, untilDone } from "@amqp/jetstream/util";
+import { natsNow, sleep, untilDone } from "@amqp/jetstream/util";
 import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../../logger.ts";
