@@ -1,5 +1,5 @@
 // A model of a stream and its pull consumers. `assumptions.test.ts` checks its rules against a real nats-server.
-import type { ConsumerState, PulledMessage, PullSink } from "../../../../src/core/ports/jetstream.ts";
+import type { ConsumerState, PulledMessage, PullSink, WholeMessage } from "../../../../src/core/ports/jetstream.ts";
 import type { VirtualTime } from "./clock.ts";
 
 const PULL_EXPIRY_MS = 2_500;
@@ -18,6 +18,13 @@ interface Position {
   pending: Map<number, number>;
 }
 
+/** What a consumer needs of its stream. */
+interface Source {
+  readonly time: { readonly now: number; after(ms: number, run: () => void): unknown };
+  at(sequence: number): WholeMessage;
+  above(subject: string, sequence: number): readonly WholeMessage[];
+}
+
 export class ModelConsumer {
   position: Position = { delivered: 0, deliveredSequence: 0, pending: new Map() };
   flushed: Position = structuredClone(this.position);
@@ -25,10 +32,10 @@ export class ModelConsumer {
   requests: Request[] = [];
   readonly name: string;
   readonly subject: string;
-  readonly #stream: ModelStream;
+  readonly #stream: Source;
   readonly #created: string;
 
-  constructor(stream: ModelStream, name: string, subject: string) {
+  constructor(stream: Source, name: string, subject: string) {
     this.#created = `${stream.time.now}`;
     this.#stream = stream;
     this.name = name;

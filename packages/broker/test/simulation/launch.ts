@@ -1,0 +1,13 @@
+// The simulation replaces the timers of its process, so the tests start one for it.
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
+
+/** Resolves to the output of main.ts. */
+export function simulate(...args: string[]): Promise<string> {
+  const flags = ["--conditions=@amqp/source", "--experimental-strip-types", "--no-warnings"];
+  return new Promise((resolve) =>
+    execFile(process.execPath, [...flags, MAIN, ...args], { maxBuffer: 2 ** 26 }, (_, out, err) => resolve(out + err)),
+  );
+}

@@ -1,0 +1,56 @@
+// Whole replicas on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME]
+import { parseArgs } from "node:util";
+import { PLANTED } from "./planted.ts";
+import { drawLimits, prepareSource } from "./source.ts";
+import { runVirtually } from "./time.ts";
+
+const LIMIT_MS = 400_000;
+
+const {
+  positionals,
+  values: { trace, scenario, plant },
+} = parseArgs({
+  allowPositionals: true,
+  options: { trace: { type: "boolean" }, scenario: { type: "string" }, plant: { type: "string" } },
+});
+const [first = 1, count = 1] = positionals.map(Number);
+const patches = plant === undefined ? [] : PLANTED[plant];
+if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(PLANTED).join("; ")}`);
+if (!Number.isInteger(first) || !(count > 0)) throw new Error("the seed and the count are whole numbers");
+
+const checkPatches = prepareSource(patches);
+const { record, violate } = await import("./site.ts");
+const { randomRun } = await import("./run.ts");
+const { SCENARIOS } = await import("./scenarios.ts");
+checkPatches();
+const runs =
+  scenario === undefined
+    ? [["", randomRun] as const]
+    : Object.entries(SCENARIOS).filter(([name]) => new RegExp(scenario).test(name));
+if (runs.length === 0) throw new Error(`no scenario matches ${scenario}`);
+
+// Stacks are expensive, and a replay has them.
+if (!trace) Error.stackTraceLimit = 0;
+const crashed = (error: unknown) => violate(`${(error as Error).stack}`);
+process.on("unhandledRejection", crashed).on("uncaughtException", crashed);
+
+let [passed, failed] = [0, 0];
+for (let seed = first; seed < first + count && (plant === undefined || failed === 0); seed++)
+  for (const [name, run] of runs) {
+    Object.assign(record, { lines: [], violations: [] });
+    drawLimits(0);
+    await runVirtually(seed, LIMIT_MS, run).catch(crashed);
+    const [violation] = record.violations;
+    if (trace) console.log(record.lines.join("\n"));
+    if (violation === undefined) {
+      passed++;
+      continue;
+    }
+    failed++;
+    console.log(`seed ${seed}${name && `, "${name}"`}: ${violation}`);
+    for (const line of record.lines.filter((each) => /FAULT .*:/.test(each))) console.log(`    ${line}`);
+  }
+console.log(
+  `${failed} of ${passed + failed} runs failed${failed > 0 ? "; --trace prints the whole history of a seed" : ""}`,
+);
+process.exitCode = failed > 0 ? 1 : 0;

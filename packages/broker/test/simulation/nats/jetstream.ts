@@ -1,0 +1,222 @@
+// Core's port to JetStream, on the model of NATS.
+import { isDeepStrictEqual } from "node:util";
+import type {
+  JetStream,
+  Publication,
+  Pull,
+  PullSink,
+  SideStreams,
+  TrimmedStream,
+} from "../../../src/core/ports/jetstream.ts";
+import { at, time } from "../time.ts";
+import { type Link, NATS_TIMEOUT_MS } from "./link.ts";
+import type { Consumer } from "./server.ts";
+
+/** A request that neither ends nor expires by then counts as forgotten. */
+const OVERDUE_MS = 4_000;
+const NO_SIDE_STREAMS = {
+  queueIds: async () => [],
+  ofDelays: () => ({ exists: async () => false }),
+} as unknown as SideStreams;
+
+function openPull({ delivering, onLoss, process }: Link, find: () => Consumer | undefined, sink: PullSink): Pull {
+  const requests = new Set<{ left: number; withdraw?: () => void }>();
+  let isDrained = false;
+  const lose = () => {
+    const missing = [...requests].reduce((sum, { left }) => sum + left, 0);
+    for (const { withdraw } of requests) withdraw?.();
+    requests.clear();
+    if (missing > 0) sink.ended(missing, "lost");
+  };
+  onLoss.add(lose);
+  return {
+    request: (left, wait) => {
+      if (isDrained) return;
+      const request: { left: number; withdraw?: () => void } = { left };
+      const hear = (count: number, task: () => void) =>
+        delivering.down(() => {
+          if (!requests.has(request)) return;
+          request.left -= count;
+          if (request.left === 0) {
+            requests.delete(request);
+            overdue.run = undefined;
+          }
+          task();
+        });
+      requests.add(request);
+      const overdue = at(time.now + OVERDUE_MS, () => requests.has(request) && lose(), process);
+      const send: PullSink["message"] = (message) => hear(1, () => sink.message(message));
+      const ended: PullSink["ended"] = (missing, why) => hear(missing, () => sink.ended(missing, why));
+      delivering.up(() => {
+        const consumer = find();
+        if (consumer === undefined) ended(left, "gone");
+        else if (requests.has(request)) request.withdraw = consumer.model.request({ left, send, ended }, wait);
+      });
+    },
+    drain: async () => {
+      isDrained = true;
+      const withdraw = () => {
+        for (const request of requests) request.withdraw?.();
+      };
+      if (requests.size > 0) await delivering.write(withdraw).catch(() => undefined);
+      requests.clear();
+      onLoss.delete(lose);
+    },
+  };
+}
+
+export function jetstreamOf(link: Link): JetStream & TrimmedStream {
+  const { nats, publishing, delivering } = link;
+  const { consumers, isClustered } = nats;
+  const read =
+    <Args extends unknown[], T>(work: (...args: Args) => T) =>
+    (...args: Args) =>
+      delivering.read(() => work(...args));
+  const settle = (name: string, sequence: number, how: string) =>
+    delivering.up(() => {
+      const consumer = consumers.get(name);
+      consumer?.model.settle(sequence, how);
+      if (consumer !== undefined) nats.changed(consumer);
+    });
+  const store = (all: readonly Publication[]) => {
+    const messages = all.map(({ subject, properties, body, format = "amqp-0-9-1", routed }) => ({
+      subject,
+      properties,
+      body: Buffer.concat(body),
+      format,
+      routed,
+    }));
+    const isLate = () => all.some(({ first, subject }) => first && nats.above([subject], 0).length > 0);
+    return publishing
+      .write(() => (isLate() ? "late" : nats.store(messages)), undefined, NATS_TIMEOUT_MS)
+      .catch(() => "unknown" as const);
+  };
+  const storeOne = (message: Publication) => store([message]) as Promise<"stored" | "full" | "unknown">;
+  const states = () => [...consumers.keys()].flatMap((name) => nats.stateOf(name) ?? []);
+  const subjects = (filter = ">") =>
+    new Map(
+      [...Map.groupBy(nats.above([filter], 0), ({ subject }) => subject)].map(([subject, all]) => [
+        subject,
+        all.length,
+      ]),
+    );
+  const purge = (filter: string, below: number) => {
+    const matching = new Set(nats.above([filter], 0));
+    return nats.remove((each) => each.sequence < below && matching.has(each), true);
+  };
+  return {
+    get isConnected() {
+      return link.isUp;
+    },
+    isClustered,
+    allowsSingleCopies: true,
+    hasCapacity: true,
+    outageTimeoutMs: NATS_TIMEOUT_MS,
+    maxPayload: 2 ** 20,
+    sideStreams: NO_SIDE_STREAMS,
+    encodedSize: (length) => length,
+    forgetQueue: () => undefined,
+    watch: () => {
+      throw new TypeError("the model has no watch");
+    },
+    askServers: (heard) =>
+      delivering.up(() => {
+        for (const { name, id } of isClustered ? nats.servers : [])
+          if (id !== undefined) delivering.down(() => heard({ name, id }));
+      }),
+
+    publish: (subject, properties, body, sink, tag, format = "amqp-0-9-1", routed) =>
+      void storeOne({ subject, properties, body, format, ...(routed && { routed }) }).then((outcome) =>
+        sink.published(tag, outcome),
+      ),
+    publishAll: store,
+    record: (subject, body) => storeOne({ subject, properties: new Uint8Array(2), body: [body] }),
+
+    streamState: read(() => nats.state),
+    lastSequence: read(() => nats.last),
+    count: read((filters, above) => nats.above(filters, Number(above), nats.anyServer()).length),
+    list: read((filters, above, count) => nats.above(filters, above, nats.anyServer()).slice(0, count)),
+    messageAbove: read((filter, above) => nats.above([filter], above)[0]),
+    nextAbove: read((filter, above) => nats.above([filter], above)[0]?.sequence),
+    readMessage: read((sequence) => nats.at(sequence)),
+    lastOn: read((subject) => nats.above([subject], 0).at(-1)),
+    subjects: read(() => subjects()),
+    subjectsOn: read((filter) => [...subjects(filter).keys()]),
+    publishedAt: read((sequence) => nats.at(sequence)?.time),
+    firstSince: read((since) => nats.messages.find((each) => each.time >= since)?.sequence),
+
+    openPull: (name, sink) => openPull(link, () => consumers.get(name), sink),
+    openCursor: read((filters, startsAbove) => {
+      const cursor = nats.newConsumer({
+        queue: "$cursor",
+        filters,
+        startsAbove,
+        revision: 0,
+        queueId: 0,
+        isSingleCopy: true,
+      });
+      nats.cursors.add(cursor);
+      return {
+        openPull: (sink) => openPull(link, () => (nats.cursors.has(cursor) ? cursor : undefined), sink),
+        close: () => void nats.cursors.delete(cursor),
+      };
+    }),
+    settle: (subject, how) => settle(subject.split(" ")[0] as string, Number(subject.split(" ")[1]), how),
+    ackOrphan: (name, sequence) => settle(name, sequence, "ack"),
+    nakOrphan: (name, sequence) => settle(name, sequence, "nak"),
+    settled: () => delivering.write(() => true).catch(() => delivering.read(() => false)),
+
+    consumerState: read((name) => nats.stateOf(name)),
+    durableConsumer: read((name) => nats.stateOf(name)),
+    consumerNames: read(() => [...consumers.keys()]),
+    queueConsumers: read(states),
+    allConsumers: read(states),
+    isUnserved: (name) => delivering.write(() => !consumers.has(name)).catch(() => false),
+    createConsumer: (spec, check) =>
+      delivering.write(() => {
+        const consumer = consumers.get(spec.queue) ?? nats.newConsumer(spec);
+        if (!isDeepStrictEqual(consumer.spec, spec))
+          return Object.assign(new Error("consumer already exists"), { name: "BusError", code: 10148, timeout: false });
+        consumers.set(spec.queue, consumer);
+        const { delivered, deliveredSequence } = consumer.model.position;
+        const server = isClustered && spec.isSingleCopy ? consumer.server.name : undefined;
+        return { made: spec, server, from: isClustered || deliveredSequence > 0 ? undefined : delivered };
+      }, check),
+    updateConsumer: ({ queue, filters, revision, queueId, ackWaitMs }, check) => {
+      let isAwaited = true;
+      const updating = delivering.write(() => {
+        const consumer = consumers.get(queue);
+        if (consumer === undefined) return false;
+        consumer.spec = { ...consumer.spec, filters, revision, queueId, ackWaitMs };
+        const state = nats.stateOf(queue);
+        nats.broadcast((other) => state && (other !== link || !isAwaited) && other.listener.consumerUpdated(state));
+        consumer.model.serve();
+        at(time.now + 100, () => consumer.spec.ackWaitMs !== undefined && consumer.model.expire());
+        return true;
+      }, check);
+      return updating.finally(() => {
+        isAwaited = false;
+      });
+    },
+    deleteConsumer: (name, check) =>
+      delivering.write(() => {
+        for (const request of consumers.get(name)?.model.requests.splice(0) ?? []) request.ended(request.left, "gone");
+        return consumers.delete(name);
+      }, check),
+
+    trim: (sequence, check) => delivering.write(() => void purge(">", sequence + 1), check),
+    purge: (filter, below, check) => delivering.write(() => purge(filter, below), check),
+    remove: (sequences, check) =>
+      delivering.write(() => void nats.remove(({ sequence }) => sequences.includes(sequence), false), check),
+    announceMissing: (names) =>
+      names.length > 0 && delivering.up(() => nats.broadcast(({ listener }) => listener.consumersMissing(names))),
+    held: (name) =>
+      delivering
+        .request<Awaited<ReturnType<TrimmedStream["held"]>>>(2_000, Error, (answer) =>
+          nats.broadcast(
+            (other) => void other.listener.held(name).then((held) => held && other.delivering.up(() => answer(held))),
+          ),
+        )
+        .catch(() => undefined),
+  };
+}

@@ -1,0 +1,90 @@
+// The bucket, and the calls between replicas, on the model of NATS.
+import type { Bucket, Entry } from "@amqp/topology";
+import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../src/core/replicas/rpc.ts";
+import { at, time } from "../time.ts";
+import type { Link } from "./link.ts";
+
+export function bucketOf(link: Link, prefix = ""): Bucket {
+  const { nats, publishing: connection } = link;
+  return {
+    within: (inner) => bucketOf(link, prefix + inner),
+    create: (key, value, check) => connection.write(() => nats.write(prefix + key, value, 0), check),
+    update: (key, value, revision, check) => connection.write(() => nats.write(prefix + key, value, revision), check),
+    remove: (key, revision, check) =>
+      connection.write(() => nats.write(prefix + key, undefined, revision, { isDeleted: true }), check),
+    expire: (key, revision) => connection.write(() => nats.write(prefix + key, undefined, revision)),
+    refresh: (key, value, revision, ttl) =>
+      connection.write(() => nats.write(prefix + key, value, revision, { ttl }), undefined, ttl / 3),
+    read: (key) => connection.write(() => ({ value: undefined, revision: 0, ...nats.entries.get(prefix + key), key })),
+    lastRevision: () => connection.write(() => nats.revision),
+    watch: async (listener) => {
+      let seen = 0;
+      let waiting: (readonly [revision: number, resolve: () => void])[] = [];
+      const watcher = (entry: Entry) =>
+        connection.down(() => {
+          if (entry.revision <= seen || !nats.watchers.has(watcher)) return;
+          seen = entry.revision;
+          if (entry.key.startsWith(prefix)) listener.entry({ ...entry, key: entry.key.slice(prefix.length) });
+          for (const [revision, resolve] of waiting) if (revision <= seen) resolve();
+          waiting = waiting.filter(([revision]) => revision > seen);
+        });
+      const replay = () => {
+        for (const entry of nats.entries.values()) if (entry.revision > seen) watcher(entry);
+      };
+      const caughtUp = async (revision: number) => {
+        if (revision > seen) await new Promise<void>((resolve) => waiting.push([revision, resolve]));
+      };
+      nats.watchers.add(watcher);
+      link.onReturn.add(replay);
+      replay();
+      await caughtUp(nats.revision);
+      return {
+        caughtUp,
+        stop: async () => {
+          nats.watchers.delete(watcher);
+          link.onReturn.delete(replay);
+        },
+      };
+    },
+  };
+}
+
+const asJson = (value: unknown) => (value === undefined ? value : JSON.parse(JSON.stringify(value)));
+
+export function rpcOf({ nats, served, publishing }: Link): ReplicaRpc {
+  let id = "";
+  const linkOf = (replica: string) => nats.links.find((link) => link.isUp && link.served.has(replica));
+  return {
+    maxPayload: 2 ** 20,
+    call: (replica, question, details, timeoutMs, stamp) => {
+      const sent = asJson(details);
+      return publishing.request(timeoutMs, RpcTimeout, (reply) => {
+        const route = () => {
+          const other = linkOf(replica);
+          if (other === undefined) return reply(new NoSuchReplica(replica));
+          other.publishing.down(() => {
+            void other.served
+              .get(replica)
+              ?.answer(question, sent, stamp)
+              .then(asJson, (error: Error) => new RemoteError(error.name, error.message))
+              .then((value) => other.publishing.up(() => reply(value)));
+          });
+        };
+        const delayMs = nats.delayOf(question);
+        if (delayMs > 0) at(time.now + delayMs, route);
+        else route();
+      });
+    },
+    send: (replica, frame) =>
+      publishing.up(() => {
+        const other = linkOf(replica);
+        other?.publishing.down(() => other.served.get(replica)?.receive?.(frame));
+      }),
+    serve: (replica, answer, receive) => {
+      served.delete(id);
+      id = replica;
+      served.set(id, { answer, receive });
+    },
+    close: () => void served.delete(id),
+  };
+}

@@ -1,0 +1,193 @@
+// A model of NATS: one server or three, with a stream, its consumers and a bucket. It has no Raft, no disks and no overload.
+import type { Entry } from "@amqp/topology";
+import { matches } from "@amqp/translator";
+import type { ConsumerSpec, ConsumerState, StreamState, WholeMessage } from "../../../src/core/ports/jetstream.ts";
+import { ModelConsumer } from "../../core/queue/simulation/jetstream.ts";
+import { at, random, sleep, time } from "../time.ts";
+import type { Link } from "./link.ts";
+
+/** NATS writes a consumer's state this long after a change. */
+const FLUSH_MS = 100;
+
+export interface Server {
+  readonly name: string;
+  /** Undefined while it is down. */
+  id: string | undefined;
+  /** Its copy of the stream, while that lags. */
+  copy?: readonly WholeMessage[] | undefined;
+}
+
+export interface Consumer {
+  spec: ConsumerSpec;
+  server: Server;
+  readonly model: ModelConsumer;
+  isDirty?: boolean;
+}
+
+export class Nats {
+  readonly servers: readonly Server[];
+  readonly links: Link[] = [];
+  readonly consumers = new Map<string, Consumer>();
+  readonly cursors = new Set<Consumer>();
+  readonly entries = new Map<string, Entry>();
+  readonly watchers = new Set<(entry: Entry) => void>();
+  messages: WholeMessage[] = [];
+  last = 0;
+  revision = 0;
+  isFull = false;
+  /** How long a route holds back a call between gateways. */
+  delayOf: (question: string) => number = () => 0;
+  /** How often each operation of the port was used. */
+  readonly requests: Record<string, number> = {};
+  readonly #matched = new Map<string, Map<string, boolean>>();
+
+  constructor(size: number) {
+    this.servers = Array.from({ length: size }, (_, index) => ({ name: `n${index}`, id: `n${index}` }));
+  }
+
+  get isClustered() {
+    return this.servers.length > 1;
+  }
+
+  anyServer() {
+    const running = this.servers.filter(({ id }) => id !== undefined);
+    return random.pick(running.length > 0 ? running : this.servers);
+  }
+
+  /** As that server has them; by default, as the leader does. */
+  above(filters: readonly string[], sequence: number, server?: Server) {
+    return (server?.copy ?? this.messages).filter(
+      (each) => each.sequence > sequence && filters.some((filter) => this.#matches(filter, each.subject)),
+    );
+  }
+
+  #matches(filter: string, subject: string) {
+    if (!this.#matched.has(filter)) this.#matched.set(filter, new Map());
+    const known = this.#matched.get(filter) as Map<string, boolean>;
+    if (!known.has(subject)) known.set(subject, matches(filter, subject));
+    return known.get(subject);
+  }
+
+  at(sequence: number, server?: Server) {
+    return (server?.copy ?? this.messages).findLast((each) => each.sequence === sequence);
+  }
+
+  get state(): StreamState {
+    const { messages, last } = this;
+    const bytes = messages.length * 100;
+    return {
+      messages: messages.length,
+      bytes,
+      firstSequence: messages[0]?.sequence ?? last + 1,
+      lastSequence: last,
+      newest: messages.at(-1)?.time ?? 0,
+      subjects: new Set(messages.map(({ subject }) => subject)).size,
+      created: "0",
+      canPurge: true,
+      maxBytes: this.isFull ? bytes : Number.POSITIVE_INFINITY,
+    };
+  }
+
+  store(messages: readonly Omit<WholeMessage, "sequence" | "time">[]) {
+    if (this.isFull) return "full";
+    for (const message of messages) this.messages.push({ ...message, sequence: ++this.last, time: Date.now() });
+    this.#serve();
+    return "stored";
+  }
+
+  /** A purge also makes the consumers forget their naks. */
+  remove(isMeant: (message: WholeMessage) => boolean, isPurge: boolean) {
+    const removed = new Set(this.messages.filter(isMeant));
+    this.messages = this.messages.filter((each) => !removed.has(each));
+    for (const { model } of this.consumers.values()) {
+      if (isPurge) model.redeliveries = [];
+      for (const { sequence } of removed) {
+        model.position.pending.delete(sequence);
+        model.flushed.pending.delete(sequence);
+      }
+      model.redeliveries = model.redeliveries.filter((sequence) => model.position.pending.has(sequence));
+    }
+    return removed.size;
+  }
+
+  newConsumer(spec: ConsumerSpec): Consumer {
+    const stream = {
+      time: { now: time.now, after: (ms: number, run: () => void) => void at(time.now + ms, run) },
+      above: (_: string, sequence: number) => this.above(consumer.spec.filters, sequence, consumer.server),
+      at: (sequence: number) => {
+        this.changed(consumer);
+        return (this.at(sequence, consumer.server) ?? this.at(sequence)) as WholeMessage;
+      },
+    };
+    const consumer: Consumer = { spec, server: this.anyServer(), model: new ModelConsumer(stream, spec.queue, "") };
+    const start = spec.startsAbove ?? (spec.deliversAll ? 0 : this.last);
+    for (const position of [consumer.model.position, consumer.model.flushed]) position.delivered = start;
+    return consumer;
+  }
+
+  changed(consumer: Consumer) {
+    if (consumer.isDirty || consumer.spec.isSingleCopy) return;
+    consumer.isDirty = true;
+    at(time.now + FLUSH_MS, () => {
+      const { model } = consumer;
+      consumer.isDirty = false;
+      model.flushed = { ...model.position, pending: new Map(model.position.pending) };
+    });
+  }
+
+  stateOf(name: string): ConsumerState | undefined {
+    const { model, spec } = this.consumers.get(name) ?? {};
+    const state = model?.state;
+    return state && { ...state, ...spec, settledAbove: state.delivered - state.ackFloor - state.ackPending };
+  }
+
+  write(key: string, value: Uint8Array | undefined, expected: number, { ttl = 0, isDeleted = false } = {}) {
+    const present = this.entries.get(key);
+    if (expected === 0 ? present?.value !== undefined : present?.revision !== expected) return "conflict";
+    const entry = { key, value, revision: ++this.revision, isDeleted };
+    this.entries.delete(key);
+    this.entries.set(key, entry);
+    for (const watcher of this.watchers) watcher(entry);
+    if (ttl > 0) at(time.now + ttl + random.next() * 1_000, () => this.write(key, undefined, entry.revision));
+    return entry.revision;
+  }
+
+  /** All servers lose their consumers in memory. A single one that is killed also forgets the others' latest changes. */
+  async restart(ms: number, isKilled = false) {
+    for (const link of this.links) link.disconnect(ms, true);
+    if (isKilled && !this.isClustered)
+      for (const { model } of this.consumers.values()) model.position = structuredClone(model.flushed);
+    await Promise.all(this.servers.map((server) => this.fail(server, ms)));
+  }
+
+  /** The server's replicated consumers elect other leaders. */
+  async fail(server: Server, ms: number) {
+    server.id = undefined;
+    for (const cursor of this.cursors) if (cursor.server === server) this.cursors.delete(cursor);
+    for (const [name, consumer] of this.consumers) {
+      if (consumer.server !== server) continue;
+      Object.assign(consumer.model, { requests: [], redeliveries: [] });
+      consumer.server = this.anyServer();
+      if (consumer.spec.isSingleCopy) this.consumers.delete(name);
+      else this.broadcast((link) => link.listener.consumerLeaderChanged(name));
+    }
+    await sleep(ms);
+    server.id = `${server.name}-${time.now}`;
+  }
+
+  /** The server's copy gets no message and no deletion for that long. */
+  async lag(server: Server, ms: number) {
+    server.copy ??= [...this.messages];
+    await sleep(ms);
+    server.copy = undefined;
+    this.#serve();
+  }
+
+  broadcast(tell: (link: Link) => void) {
+    for (const link of this.links) link.delivering.down(() => tell(link));
+  }
+
+  #serve() {
+    for (const { model } of [...this.consumers.values(), ...this.cursors]) model.serve();
+  }
+}

@@ -1,0 +1,179 @@
+// One order of events for each known race. A name begins with the fault of planted.ts that the scenario finds.
+import { deepStrictEqual, ok, rejects } from "node:assert";
+import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
+import { Client, type Received } from "./client.ts";
+import { EXCHANGE, type Gateway, Site } from "./site.ts";
+import { setLimit } from "./source.ts";
+import { random, sleep } from "./time.ts";
+
+/** Two gateways, of which the first leads. The follower's client has a queue, whose messages a second queue keeps in the stream. */
+async function prepare(spec: Partial<QueueSpec> = {}) {
+  const site = new Site();
+  const [leader, follower] = [await site.start(), await site.start()];
+  const client = new Client(site, follower);
+  const ids: string[] = [];
+  const publish = async (through: Client) => void ids.push((await through.publish(EXCHANGE, "key")).id);
+  for (const [name, own] of [
+    ["unread", {}],
+    ["work", spec],
+  ] as const) {
+    await client.declare(name, own);
+    await client.bind(name, "key");
+  }
+  const connect = () => new Client(site, site.gateways[0] as Gateway);
+  return {
+    site,
+    leader,
+    follower,
+    client,
+    connect,
+    publish,
+    /** Publishes a message for each letter, and then holds (h), acknowledges (a) or leaves (-) it. */
+    async handle(pattern: string) {
+      for (const letter of pattern) {
+        await publish(client);
+        const message = letter === "-" ? undefined : await client.get("work");
+        if (letter === "a") client.settle(message as Received, "ack");
+      }
+    },
+    async restartAll() {
+      for (const gateway of site.gateways.toReversed()) await gateway.stop();
+      await site.nats.restart(50);
+      await site.start();
+    },
+    /** The numbers of the queue's messages. A redelivered one ends with `!`. */
+    async remaining() {
+      const [reader, found] = [connect(), [] as string[]];
+      for (let got = await reader.get("work"); got !== undefined; got = await reader.get("work"))
+        found.push(`${ids.indexOf(got.seen.id)}${got.seen.redelivered ? "!" : ""}`);
+      return found.join(" ");
+    },
+  };
+}
+
+export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
+  "late-call: a deletion that arrives behind its repeat spares the new queue": async () => {
+    const { site, client } = await prepare();
+    const delays = [12_000];
+    site.nats.delayOf = (question) => (question === "lead.deleteQueue" && delays.pop()) || 0;
+    await client.delete("work");
+    await client.declare("work");
+    await client.publish("", "work");
+    await sleep(3_000);
+    deepStrictEqual(await client.count("work"), 1);
+  },
+
+  "client-leaves: a purge or deletion ends with its client during an outage": async () => {
+    const { follower, client, connect, publish, remaining } = await prepare();
+    follower.link.disconnect(7_000);
+    client[random.pick(["purge", "delete"] as const)]("work").catch(() => undefined);
+    await sleep(2_000);
+    void client.lose();
+    await publish(connect());
+    await sleep(8_000);
+    ok((await remaining()).startsWith("0"));
+  },
+
+  "client-leaves: the leader discards a deletion that it has received and not begun": async () => {
+    const { site, client, handle, remaining } = await prepare();
+    const owner = await site.start();
+    await new Client(site, owner).count("work");
+    await handle("-");
+    owner.kill();
+    client.delete("work").catch(() => undefined);
+    await sleep(500);
+    void client.lose();
+    await sleep(8_000);
+    ok((await remaining()).startsWith("0"));
+  },
+
+  "rebuild-skips: an orderly restart keeps the held messages, and flags only them": async () => {
+    const { handle, restartAll, remaining } = await prepare();
+    await handle("ahah--");
+    await restartAll();
+    deepStrictEqual(await remaining(), "1! 3! 4 5");
+  },
+
+  "crash-unrecorded: a kill around a restart of NATS flags every repeat": async () => {
+    const { site, follower, handle, remaining } = await prepare();
+    await handle("hh");
+    await Promise.all([
+      sleep(500).then(() => site.nats.restart(50)),
+      sleep(random.pick([0, 499, 500, 501, 1_000])).then(() => follower.kill()),
+    ]);
+    await sleep(10_000);
+    deepStrictEqual(await remaining(), "0! 1!");
+  },
+
+  "stop-without-checkpoints: a stop that can store no checkpoint counts as a crash": async () => {
+    const { site, leader, follower, handle, remaining } = await prepare();
+    await handle("hh");
+    site.nats.isFull = true;
+    leader.link.disconnect(2_500);
+    site.nats.delayOf = (question) => (question.startsWith("lead.") ? 60_000 : 0);
+    await follower.stop();
+    ok(
+      JSON.parse(`${Buffer.from(site.nats.entries.get("fleet")?.value ?? [])}`).suspect >= 2,
+      "the crash is not recorded",
+    );
+    await site.nats.restart(50);
+    await sleep(10_000);
+    deepStrictEqual(await remaining(), "0! 1!");
+  },
+
+  "settled-counts: settled messages that a takeover has not reached are in no count, list or limit": async () => {
+    for (const limit of [
+      "owner/takeover.ts MAX_FORGOTTEN_ENTRIES",
+      "owner/takeover.ts FETCH_MESSAGES",
+      "state/queue-state.ts MAX_SMALL_QUEUE_MESSAGES",
+    ])
+      setLimit(limit, 1);
+    const { handle, restartAll, connect, remaining } = await prepare({ policy: { maxLength: 4 } });
+    await handle("hhhaaaa-");
+    await restartAll();
+    deepStrictEqual([await connect().count("work"), (await connect().browse("work")).length], [4, 4]);
+    deepStrictEqual(await remaining(), "0! 1! 2! 7");
+  },
+
+  "repeat-displaces: acknowledgements that a joint crash has lost push out no held message": async () => {
+    const { site, handle, remaining } = await prepare({
+      type: random.pick(["classic", "quorum"]),
+      policy: { maxLength: 2 },
+    });
+    await handle("haaaa");
+    for (const gateway of site.gateways) gateway.kill();
+    await site.nats.restart(50, true);
+    await site.start();
+    ok((await remaining()).startsWith("0!"));
+  },
+
+  "checkpoint-refused: on a full stream, a restart undoes no acknowledgement and no purge": async () => {
+    const { site, client, handle, restartAll, remaining } = await prepare();
+    await handle("hh--");
+    site.nats.isFull = true;
+    client.settle([...client.held][0] as Received, "ack");
+    deepStrictEqual([await client.count("work"), await client.purge("work")], [2, { messages: 2 }]);
+    await restartAll();
+    deepStrictEqual(await remaining(), "1!");
+  },
+
+  "void-ack: a passive declare fails behind the acknowledgement of a requeued message": async () => {
+    const { follower, client, connect, handle } = await prepare();
+    await handle("h");
+    await Promise.all([follower.freeze(8_000), sleep(5_000).then(() => connect().count("work"))]);
+    await sleep(random.pick([0, 2_000]));
+    client.settle([...client.held][0] as Received, "ack");
+    await rejects(client.count("work"), /may have gone to other clients/);
+  },
+
+  "conversion-behind: a queue keeps its checkpoints until the new consumer has passed them": async () => {
+    for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`owner/takeover.ts ${limit}`, 1);
+    const { site, handle, restartAll, remaining } = await prepare();
+    await handle("hhhhhhhhhhaa");
+    site.settings = { replicatesClassicQueues: true };
+    await restartAll();
+    await sleep(3_000);
+    await restartAll();
+    deepStrictEqual(await remaining(), "0! 1! 2! 3! 4! 5! 6! 7! 8! 9!");
+  },
+};

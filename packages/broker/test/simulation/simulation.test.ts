@@ -1,0 +1,10 @@
+import { expect, it } from "vitest";
+import { simulate } from "./launch.ts";
+
+it("whole replicas keep every law with 30 seeds, and leave no timer", async () => {
+  expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");
+});
+
+it("each known race ends well", async () => {
+  expect(await simulate("1", "3", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
+});

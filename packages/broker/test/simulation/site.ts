@@ -1,0 +1,165 @@
+// Starts, stops, freezes and kills whole replicas, and keeps the record of one run.
+import { emptyHistory, type Fault, type History } from "../../../../e2e/random/torture/history.ts";
+import {
+  inNamespace,
+  type OpenVirtualHost,
+  openVirtualHost,
+  type Storage,
+  type VirtualHostOptions,
+} from "../../src/boot/open-virtual-host.ts";
+import { newBudgets } from "../../src/core/host/replica.ts";
+import { type Namespace, toNamespace } from "../../src/core/storage/namespace.ts";
+import { jetstreamOf } from "./nats/jetstream.ts";
+import { Link, NATS_TIMEOUT_MS } from "./nats/link.ts";
+import { bucketOf, rpcOf } from "./nats/peers.ts";
+import { Nats } from "./nats/server.ts";
+import { at, freeze, sleep, time } from "./time.ts";
+
+export const EXCHANGE = "amq.topic";
+
+export interface Settings extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues"> {
+  readonly servers?: number;
+  readonly tenants?: readonly string[];
+}
+
+/** What a run has logged, and the laws that it has broken. */
+export const record = { lines: [] as string[], violations: [] as string[] };
+export const note = (text: string) => void record.lines.push(`${(time.now / 1_000).toFixed(4)} ${text}`);
+
+export function violate(text: string) {
+  note(`VIOLATION ${text}`);
+  record.violations.push(text);
+}
+
+/** Errors of these classes are no answer to a failure of NATS. */
+export function reportBug(error: unknown) {
+  if (error instanceof TypeError || error instanceof RangeError || error instanceof ReferenceError)
+    violate(`a bug: ${error.stack}`);
+}
+
+export class Gateway {
+  readonly number: number;
+  readonly link: Link;
+  readonly hosts = new Map<string, OpenVirtualHost>();
+  readonly connections = new Set<{ lose(): Promise<unknown> }>();
+  readonly #site: Site;
+
+  constructor(site: Site, number: number) {
+    this.#site = site;
+    this.number = number;
+    this.link = new Link(site.nats);
+  }
+
+  /** Runs the work in the gateway's process. It never settles if that dies. */
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve) => at(time.now + 0.01, () => resolve(work()), this.link.process));
+  }
+
+  async open({ tenants = [], ...settings }: Settings) {
+    const { link } = this;
+    const jetstream = jetstreamOf(link);
+    const line = ({ err, queue = "", vhost = "" }: { err?: unknown; queue?: string; vhost?: string }, text: string) => {
+      reportBug(err);
+      note(`g${this.number} logs: ${text} ${vhost} ${queue}`);
+      if (text.startsWith("the replica lease lapsed"))
+        this.#site.faults.push({ kind: "lease-lapsed", target: this.number, from: time.now, until: time.now });
+    };
+    const replies = { serve: () => () => undefined, send: () => undefined, ask: async () => false };
+    const whole: VirtualHostOptions = {
+      root: "amqp",
+      vhost: "/",
+      stream: "AMQP",
+      profile: "rabbitmq",
+      ...settings,
+      natsTimeout: NATS_TIMEOUT_MS,
+      listener: link.listener,
+      jetstream,
+      trim: { stream: jetstream, keep: undefined },
+      bucket: bucketOf(link),
+      rpc: rpcOf(link),
+      replies,
+      budgets: newBudgets(),
+      monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
+      log: { debug: line, info: line, warn: line, error: line },
+      lost: (error) => violate(`the topology is lost: ${error.message}`),
+    };
+    const root = await openVirtualHost(whole);
+    this.hosts.set("/", root);
+    for (const name of tenants) {
+      const namespace = toNamespace(name) as Namespace;
+      const { tenantLeases, purgeFence, gatewayLeases } = root.virtualHost;
+      const storage = { virtualHost: whole, rpc: () => rpcOf(link), replies: () => replies } as unknown as Storage;
+      const shared = {
+        leases: tenantLeases.within(namespace.keyPrefix),
+        purgeFence: purgeFence.within(namespace.consumerPrefix),
+        gatewayLeases,
+      };
+      this.hosts.set(name, await openVirtualHost({ ...inNamespace(storage, namespace), ...shared }));
+    }
+  }
+
+  kill() {
+    void this.#site.during("gateway-kill", this.number, async () => undefined);
+    this.link.end();
+    void this.#loseConnections();
+  }
+
+  /** Resolves to the timers that the closed replicas have left. */
+  async stop() {
+    await this.#site.during("gateway-restart", this.number, async () => {
+      await Promise.race([this.#loseConnections(), sleep(5_000)]);
+      for (const host of [...this.hosts.values()].reverse()) await this.run(() => host.close());
+    });
+    await sleep(0);
+    this.link.end();
+    return [...this.link.process.timers];
+  }
+
+  freeze(ms: number) {
+    return this.#site.during("gateway-stop", this.number, () => freeze(this.link.process, ms));
+  }
+
+  #loseConnections() {
+    this.#site.gateways = this.#site.gateways.filter((each) => each !== this);
+    return Promise.all([...this.connections].map((connection) => connection.lose()));
+  }
+}
+
+export class Site {
+  readonly nats: Nats;
+  readonly faults: Fault[] = [];
+  /** By virtual host. */
+  readonly histories = new Map<string, History>();
+  /** Those that accept clients. */
+  gateways: Gateway[] = [];
+  /** Of the gateways that start from now on. */
+  settings: Settings;
+  #lastNumber = 0;
+
+  constructor(settings: Settings = {}) {
+    this.settings = settings;
+    this.nats = new Nats(settings.servers ?? 1);
+    for (const vhost of ["/", ...(settings.tenants ?? [])])
+      this.histories.set(vhost, { ...emptyHistory({ [EXCHANGE]: "topic" }), faults: this.faults });
+  }
+
+  nextNumber() {
+    return ++this.#lastNumber;
+  }
+
+  async start() {
+    const gateway = new Gateway(this, this.nextNumber());
+    await gateway.run(() => gateway.open(this.settings));
+    this.gateways.push(gateway);
+    return gateway;
+  }
+
+  /** Records a fault for the laws. */
+  async during(kind: Fault["kind"], target: number, work: () => Promise<unknown>) {
+    const fault = { kind, target, from: time.now, until: Number.POSITIVE_INFINITY };
+    note(`FAULT ${kind} ${target < 0 ? "" : `g${target}`}`);
+    this.faults.push(fault);
+    await work();
+    fault.until = time.now;
+  }
+}

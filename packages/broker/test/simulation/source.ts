@@ -1,0 +1,76 @@
+// Changes the source as it is loaded: its limits become variables, and a fault may be planted. A text that is not found is an error.
+import { registerHooks } from "node:module";
+import { random } from "./time.ts";
+
+export type Patch = readonly [file: string, text: string, replacement: string];
+
+/** The values that a seed may draw instead of the real one. A variable without any is only reset between runs. */
+const LIMITS: Record<string, Record<string, readonly number[]>> = {
+  "owner/takeover.ts": { FETCH_MESSAGES: [1, 3], NAK_BATCH: [2], MAX_FORGOTTEN_ENTRIES: [1, 2] },
+  "owner/backlog-reader.ts": { BATCH_MESSAGES: [1, 3] },
+  "owner/operations.ts": { SKIP_MIN_MESSAGES: [3] },
+  "owner/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
+  "owner/gateways.ts": { WINDOW_BYTES: [40] },
+  "state/ledger.ts": { MAX_CACHED_BYTES: [1, 2_000] },
+  "state/pull-policy.ts": { MAX_CREDIT: [2, 5], REMOVAL_BATCH: [1, 3] },
+  "state/queue-state.ts": { MAX_SMALL_QUEUE_MESSAGES: [1, 2], MAX_DYING: [1, 3] },
+  "state/takeover-steps.ts": { DENSE_SPAN: [0] },
+  "queue/checkpoint-pace.ts": { CHECKPOINTS_PER_ROUND: [1] },
+  "queue/recovery-budget.ts": { MAX_TAKEOVERS: [2] },
+  "client/memory-budget.ts": { freeBytes: [] },
+  "leader/exclusion.ts": { MAX_GAPS: [1] },
+  "leader/queue-lifecycle.ts": { latestId: [] },
+  "storage/stream-search.ts": { SCAN_BATCH_MESSAGES: [3] },
+  "retention/trim.ts": { FILTERED_PURGE_MIN_CONSUMERS: [1] },
+  "retention/trim-pace.ts": { MIN_GROWTH_MESSAGES: [1], MIN_TRIM_PAUSE_MS: [100] },
+  "retention/compaction.ts": { MIN_GROWTH_MESSAGES: [5], MAX_EXAMINED_SUBJECTS: [3], MAX_PURGES: [1] },
+  "retention/consumer-states.ts": { SELECTIVE_READ_MIN_CONSUMERS: [1] },
+  "retention/scattered.ts": { BATCH_MESSAGES: [7] },
+  "retention/settled.ts": { MIN_SETTLED_MESSAGES: [2], BATCH_MESSAGES: [3] },
+  "retention/superseded.ts": { BATCH_MESSAGES: [7] },
+};
+
+const variables = new Map<string, { readonly real: number; set(value: number): void }>();
+const applied = new Set<Patch>();
+
+/** To be called before the source is imported. Returns a function that checks the patches afterwards. */
+export function prepareSource(patches: readonly Patch[]): () => void {
+  Object.assign(globalThis, { simulatedVariables: variables });
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context);
+      if (!url.includes("/src/") || url.includes("node_modules")) return loaded;
+      let source = `${loaded.source}`;
+      for (const patch of patches.filter(([file, text]) => url.endsWith(file) && source.includes(text))) {
+        source = source.replace(patch[1], () => patch[2]);
+        applied.add(patch);
+      }
+      const file = url.split("/").slice(-2).join("/");
+      for (const name of Object.keys(LIMITS[file] ?? {})) {
+        source = source.replace(new RegExp(`const ${name}\\b`), `let ${name}`);
+        source += `simulatedVariables.set("${file} ${name}", { real: ${name}, set(value) { ${name} = value; } });`;
+      }
+      return { ...loaded, source };
+    },
+  });
+  return () => {
+    for (const patch of patches) if (!applied.has(patch)) throw new Error(`${patch[0]} lacks ${patch[1]}`);
+  };
+}
+
+/** Gives each limit a tiny value with that probability, and returns those. */
+export function drawLimits(probability: number): string[] {
+  return Object.entries(LIMITS).flatMap(([file, limits]) =>
+    Object.entries(limits).flatMap(([name, tiny]) => {
+      const value = tiny.length > 0 && random.chance(probability) ? random.pick(tiny) : undefined;
+      setLimit(`${file} ${name}`, value);
+      return value === undefined ? [] : `${name}=${value}`;
+    }),
+  );
+}
+
+export function setLimit(fileAndName: string, value: number | undefined): void {
+  const variable = variables.get(fileAndName);
+  if (variable === undefined) throw new Error(`the source has no ${fileAndName}`);
+  variable.set(value ?? variable.real);
+}
