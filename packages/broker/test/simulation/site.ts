@@ -47,7 +47,8 @@ export class Gateway {
   constructor(site: Site, number: number) {
     this.#site = site;
     this.number = number;
-    this.link = new Link(site.nats);
+    this.link = new Link();
+    site.nats.links.push(this.link);
   }
 
   /** Runs the work in the gateway's process. It never settles if that dies. */
@@ -57,7 +58,8 @@ export class Gateway {
 
   async open({ tenants = [], ...settings }: Settings) {
     const { link } = this;
-    const jetstream = jetstreamOf(link);
+    const { nats } = this.#site;
+    const jetstream = jetstreamOf(nats, link);
     const line = ({ err, queue = "", vhost = "" }: { err?: unknown; queue?: string; vhost?: string }, text: string) => {
       reportBug(err);
       note(`g${this.number} logs: ${text} ${vhost} ${queue}`);
@@ -75,8 +77,8 @@ export class Gateway {
       listener: link.listener,
       jetstream,
       trim: { stream: jetstream, keep: undefined },
-      bucket: bucketOf(link),
-      rpc: rpcOf(link),
+      bucket: bucketOf(nats, link),
+      rpc: rpcOf(nats, link),
       replies,
       budgets: newBudgets(),
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
@@ -88,7 +90,11 @@ export class Gateway {
     for (const name of tenants) {
       const namespace = toNamespace(name) as Namespace;
       const { tenantLeases, purgeFence, gatewayLeases } = root.virtualHost;
-      const storage = { virtualHost: whole, rpc: () => rpcOf(link), replies: () => replies } as unknown as Storage;
+      const storage = {
+        virtualHost: whole,
+        rpc: () => rpcOf(nats, link),
+        replies: () => replies,
+      } as unknown as Storage;
       const shared = {
         leases: tenantLeases.within(namespace.keyPrefix),
         purgeFence: purgeFence.within(namespace.consumerPrefix),

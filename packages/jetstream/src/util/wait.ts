@@ -9,7 +9,9 @@ export function sleep(
   signal?: AbortSignal,
   { ref = true }: { readonly ref?: boolean } = {},
 ): Promise<void> {
-  return timeout(delayMs, undefined, { signal, ref });
+  if (signal !== undefined || !ref) return timeout(delayMs, undefined, { signal, ref });
+  // Tests can replace the global timers, but not those of the module.
+  return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
 
 /** Resolves after the event loop has read its sockets. */

@@ -32,7 +32,10 @@ export class Conversion {
     this.#restorer = restorer;
     this.#repair = repair;
     this.#status = new TaskStatus(leaderTask(context, "conversion", "converting a classic queue failed"));
-    context.lifetime.every(INTERVAL_MS, async () => ((await this.#round()) ? INTERVAL_MS : RETRY_DELAY_MS));
+  }
+
+  start(): void {
+    this.#context.lifetime.every(INTERVAL_MS, async () => ((await this.#round()) ? INTERVAL_MS : RETRY_DELAY_MS));
   }
 
   async #round(): Promise<boolean> {

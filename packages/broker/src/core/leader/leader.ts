@@ -55,7 +55,7 @@ export class Leader {
   readonly #policies: Policies;
   readonly #repair: Repair;
   readonly #rebuilds: Rebuilds;
-  readonly #conversion: Conversion;
+
   readonly #owners: OwnerRegistry;
   readonly #flaggedUpTo: number;
   readonly #deadReplicas: DeadReplicas;
@@ -78,7 +78,7 @@ export class Leader {
       (name) => this.#check(name),
       (queue) => this.#ownerOf(queue) !== undefined || this.#subscriptions.has(queue.level?.queue ?? queue.name),
     );
-    this.#conversion = new Conversion(context, this.#singleCopies, restorer, this.#repair);
+    new Conversion(context, this.#singleCopies, restorer, this.#repair).start();
     this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#repair, this.#closer, (exchange) =>
       this.exchanges.bindingsRemovedInBackground(exchange),
     );

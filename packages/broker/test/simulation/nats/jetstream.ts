@@ -1,6 +1,7 @@
 // Core's port to JetStream, on the model of NATS.
 import { isDeepStrictEqual } from "node:util";
 import type {
+  CreatedConsumer,
   JetStream,
   Publication,
   Pull,
@@ -10,7 +11,7 @@ import type {
 } from "../../../src/core/ports/jetstream.ts";
 import { at, time } from "../time.ts";
 import { type Link, NATS_TIMEOUT_MS } from "./link.ts";
-import type { Consumer } from "./server.ts";
+import type { Consumer, Nats } from "./server.ts";
 
 /** A request that neither ends nor expires by then counts as forgotten. */
 const OVERDUE_MS = 4_000;
@@ -65,8 +66,8 @@ function openPull({ delivering, onLoss, process }: Link, find: () => Consumer | 
   };
 }
 
-export function jetstreamOf(link: Link): JetStream & TrimmedStream {
-  const { nats, publishing, delivering } = link;
+export function jetstreamOf(nats: Nats, link: Link): JetStream & TrimmedStream {
+  const { publishing, delivering } = link;
   const { consumers, isClustered } = nats;
   const read =
     <Args extends unknown[], T>(work: (...args: Args) => T) =>
@@ -173,7 +174,7 @@ export function jetstreamOf(link: Link): JetStream & TrimmedStream {
     allConsumers: read(states),
     isUnserved: (name) => delivering.write(() => !consumers.has(name)).catch(() => false),
     createConsumer: (spec, check) =>
-      delivering.write(() => {
+      delivering.write<CreatedConsumer>(() => {
         const consumer = consumers.get(spec.queue) ?? nats.newConsumer(spec);
         if (!isDeepStrictEqual(consumer.spec, spec))
           return Object.assign(new Error("consumer already exists"), { name: "BusError", code: 10148, timeout: false });

@@ -3,7 +3,6 @@ import { JetStreamListeners } from "../../../src/core/host/health.ts";
 import { JetStreamUnavailable } from "../../../src/core/ports/jetstream.ts";
 import type { RpcHandler } from "../../../src/core/replicas/rpc.ts";
 import { at, Process, random, time } from "../time.ts";
-import type { Nats } from "./server.ts";
 
 export const NATS_TIMEOUT_MS = 30_000;
 const WRITE_TIMEOUT_MS = 2_500;
@@ -75,7 +74,6 @@ export class Connection {
 }
 
 export class Link {
-  readonly nats: Nats;
   readonly process = new Process();
   readonly listener = new JetStreamListeners();
   readonly publishing = new Connection(this);
@@ -89,11 +87,6 @@ export class Link {
   stalledUntil = 0;
   #downUntil = 0;
   #hasRestarted = false;
-
-  constructor(nats: Nats) {
-    this.nats = nats;
-    nats.links.push(this);
-  }
 
   disconnect(ms: number, hasRestarted = false) {
     const generation = ++this.generation;
@@ -120,6 +113,5 @@ export class Link {
     this.process.isDead = true;
     this.isUp = false;
     if (time.now < this.stalledUntil || random.chance(0.5)) this.generation++;
-    this.nats.links.splice(this.nats.links.indexOf(this), 1);
   }
 }

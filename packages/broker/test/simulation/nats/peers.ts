@@ -3,11 +3,12 @@ import type { Bucket, Entry } from "@amqp/topology";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../src/core/replicas/rpc.ts";
 import { at, time } from "../time.ts";
 import type { Link } from "./link.ts";
+import type { Nats } from "./server.ts";
 
-export function bucketOf(link: Link, prefix = ""): Bucket {
-  const { nats, publishing: connection } = link;
+export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
+  const { publishing: connection } = link;
   return {
-    within: (inner) => bucketOf(link, prefix + inner),
+    within: (inner) => bucketOf(nats, link, prefix + inner),
     create: (key, value, check) => connection.write(() => nats.write(prefix + key, value, 0), check),
     update: (key, value, revision, check) => connection.write(() => nats.write(prefix + key, value, revision), check),
     remove: (key, revision, check) =>
@@ -51,7 +52,7 @@ export function bucketOf(link: Link, prefix = ""): Bucket {
 
 const asJson = (value: unknown) => (value === undefined ? value : JSON.parse(JSON.stringify(value)));
 
-export function rpcOf({ nats, served, publishing }: Link): ReplicaRpc {
+export function rpcOf(nats: Nats, { served, publishing }: Link): ReplicaRpc {
   let id = "";
   const linkOf = (replica: string) => nats.links.find((link) => link.isUp && link.served.has(replica));
   return {
