@@ -123,7 +123,7 @@ function linksOf({ kind, labels, connection }: Finding): readonly Link[] {
     links.push([`Connection ${connection.peer}`, `${linkTo("connections", connection.vhost)}?${filter}`]);
   }
   if (/^(storage|stream|copies)-/.test(kind)) links.push(["Storage", linkTo("storage")]);
-  if (kind.startsWith("storage-") || kind === "replicated-queues")
+  if (kind === "replicated-queues")
     links.push(["Longest queues", `${linkTo("queues", vhost)}?all=1&sort=messages_ready&down=1`]);
   return links;
 }

@@ -47,7 +47,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, vhost: /, stream: AMQP, consumer: invoices }
             exp_annotations:
               summary: invoices needs messages that are 1d 1h 0m 0s old
-              description: The stream AMQP cannot shrink until they are consumed, or the queue is purged or deleted.
+              description: The stream AMQP keeps them until they are consumed, or the queue is purged or deleted.
 
   - interval: 1m
     input_series:

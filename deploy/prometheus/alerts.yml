@@ -91,7 +91,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The storage is near the limit of the {{ $labels.limit }} {{ $labels.stream }}"
-          description: "Publishers are refused before it is full. Consume or purge the largest queues, or raise the limit."
+          description: "Publishers are refused before it is full. Raise the limit, or consume the queues with the most bytes."
 
       - alert: AmqpStorageFull
         expr: max by (job, namespace, account, limit, stream) (amqp_trouble{kind="storage-full"})
@@ -99,7 +99,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The {{ with $labels.stream }}stream {{ . }}{{ else }}storage{{ end }} is full, and publishers are refused"
-          description: "Consume or purge the largest queues, raise the limit, or free disk space."
+          description: "Raise the limit, free disk space, or consume the queues with the most bytes."
 
       - alert: AmqpDeadLettersGrowing
         expr: max by (job, namespace, vhost, queue, entity) (amqp_trouble{kind="dead-letters-growing"})
@@ -138,8 +138,8 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.client }} cannot publish, because {{ or $labels.queue $labels.entity `the storage` }} takes up all the room"
-          description: "Consume or purge that queue, or raise its limit or that of the storage."
+          summary: "{{ $labels.client }} cannot publish, because {{ or $labels.queue $labels.entity `the storage` }} is full"
+          description: "Raise its limit, or consume its messages."
 
       - alert: AmqpShovelFailed
         expr: max by (job, namespace, vhost, shovel) (amqp_trouble{kind="shovel-failed"})
@@ -173,7 +173,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.consumer }} needs messages that are {{ $value | humanizeDuration }} old"
-          description: "The stream {{ $labels.stream }} cannot shrink until they are consumed, or the queue is purged or deleted."
+          description: "The stream {{ $labels.stream }} keeps them until they are consumed, or the queue is purged or deleted."
 
       - alert: AmqpMessagesUnroutable
         expr: sum by (job, namespace, instance) (rate(amqp_global_messages_unroutable_dropped_total[5m])) > 0

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { burst, channelOn, GUEST, gateway, MIB } from "../../faults/environments/site.ts";
-import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { app, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
 import { freePort } from "../../harness/free-ports.ts";
@@ -97,6 +98,26 @@ it("fails RabbitMQ's alarm checks while the stream is full, but not the checks t
   expect(await ask("local-alarms", "check_local_alarms")).toEqual([200, 0]);
   await channel.purgeQueue("work");
   await expect.poll(() => ask("alarms", "check_alarms")).toEqual([200, 0]);
+});
+
+it("blames no queue for a full stream because it has the oldest message, and the remedy works beside that queue", async () => {
+  const booted = await gateway(LIMIT, { args: ["--management-port", "0"] });
+  const http = new Http(managementUrl(booted));
+  const channel = await channelOn(booted);
+  await channel.assertQueue("innocent");
+  await publish(channel, "", "innocent", "kept");
+  await fill(channel, "culprit");
+  const ofStorage = async (): Promise<Troubles> =>
+    ((await http.get("status")).troubles as Troubles).filter(({ kind }) => /^(storage|publishers)-/.test(kind));
+  const advice = await until(async () => {
+    await burst(channel, "culprit", 1, BODY.length);
+    const troubles = await ofStorage();
+    return troubles.some(({ kind }) => kind === "publishers-blocked") && JSON.stringify(troubles);
+  });
+  expect(advice).not.toMatch(/innocent|purge/);
+  await drain(channel, "culprit");
+  await expect.poll(ofStorage).toEqual([]);
+  expect(await drain(channel, "innocent")).toEqual(["kept"]);
 });
 
 it("reports a full stream only in its own NATS account", async () => {

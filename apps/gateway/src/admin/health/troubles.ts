@@ -1,4 +1,7 @@
-/** The kinds of trouble that `status`, `check`, the metrics, the alerts and the page all report. Each has one remedy. */
+/** The kinds of trouble that `status`, `check`, the metrics, the alerts and the page all report, with their remedies. */
+
+export const STORAGE_REMEDY =
+  "raise the limit, free disk space, or consume the queues with the most bytes, which need not be the longest or oldest";
 
 const KINDS = {
   "not-ready": ["critical", "check the NATS servers, and the network between them and the gateway"],
@@ -7,7 +10,7 @@ const KINDS = {
     "start the NATS servers that are down, or repair the network; gateways reconnect by themselves",
   ],
   "stream-unavailable": ["critical", "start the NATS servers that are down, or repair the network between them"],
-  "storage-full": ["critical", "consume or purge the largest queues, raise the limit, or free disk space"],
+  "storage-full": ["critical", STORAGE_REMEDY],
   "disk-sync-failing": ["critical", "repair the disk, mount it again, and restart the gateway"],
   "queue-stalled": ["critical", "check NATS; if it is healthy, restart the gateway that reports the stall"],
   "consumers-missing": ["warning", "start the consumer, and read its log; delete the queue if nobody needs it"],
@@ -19,10 +22,10 @@ const KINDS = {
     "warning",
     "read that client's log for the message that fails; let the client dead-letter it, or set a delivery limit",
   ],
-  "publishers-blocked": ["warning", "consume or purge that queue, or raise its limit or that of the storage"],
+  "publishers-blocked": ["warning", "consume that queue, or raise its limit or that of the storage"],
   "copies-missing": ["warning", "start or repair that NATS server, because another failure can stop the broker"],
   "gateways-missing": ["warning", "read the end of the missing gateway's log, and start it again"],
-  "storage-low": ["warning", "consume or purge the largest queues, raise the limit, or free disk space"],
+  "storage-low": ["warning", STORAGE_REMEDY],
   "due-message-late": ["warning", "drain the full queue, or free storage"],
   "dead-letters-growing": ["warning", "read their reasons, fix the consumer, and move them back"],
   "shovel-failed": ["warning", "correct the shovel, or bring back the broker that it connects to"],

@@ -141,7 +141,6 @@ export class HealthWatch {
       if ((await this.#broker.problems()).length > 0) this.#backlogs.interrupt();
       else await this.#backlogs.read(this.#broker);
       if (!this.#broker.isAway) {
-        await this.#blocked.findHolders();
         const known = this.#defaultPasswords;
         this.#defaultPasswords = await ofDefaultPasswords(this.#broker, this.#config).catch(() => known);
         await this.#deadLetters.count(this.#broker);
