@@ -1,8 +1,10 @@
-// AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none.
+// AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none. Without it, new streams get three if they can.
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { startCluster } from "../cluster/site.ts";
 import { orders } from "./site.ts";
 
 const STREAMS = ["AMQP", "KV_amqp", "AMQP_SB"];
@@ -40,3 +42,29 @@ it("keeps three copies of everything after starts with 1, 3 and 1", async () => 
   await after.close();
   await last.stop();
 });
+
+const SMALL_ACCOUNT = "accounts { A { jetstream { max_file: 25MB }, users: [{ user: a }] } }\nno_auth_user: a";
+
+it.for([
+  ["three servers", {}, [3, 3, 3]],
+  ["two servers", { size: 2 }, [1, 1, 1]],
+  ["an account without room for three copies of the messages", { conf: SMALL_ACCOUNT }, [1, 1, 1]],
+] as const)(
+  "without the setting, on %s, only a single copy that nobody chose is a trouble",
+  async ([, options, replicas]) => {
+    const cluster = await startCluster(options);
+    const isReported = async (more = {}): Promise<boolean> => {
+      const env = { NATS_URL: cluster.urls, AMQP_STREAM_MAX_BYTES: "10000000", AMQP_MANAGEMENT_PORT: "0", ...more };
+      // The first start waits so long for a third server.
+const gateway = await startNamespace([], { env: "size" in options ? { ...env, AMQP_NATS_TIMEOUT: "10" } : env });
+      const { troubles } = await new Http(managementUrl(gateway)).get("status");
+      await gateway.stop();
+      return troubles.some(({ kind }: { kind: string }) => kind === "single-copy");
+    };
+    expect(await isReported()).toBe(replicas[0] === 1);
+    await expect
+      .poll(() => Promise.all(STREAMS.map(async (name) => (await cluster.stream(name)).replicas)))
+      .toEqual(replicas);
+    expect(await isReported({ AMQP_STREAM_REPLICAS: "1" })).toBe(false);
+  },
+);

@@ -610,7 +610,8 @@ export const SETTINGS = {
       flag: "--stream-replicas",
       value: "1-5",
       type: integer(1, 5),
-      about: "replicas of the streams and the bucket; default 1 for new ones; existing ones are raised, never lowered",
+      about:
+        "replicas of the streams and the bucket; new ones get 3 if NATS allows it, or else 1; existing ones are raised, never lowered",
     },
     streamMaxBytes: {
       env: "AMQP_STREAM_MAX_BYTES",

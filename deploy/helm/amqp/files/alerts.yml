@@ -31,6 +31,14 @@ groups:
           summary: "Copies are missing: {{ $labels.server }}{{ $labels.stream }}"
           description: "Start or repair the NATS server, because another failure can stop the broker."
 
+      - alert: AmqpSingleCopy
+        expr: max by (job, namespace) (amqp_trouble{kind="single-copy"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The NATS cluster has only one copy of the broker's data"
+          description: "Start the gateways with AMQP_STREAM_REPLICAS=3 on three servers, or with 1 to accept the risk."
+
       - alert: AmqpNatsServerDown
         expr: max by (job, namespace, server) (amqp_trouble{kind="nats-server-down"})
         for: 1m

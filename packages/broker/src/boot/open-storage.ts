@@ -105,7 +105,7 @@ export async function openStorage(
   const bucket = sync === undefined ? opened : withSyncedWrites(opened, sync);
   const rpc = (within: string = scope): NatsRpc => new NatsRpc(publishing, bucketName, within, delivering);
   const replies = (within: string = scope): NatsReplies => new NatsReplies(publishing, bucketName, within);
-  if (tenant === undefined && ((replicas ?? 1) > 1 || options.maxReplicatedQueues !== undefined))
+  if (tenant === undefined && (jetstream.isReplicated || options.maxReplicatedQueues !== undefined))
     monitored.replicatedQueues.set(vhost, new ReplicatedQueues(options.maxReplicatedQueues));
   const replicatedQueues = monitored.replicatedQueues.get(tenant === undefined ? vhost : "/");
   const virtualHost = {

@@ -21,7 +21,7 @@ export interface BrokerOptions {
   readonly stream?: string;
   /** The key-value bucket's name; `amqp` by default. */
   readonly bucket?: string;
-  /** Replicas of the streams and the bucket on a NATS cluster; 1 for new ones by default. Never lowered. */
+  /** Replicas of the streams and the bucket on a NATS cluster; by default 3 for new ones if NATS allows it. Never lowered. */
   readonly replicas?: number;
   /**
    * Bytes that the message stream may take, and the Service Bus stream again; by default the account's storage. Near the limit

@@ -297,6 +297,11 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return this.#last;
   }
 
+  /** As of the start. */
+  get isReplicated(): boolean {
+    return this.#isReplicated;
+  }
+
   /** Nothing watches the server of an unreplicated stream on a cluster, which would create a consumer in memory again by itself. */
   get allowsSingleCopies(): boolean {
     return this.#isReplicated || this.#isStandalone;

@@ -27,6 +27,8 @@ export const Code = {
   streamNameInUse: 10058,
   streamNotFound: 10059,
   subjectsOverlap: 10065,
+  /** JetStream is not clustered. */
+  replicasNotSupported: 10074,
   notEnabled: 10076,
   storeFailed: 10077,
   /** The servers of the stream are down. */

@@ -25,6 +25,8 @@ export interface ProcessHealth {
   /** The workers of a gateway have the same value. */
   readonly gateway: string;
   readonly expectedGateways: number;
+  /** The shared streams for which its operator has chosen no number of replicas. */
+  readonly streamsWithDefaultReplicas?: readonly string[];
   readonly troubles: readonly Trouble[];
   /** The connections to all virtual hosts; a {@link GatewayReport} counts those to one. */
   readonly clients?: Pick<GatewayReport, "host" | "pid" | "connections">;
@@ -74,6 +76,7 @@ export async function readDeployment(
     ...(streams === undefined
       ? unready(["JetStream does not list its streams"])
       : [...ofCopies(streams), ...ofStorage(streams.map((stream) => processes.reduce(withLimitsOf, stream)))]),
+    ...ofSingleCopies(streams ?? [], processes),
     ...ofGateways(gateways, processes),
     ...(shovels?.items ?? []).flatMap(ofShovel),
     ...(queues?.isHigh === true ? [trouble("replicated-queues", queues.text)] : []),
@@ -103,6 +106,16 @@ export function ofCopies(streams: readonly StreamStorage[]): readonly Trouble[] 
     );
   });
   return [...servers, ...short];
+}
+
+function ofSingleCopies(streams: readonly StreamStorage[], processes: readonly ProcessHealth[]): readonly Trouble[] {
+  const unchosen = new Set(processes.flatMap(({ streamsWithDefaultReplicas = [] }) => streamsWithDefaultReplicas));
+  const names = streams.flatMap(({ name, configuredReplicas, isClustered }) =>
+    isClustered === true && configuredReplicas === 1 && unchosen.has(name) ? name : [],
+  );
+  return names.length === 0
+    ? []
+    : [trouble("single-copy", `the NATS cluster has only one copy of ${names.join(", ")}`)];
 }
 
 /** Applies the limits that NATS does not report, and that a command can learn only from a gateway. */

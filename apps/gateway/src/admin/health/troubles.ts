@@ -23,6 +23,10 @@ const KINDS = {
     "read that client's log for the message that fails; let the client dead-letter it, or set a delivery limit",
   ],
   "publishers-blocked": ["warning", "consume that queue, or raise its limit or that of the storage"],
+  "single-copy": [
+    "warning",
+    "start the gateways with AMQP_STREAM_REPLICAS=3 on three servers, or with 1 to accept the risk",
+  ],
   "copies-missing": ["warning", "start or repair that NATS server, because another failure can stop the broker"],
   "gateways-missing": ["warning", "read the end of the missing gateway's log, and start it again"],
   "storage-low": ["warning", STORAGE_REMEDY],

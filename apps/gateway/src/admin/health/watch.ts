@@ -160,9 +160,11 @@ export class HealthWatch {
         account === "/" || ((labels.account ?? labels.vhost ?? account) === account && kind !== "stream-unavailable");
       if (account === "/") inspector.share?.(ENTITY_USES_TOPIC, () => this.#broker.entityUses?.() ?? []);
       inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => {
+        const { streamReplicas, stream, bucket } = this.#config;
         const health = {
           gateway: this.#gateway,
           expectedGateways: this.#expectedGateways,
+          streamsWithDefaultReplicas: streamReplicas === undefined ? [stream, `KV_${bucket}`, `${stream}_SB`] : [],
           troubles: this.own().filter(isVisible),
         };
         if (account !== "/") return [health];

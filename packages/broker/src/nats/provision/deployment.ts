@@ -8,8 +8,11 @@
 import {
   accountUsage,
   BootError,
+  Code,
   clientRequests,
   creationRefusal,
+  hasCode,
+  isReplicated,
   orUnlimited,
   ownerOf,
   Provisioner,
@@ -26,6 +29,7 @@ import type { Log } from "../../logger.ts";
 import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";
 import { type DeploymentOptions, messageSpec, serviceBusSpec, serviceBusStream, topologySpec } from "./specs.ts";
 
+const CLUSTER_REPLICAS = 3;
 const UNKNOWN_CAPACITY: string =
   "the capacity of NATS is unknown, and a backlog that fills it stops consumers too: set max_file for the NATS account " +
   "below the server's max_file_store, or AMQP_STREAM_MAX_BYTES to at most 40 % of it";
@@ -52,7 +56,7 @@ export async function provisionDeployment(
     const provisioner = toProvisioner(requests, log);
     if (messages === undefined) {
       // No `first_seq`: it would purge the messages of a stream whose configuration file alone was lost.
-      await provisioner.create(spec);
+      await create(requests, spec, log);
     } else if (ownerOf(messages.config) === undefined) {
       await withAdoptionLock(requests, options, () => provisioner.update(spec, ["metadata"]));
     }
@@ -69,7 +73,7 @@ export async function provisionDeployment(
 export async function provisionStream(requests: Requests, spec: StreamSpec, log: Log): Promise<StreamSnapshot> {
   const provisioner = toProvisioner(requests, log);
   try {
-    await provisioner.create(spec);
+    await create(requests, spec, log);
     return await provisioner.update(spec);
   } catch (error) {
     throw explain(spec, error);
@@ -167,6 +171,30 @@ async function survey(requests: Requests, options: DeploymentOptions): Promise<r
     surveys.push({ ...found, ...(refusal !== undefined && { refusal }), spec, capacityWarning });
   }
   return surveys;
+}
+
+/** Creates the stream unless it exists. Without a setting it gets three replicas, if the cluster and the account allow them. */
+async function create(requests: Requests, spec: StreamSpec, log: Log): Promise<void> {
+  const provisioner = toProvisioner(requests, log);
+  const replicated = { ...spec, replicas: CLUSTER_REPLICAS };
+  if (spec.replicas === undefined && (await mayReplicate(requests, replicated))) {
+    try {
+      return await provisioner.create(replicated);
+    } catch (error) {
+      if (hasCode(error, Code.clusterNoPeers, Code.insufficientResources, Code.storageResources))
+        log.warn({ err: error }, `${spec.label}: gets one replica, because NATS cannot place three`);
+      // A leaf node names a cluster even if its JetStream is a single server.
+      else if (!hasCode(error, Code.replicasNotSupported)) throw error;
+    }
+  }
+  await provisioner.create(spec);
+}
+
+/** A creation waits for servers that may yet join. Only the message stream finds out in that way, and the others follow it. */
+async function mayReplicate(requests: Requests, spec: StreamSpec): Promise<boolean> {
+  if (!requests.isClustered || creationRefusal(spec, await requests.account(), []) !== undefined) return false;
+  const { stream = spec.name } = spec.owner ?? {};
+  return stream === spec.name || isReplicated((await requests.read<StreamSnapshot>(`STREAM.INFO.${stream}`)).config);
 }
 
 function toProvisioner(requests: Requests, log: Log): Provisioner {

@@ -31,6 +31,8 @@ export interface StoredStream {
   /** When its first message was stored, in milliseconds since the epoch; undefined while it is empty. */
   readonly oldest: number | undefined;
   readonly configuredReplicas: number;
+  /** Its server belongs to a cluster. */
+  readonly isClustered?: boolean;
   /** Empty while the stream has no leader. */
   readonly replicas: readonly StreamReplica[];
 }
@@ -77,6 +79,8 @@ export async function readStorage(
       consumers: info?.state.consumer_count ?? Number.NaN,
       oldest: info?.state.messages ? Date.parse(info.state.first_ts) : undefined,
       configuredReplicas: replicas,
+      // A single leaf node names its cluster after itself.
+      isClustered: (info?.cluster?.name ?? info?.cluster?.leader) !== info?.cluster?.leader,
       replicas: info === undefined ? [] : replicasOf(info, connection.info?.server_name ?? ""),
     };
   });
