@@ -1,6 +1,45 @@
-/** Whether the gateway has the function of a RabbitMQ plugin, or does not need it. */
-export function isBuiltInPlugin(name: string): boolean {
-  return /^rabbitmq_(management(_agent)?|web_dispatch|prometheus|amqp1_0|shovel(_\w+)?|consistent_hash_exchange|delayed_message_exchange|peer_discovery_\w+)$/.test(
-    name,
-  );
+/** What the gateway has of RabbitMQ's plugins and SASL mechanisms. The settings, `rabbitmq-plugins`, `migrate` and the manual read this. */
+
+export interface PluginRow {
+  /** Without `rabbitmq_`. A name also stands for those that continue it after a `_`. The first row that matches counts. */
+  readonly names: readonly string[];
+  /** The gateway has their function, or does not need it. */
+  readonly isBuiltIn: boolean;
+  /** What a user of these plugins must know. */
+  readonly advice?: string;
+}
+
+export const RABBITMQ_PLUGINS: readonly PluginRow[] = [
+  { names: ["management_exchange"], isBuiltIn: false },
+  { names: ["management", "web_dispatch", "prometheus", "amqp1_0", "shovel", "peer_discovery"], isBuiltIn: true },
+  { names: ["consistent_hash_exchange", "delayed_message_exchange"], isBuiltIn: true },
+  {
+    names: ["auth_backend_oauth2"],
+    isBuiltIn: true,
+    advice: "give the gateway the keys auth_backends and auth_oauth2 of your rabbitmq.conf",
+  },
+  {
+    names: ["auth_mechanism_ssl"],
+    isBuiltIn: true,
+    advice: "give the gateway the keys auth_mechanisms, ssl_options and ssl_cert_login_from of your rabbitmq.conf",
+  },
+  { names: ["auth_backend"], isBuiltIn: false, advice: "other logins are not available: use stored users or OAuth 2" },
+  {
+    names: ["federation", "exchange_federation", "queue_federation"],
+    isBuiltIn: false,
+    advice: "federation is not available: use shovels",
+  },
+  { names: ["mqtt", "web_mqtt"], isBuiltIn: false, advice: "MQTT is not available" },
+  { names: ["stomp", "web_stomp"], isBuiltIn: false, advice: "STOMP is not available" },
+  { names: ["stream"], isBuiltIn: false, advice: "the stream protocol is not available: read stream queues over AMQP" },
+];
+
+export const SASL_MECHANISMS: readonly string[] = ["PLAIN", "AMQPLAIN", "ANONYMOUS", "EXTERNAL"];
+
+export function findPlugin(plugin: string): PluginRow | undefined {
+  return RABBITMQ_PLUGINS.find(({ names }) => names.some((name) => `${plugin}_`.startsWith(`rabbitmq_${name}_`)));
+}
+
+export function isBuiltInPlugin(plugin: string): boolean {
+  return findPlugin(plugin)?.isBuiltIn === true;
 }

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitmq/exact-message.ts";
 import { missingRabbitMq, startRabbitMq } from "../../clients/rabbitmq/rabbitmq.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
@@ -120,6 +120,89 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
         err: expect.stringMatching(reason),
       });
     expect(await http.get("queues")).toEqual([]);
+  });
+
+  it("is left by the manual's steps under traffic, and subscribers that move first and last get each message once", async () => {
+    const vhost = "move";
+    const as = { ...GUEST, vhost };
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
+    const gateway = await bootGateway({ env, args: ["--management-port=0"] });
+    const run = (...args: string[]): Started => {
+      const command = start(["migrate", rabbit.url.replace("//", "//guest:guest@"), "--vhost", vhost, ...args], env);
+      commands.push(command);
+      return command;
+    };
+    const onGateway = async () => await channelOf(await login(gateway.port, as));
+    const queueHere = async (name: string) =>
+      (await new Http(managementUrl(gateway)).ask("GET", `queues/move/${name}`)).body;
+    const federate = (pattern: string, kind: string) =>
+      tellRabbit("PUT", "policies/move/back", {
+        pattern,
+        "apply-to": kind,
+        definition: { "federation-upstream": "new" },
+      });
+    await tellRabbit("PUT", "vhosts/move", {});
+    onTestFinished(async () => void (await rabbit.ask("DELETE", "vhosts/move")));
+    let publisher = await onRabbit(as);
+    await publisher.assertExchange("orders", "fanout");
+    const handled = { first: [] as number[], last: [] as number[] };
+    const subscribe = async (channel: typeof publisher, queue: keyof typeof handled): Promise<() => Promise<void>> => {
+      const { consumerTag } = await channel.consume(queue, (message) => {
+        handled[queue].push(Number(message?.content));
+        if (message !== null) channel.ack(message);
+      });
+      return () => channel.cancel(consumerTag).then(() => channel.close());
+    };
+    for (const queue of Object.keys(handled)) {
+      await publisher.assertQueue(queue);
+      await publisher.bindQueue(queue, "orders", "");
+    }
+    const [stopFirst, stopLast] = [
+      await subscribe(await onRabbit(as), "first"),
+      await subscribe(await onRabbit(as), "last"),
+    ];
+    let [sent, isSending] = [0, true];
+    const sending = (async () => {
+      for (; isSending; await sleep(20)) await publish(publisher, "orders", "", `${sent++}`);
+    })();
+    sending.catch(() => undefined);
+    const bothGet = (number: number) => until(() => handled.first.includes(number) && handled.last.includes(number));
+
+    // A federated exchange would feed both copies of its queues.
+    await tellRabbit("PUT", "parameters/federation-upstream/move/new", { value: { uri: `${gateway.url}/move` } });
+    await federate("^orders$", "exchanges");
+    expect(await run("--own-upstreams=new").end).toMatchObject({
+      code: 0,
+      out: expect.stringContaining("queue last in vhost move: it is fed on both brokers"),
+    });
+    await rabbit.ask("DELETE", "policies/move/back");
+
+    const moving = run("--run");
+    await stopFirst();
+    await until(async () => (await queueHere("first")).messages > 0);
+    await subscribe(await onGateway(), "first");
+    await bothGet(sent + 10);
+    await federate("^last$", "queues");
+    publisher = await onGateway();
+    await bothGet(sent + 50);
+    const { code, out } = await run().end;
+    expect(out).toContain("federation-upstream new in vhost move: it names this broker");
+    expect(out).toContain("queue last in vhost move: RabbitMQ federates it from here");
+    expect(code).toBe(0);
+    moving.kill("SIGINT");
+    await moving.end;
+    await stopLast();
+    await expect.poll(() => queueHere("last")).toMatchObject({ consumers: 0, messages_unacknowledged: 0 });
+    await rabbit.ask("DELETE", "policies/move/back");
+    expect(await run("--run", "--until-empty", "--skip-definitions").end).toMatchObject({ code: 0 });
+    await subscribe(await onGateway(), "last");
+    await bothGet(sent + 10);
+    isSending = false;
+    await sending;
+    await bothGet(sent - 1);
+    for (const each of Object.values(handled))
+      expect(each.toSorted((a, b) => a - b).map(String)).toEqual(numbers(sent));
+    await gateway.stop();
   });
 
   it("is moved in order while it is published to, a gateway is killed and the command is interrupted", async () => {

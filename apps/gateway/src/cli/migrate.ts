@@ -27,6 +27,11 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
     )
     .option("--skip-definitions", "move only messages, into queues that exist here")
     .option("--shovels", "also import shovels that connect to other brokers")
+    .option(
+      "--own-upstreams <name,...>",
+      "federation upstreams that name this broker, if they are not connected yet",
+      (text) => text.split(","),
+    )
     .option("--amqp-url <uri>", "RabbitMQ's AMQP address, if it differs from the one that it reports")
     .addOption(new Option("--json", "print the report as JSON").conflicts("run"))
     .addHelpText(

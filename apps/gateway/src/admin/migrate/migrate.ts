@@ -5,7 +5,9 @@ import type { Management } from "@amqp/broker/internal";
 import { BootError } from "../../boot-error.ts";
 import type { Definitions } from "../definitions/format.ts";
 import { type Plan, phasesOf, planImport, runImport } from "../definitions/import.ts";
+import { NO_FEDERATION } from "../definitions/parameters.ts";
 import { withVirtualHosts } from "../definitions/virtual-hosts.ts";
+import { connectedUpstreams, ownUpstreams, withFederation } from "./federation.ts";
 import { Mover, relayOf } from "./mover.ts";
 import type { LiveQueue, RabbitMq } from "./rabbitmq.ts";
 import {
@@ -21,6 +23,7 @@ import {
   whyItStays,
 } from "./report.ts";
 
+const OWN_UPSTREAM_REMEDY = "if it names this broker, pass it in --own-upstreams";
 const POLL_INTERVAL_MS = 500;
 const DISCOVERY_INTERVAL_MS = 10_000;
 /** With `untilEmpty`, the polls without progress after which the queues count as empty, and after which a failure is final. */
@@ -35,6 +38,8 @@ export interface MigrateOptions {
   readonly untilEmpty?: true;
   readonly skipDefinitions?: true;
   readonly shovels?: true;
+  /** RabbitMQ's federation upstreams that name this broker, beside those that are connected. */
+  readonly ownUpstreams?: readonly string[];
   readonly amqpUrl?: string;
   /** The only virtual host whose queues are selected. */
   readonly vhost?: string;
@@ -73,6 +78,9 @@ export class Migration {
   #reader: string;
   /** The virtual hosts in which that user has no rights. */
   #closed: ReadonlySet<string> = new Set();
+  readonly #upstreams: Set<string>;
+  /** RabbitMQ has that plugin, or does not tell. */
+  #hasFederation: boolean = false;
 
   constructor(broker: RunningBroker, rabbit: RabbitMq, options: MigrateOptions, listener: MigrationListener) {
     this.#broker = broker;
@@ -80,6 +88,7 @@ export class Migration {
     this.#options = options;
     this.#listener = listener;
     this.#reader = rabbit.user;
+    this.#upstreams = new Set(options.ownUpstreams);
   }
 
   /** Reports. With `run`, imports the definitions, and resolves to a mover that has started. @throws BootError */
@@ -87,13 +96,17 @@ export class Migration {
     const [broker, options] = [this.#broker, this.#options];
     const snapshot = await this.#rabbit.snapshot();
     const { overview, definitions: all } = snapshot;
+    this.#hasFederation = snapshot.plugins.length === 0 || snapshot.plugins.some((name) => name.includes("federation"));
     const version = overview.rabbitmq_version;
     if (options.vhost !== undefined && !all.vhosts.some(({ name }) => name === options.vhost))
       throw new BootError(`RabbitMQ has no vhost ${options.vhost}`, "check --vhost");
     const uri =
       options.run || options.amqpUrl !== undefined ? this.#rabbit.amqpUri(overview, options.amqpUrl) : undefined;
     this.#reader = uri?.user ?? this.#reader;
-    const queues = snapshot.queues.filter(options.selects);
+    const queues = await this.#selected(snapshot.queues, all);
+    const upstreams = ownUpstreams(all, this.#upstreams);
+    const unknown = options.ownUpstreams?.find((name) => !upstreams.some((each) => each.name === name));
+    if (unknown !== undefined) throw new BootError(`RabbitMQ has no upstream ${unknown}`, "check --own-upstreams");
     this.#closed = new Set(queues.map(({ vhost }) => vhost).filter((vhost) => !mayRead(all, this.#reader, vhost)));
     const movable = queues.filter((queue) => whyItStays(queue) === undefined && !this.#closed.has(queue.vhost));
     const mover =
@@ -108,7 +121,7 @@ export class Migration {
       throw new BootError(message, "nothing was changed");
     });
     const leftOut = options.shovels ? [] : all.parameters.filter(isRemoteShovel);
-    const parameters = all.parameters.filter((each) => !leftOut.includes(each));
+    const parameters = all.parameters.filter((each) => !leftOut.includes(each) && !upstreams.includes(each));
     // A resumed migration must not undo a change of a password or of rights.
     const present = await broker.users?.list();
     const imported = {
@@ -120,7 +133,12 @@ export class Migration {
       const { problems = [], notes = [] } = plan ?? {};
       const { maxMessageSize } = relayOf((await manage("/")) as Management);
       const findings: readonly Finding[] = [
-        ...problems.map((text) => ({ kind: "refused", text }) as const),
+        ...problems.map(
+          (text) => ({ kind: "refused", text: text.replace(NO_FEDERATION, `$&; ${OWN_UPSTREAM_REMEDY}`) }) as const,
+        ),
+        ...upstreams.map(
+          (each): Finding => ({ kind: "stays", text: `federation-upstream ${labelOf(each)}: it names this broker` }),
+        ),
         ...findingsIn({ ...snapshot, queues }, this.#reader, maxMessageSize),
         ...(present === undefined ? [] : findingsOfUsers(all, present)),
         ...leftOut.map(
@@ -212,7 +230,7 @@ export class Migration {
       const hasQuorum = active.some(({ queue, needsUser }) => queue.type === "quorum" && !needsUser);
       const settledPolls = hasQuorum ? QUORUM_IDLE_POLLS : IDLE_POLLS;
       if (!this.#options.untilEmpty || idle < (isSettled ? settledPolls : FAILED_POLLS)) continue;
-      const totals = (await this.#rabbit.totals()).filter(this.#options.selects);
+      const totals = await this.#selected(await this.#rabbit.totals());
       const emptied = new Set(active.filter(({ needsUser }) => !needsUser).map(({ queue }) => labelOf(queue)));
       const mayLag = totals.some(
         (queue) => queue.type === "quorum" && queue.messages !== 0 && emptied.has(labelOf(queue)),
@@ -220,6 +238,14 @@ export class Migration {
       if (!mayLag || idle >= FAILED_POLLS) return totals;
     }
     return undefined;
+  }
+
+  /** The queues that the options select, with what federation does to them now. */
+  async #selected(queues: readonly LiveQueue[], known?: Definitions): Promise<readonly LiveQueue[]> {
+    const selected = queues.filter(this.#options.selects);
+    if (this.#hasFederation) for (const name of await connectedUpstreams(this.#broker)) this.#upstreams.add(name);
+    if (this.#upstreams.size === 0) return selected;
+    return withFederation(selected, known ?? (await this.#rabbit.definitions()), this.#upstreams);
   }
 
   #whyLeft(queue: LiveQueue, isFollowed: boolean): string {
@@ -235,8 +261,8 @@ export class Migration {
     let warned: string | undefined;
     while (await paused(DISCOVERY_INTERVAL_MS, signal)) {
       try {
-        const queues = (await this.#rabbit.queues()).filter(
-          (queue) => this.#options.selects(queue) && whyItStays(queue) === undefined,
+        const queues = (await this.#selected(await this.#rabbit.queues())).filter(
+          (queue) => whyItStays(queue) === undefined,
         );
         const unknown = queues.filter((queue) => !mover.has(queue));
         const definitions = unknown.length === 0 ? undefined : await this.#rabbit.definitions();

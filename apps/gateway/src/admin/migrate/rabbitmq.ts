@@ -17,6 +17,8 @@ export interface LiveQueue {
   readonly effective_policy_definition?: JsonObject;
   readonly messages?: number | undefined;
   readonly consumers?: number;
+  /** How federation fills it from this broker, with the remedy. */
+  readonly fedFromHere?: string | undefined;
 }
 
 export interface Overview {

@@ -2,7 +2,7 @@
 import type { User } from "@amqp/broker";
 import { permissionIn } from "@amqp/broker/internal";
 import { isObject } from "../../config/named-file.ts";
-import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
+import { findPlugin, SASL_MECHANISMS } from "../../rabbitmq-plugins.ts";
 import { SHOVEL } from "../../shovels/store.ts";
 import { parseUri } from "../../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
@@ -17,23 +17,22 @@ export interface Finding {
 /** RabbitMQ's default for `loopback_users`. Its API does not show that setting. */
 export const LOCAL_USER = "guest";
 
-const PLUGIN_ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/federation/, "federation is not available: use shovels"],
-  [/mqtt/, "MQTT is not available"],
-  [/stomp/, "STOMP is not available"],
-  [/stream/, "the stream protocol is not available: read stream queues over AMQP"],
-  [/auth_backend/, "its logins are not available: use stored users, or AMQP_AUTH=jwt or nats"],
-];
 /** Of quorum queues since RabbitMQ 4.0. */
 const DEFAULT_DELIVERY_LIMIT = 20;
-const MECHANISMS = ["PLAIN", "AMQPLAIN"];
 
 /** Why the queue's messages are not moved; undefined if they are. */
-export function whyItStays({ name, type, exclusive, auto_delete: autoDelete }: LiveQueue): string | undefined {
+export function whyItStays({
+  name,
+  type,
+  exclusive,
+  auto_delete: autoDelete,
+  fedFromHere,
+}: LiveQueue): string | undefined {
   if (type === "stream") return "a stream is declared empty here, because a copy would have other offsets";
   if (exclusive === true) return "an exclusive queue belongs to its connection";
   if (autoDelete === true) return "consuming an auto-delete queue would delete it";
   if (name.startsWith("amq.")) return "the server named it, so its client declares a new one";
+  if (fedFromHere !== undefined) return fedFromHere;
   return type === undefined || type === "classic" || type === "quorum" ? undefined : `its type is ${type}`;
 }
 
@@ -98,19 +97,24 @@ export function findingsIn(
   const add = (kind: Finding["kind"], text: string): unknown => findings.push({ kind, text });
   if (plugins.length === 0)
     add("unavailable", "RabbitMQ reports no plugins while its statistics are off: check them yourself");
-  for (const plugin of plugins.filter((name) => !isBuiltInPlugin(name)))
-    add(
-      "unavailable",
-      `plugin ${plugin}: ${PLUGIN_ADVICE.find(([names]) => names.test(plugin))?.[1] ?? "it is not available"}`,
-    );
+  for (const plugin of plugins) {
+    const { isBuiltIn = false, advice } = findPlugin(plugin) ?? {};
+    if (!isBuiltIn || advice !== undefined)
+      add(isBuiltIn ? "changes" : "unavailable", `plugin ${plugin}: ${advice ?? "it is not available"}`);
+  }
   const unserved = connections.flatMap(({ protocol = "AMQP", auth_mechanism: mechanism }) => {
     if (!protocol.includes("AMQP") && !protocol.startsWith("Direct")) return `speak ${protocol}`;
-    return protocol.includes("AMQP") && mechanism && !MECHANISMS.includes(mechanism) ? `log in with ${mechanism}` : [];
+    return protocol.includes("AMQP") && mechanism && !SASL_MECHANISMS.includes(mechanism)
+      ? `log in with ${mechanism}`
+      : [];
   });
   for (const what of new Set(unserved))
     add("unavailable", `connections that ${what} (${unserved.filter((each) => each === what).length})`);
   for (const exchange of definitions.exchanges.filter(({ type }) => type === "x-delayed-message"))
-    add("stays", `exchange ${labelOf(exchange)}: its delayed messages move only when they are due`);
+    add(
+      "stays",
+      `exchange ${labelOf(exchange)}: its delayed messages cannot be read before they are due, and --until-empty does not count them: keep RabbitMQ and the migration running until its messages_delayed is 0`,
+    );
   const movable = queues.filter((queue) => whyItStays(queue) === undefined);
   for (const vhost of new Set(movable.map((queue) => queue.vhost)))
     if (!mayRead(definitions, user, vhost)) add("stays", `vhost ${vhost}: ${rightsRemedy(user)}`);
