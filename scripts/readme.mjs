@@ -58,6 +58,16 @@ const TABLES = {
         .map(([id, { rabbitmq, here }]) => [id.replaceAll("-", " "), cell(rabbitmq), cell(here)]),
     ),
 
+  plugins: ({ plugins }) =>
+    table(
+      ["plugins, after `rabbitmq_`", "built in", "note"],
+      plugins.map(({ names, isBuiltIn, advice = "" }) => [
+        `\`${names.join("`, `")}\``,
+        isBuiltIn ? "yes" : "no",
+        advice,
+      ]),
+    ),
+
   routes: ({ routes }) => {
     const additions = Map.groupBy(
       routes.filter(({ summary }) => summary),
@@ -109,7 +119,8 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
   const { DIFFERENCES } = await load("e2e/spec/differences.ts");
   const { ROUTES } = await load("apps/gateway/src/http/management/routes/routes.ts");
-  const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
+  const { RABBITMQ_PLUGINS: plugins } = await load("apps/gateway/src/rabbitmq-plugins.ts");
+  const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES, plugins };
   for (const path of DOCUMENTS) {
     const file = new URL(`../${path}`, import.meta.url);
     writeFileSync(file, withTables(readFileSync(file, "utf8"), code));

@@ -61,7 +61,7 @@ export const DIFFERENCES = {
     clause: "HIP §2",
   },
   "control-characters": {
-    rabbitmq: "accepted in names and keys",
+    rabbitmq: "accepted in names",
     here: "406 on the channel",
     clause: "HIP §2: NATS separates its own lines by them",
   },
@@ -94,7 +94,7 @@ export const DIFFERENCES = {
   },
   "large-properties": {
     rabbitmq: "accepts properties up to the size of a frame",
-    here: "311 on the channel above 48,750 octets",
+    here: "311 on the channel above 48,750 octets, or 131,052 under the RabbitMQ profile",
     clause: "HIP §2.2: they ride in a NATS header, and NATS takes 64 KiB of headers",
   },
   "syntax-errors": {
@@ -131,6 +131,7 @@ export type DifferenceId = keyof typeof DIFFERENCES;
 const ENDED_BY_PROFILE: readonly DifferenceId[] = [
   "multiple-on-nothing",
   "recover-without-requeue",
+  "recover-async",
   "transactions",
   "headers-exchange",
   "exchange-to-exchange",

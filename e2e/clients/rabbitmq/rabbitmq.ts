@@ -34,8 +34,10 @@ export async function startRabbitMqWith(
     `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n${conf}\n` +
       (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
   );
-  if (managementPort !== undefined)
-    writeFileSync(join(folder, "plugins"), `[${["rabbitmq_management", ...plugins]}].\n`);
+  writeFileSync(
+    join(folder, "plugins"),
+    `[${managementPort === undefined ? plugins : ["rabbitmq_management", ...plugins]}].\n`,
+  );
   const env = {
     PATH: `${PREFIX}/bin:${process.env.PATH}`,
     HOME: folder,

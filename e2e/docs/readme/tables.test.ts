@@ -4,10 +4,17 @@ import { notImplemented } from "@amqp/broker";
 import { SETTINGS } from "@amqp/gateway";
 import { expect, test } from "vitest";
 import { ROUTES } from "../../../apps/gateway/src/http/management/routes/routes.ts";
+import { RABBITMQ_PLUGINS } from "../../../apps/gateway/src/rabbitmq-plugins.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
 import { DIFFERENCES } from "../../spec/differences.ts";
 
-const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES };
+const code = {
+  refusals: notImplemented(),
+  differences: DIFFERENCES,
+  settings: SETTINGS,
+  routes: ROUTES,
+  plugins: RABBITMQ_PLUGINS,
+};
 
 test.each(DOCUMENTS)("%s has the tables of the code (node scripts/readme.mjs updates it)", (path) => {
   const text = readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");

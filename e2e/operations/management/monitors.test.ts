@@ -1,23 +1,35 @@
 // Answers that RabbitMQ's monitors and tools read.
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { declareDelayed, publishDelayed } from "../../harness/delays.ts";
+import { freePorts } from "../../harness/free-ports.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { start } from "../cli/run.ts";
+import { scrape } from "../ops/ops.ts";
 
 let gateway: BootedGateway;
+let opsPort: number;
 let http: Http;
 let nats: NatsServer;
 const open = async () => await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
 
 beforeAll(async () => {
   nats = await startNats();
+  [opsPort = 0] = await freePorts(1);
   gateway = await bootGateway({
-    args: ["--profile=rabbitmq", "--user=guest:guest", "--management-port=0"],
+    args: [
+      "--profile=rabbitmq",
+      "--user=guest:guest",
+      "--management-port=0",
+      `--ops-port=${opsPort}`,
+      "--stream-max-bytes=1GB",
+    ],
     env: { NATS_URL: nats.url, AMQP_CONSUMER_TIMEOUT: "1800" },
   });
   http = new Http(managementUrl(gateway));
@@ -110,4 +122,57 @@ it("an AMQP 1.0 connection that an operator closes gets RabbitMQ's words", async
 it("a 405 lists the allowed methods", async () => {
   expect((await http.ask("POST", "queues/%2F/any")).headers.get("allow")).toBe("GET, HEAD, PUT, DELETE");
   expect((await fetch(http.url, { method: "POST" })).headers.get("allow")).toBe("GET, HEAD");
+});
+
+/** What the rules of RabbitMQ's cluster operator and its overview dashboard read, without the prefix. */
+const PUBLISHED_SERIES = [
+  ...`alarms_memory_used_watermark alarms_free_disk_space_watermark alarms_file_descriptor_limit build_info identity_info
+    channels channels_closed_total channels_opened_total connections connections_closed_total connections_opened_total
+    channel_messages_unroutable_dropped_total channel_messages_unroutable_returned_total detailed_queue_consumers detailed_queue_messages
+    disk_space_available_bytes disk_space_available_limit_bytes erlang_uptime_seconds global_consumers global_publishers message_size_bytes
+    process_resident_memory_bytes queue_messages_ready queue_messages_unacked queues queues_created_total queues_declared_total
+    queues_deleted_total resident_memory_limit_bytes`.split(/\s+/),
+  ...`acknowledged confirmed delivered delivered_consume_auto_ack delivered_consume_manual_ack delivered_get_auto_ack get_empty routed
+    delivered_get_manual_ack received received_confirm redelivered unroutable_dropped unroutable_returned`
+    .split(/\s+/)
+    .map((name) => `global_messages_${name}_total`),
+  ...(process.platform === "linux" ? ["process_max_fds", "process_open_fds"] : []),
+];
+
+it("each series of RabbitMQ's published alerts and dashboard exists, or the manual names its replacement", async () => {
+  const channel = await open();
+  await channel.assertQueue("counted");
+  await publish(channel, "amq.direct", "nobody", "m");
+  const manual = readFileSync(new URL("../../../docs/operators/monitoring.md", import.meta.url), "utf8");
+  const missing = async (): Promise<readonly string[]> => {
+    const pages = ["", "/detailed?family=queue_coarse_metrics&family=queue_consumer_count"].map((path) =>
+      scrape(opsPort, path),
+    );
+    const names = (await Promise.all(pages)).flatMap((page) => [...page.keys()].map((key) => key.replace(/\{.*/, "")));
+    return PUBLISHED_SERIES.filter(
+      (name) => !names.includes(`rabbitmq_${name}`) && !manual.includes(`| \`rabbitmq_${name}\` |`),
+    );
+  };
+  await expect.poll(missing, { interval: 500 }).toEqual([]);
+  expect(Object.fromEntries(await scrape(opsPort))).toMatchObject({
+    rabbitmq_channel_messages_unroutable_dropped_total: 1,
+    rabbitmq_alarms_free_disk_space_watermark: 0,
+  });
+});
+
+it("a delayed exchange counts its messages, also for a monitor without rights", async () => {
+  const channel = await open();
+  for (const name of ["later", "other"]) await declareDelayed(channel, name, "topic");
+  for (const name of ["later", "later", "other", "later"]) await publishDelayed(channel, name, "m", 3_600_000);
+  await http.ask("PUT", "users/monitor", { password: "secret", tags: "monitoring" });
+  await http.ask("PUT", "permissions/%2F/monitor", { configure: "", write: "", read: "" });
+  expect(await new Http(http.url, "monitor:secret").get("exchanges/%2F/later")).toMatchObject({ messages_delayed: 3 });
+});
+
+it("a protected user is neither changed nor deleted", async () => {
+  await http.ask("PUT", "users/kept", { password: "secret", tags: "protected" });
+  expect((await http.ask("PUT", "users/kept", { tags: "" })).status).toBe(400);
+  expect((await http.ask("DELETE", "users/kept")).status).toBe(400);
+  expect((await http.ask("POST", "users/bulk-delete", { users: ["kept"] })).status).toBe(204);
+  expect(await http.get("users/kept")).toMatchObject({ tags: ["protected"] });
 });

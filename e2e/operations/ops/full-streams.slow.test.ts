@@ -95,6 +95,9 @@ it("fails RabbitMQ's alarm checks while the stream is full, but not the checks t
   const channel = await channelOn(booted);
   await fill(channel, "work");
   expect(await ask("alarms", "check_alarms")).toEqual([503, 69]);
+  expect(
+    (await scrape(Number(AMQP_OPS_PORT), "?prefix=rabbitmq")).get("rabbitmq_alarms_free_disk_space_watermark"),
+  ).toBe(1);
   expect(await ask("local-alarms", "check_local_alarms")).toEqual([200, 0]);
   await channel.purgeQueue("work");
   await expect.poll(() => ask("alarms", "check_alarms")).toEqual([200, 0]);

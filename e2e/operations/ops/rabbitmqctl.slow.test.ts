@@ -8,7 +8,9 @@ import { missingRabbitMq, startRabbitMqWith } from "../../clients/rabbitmq/rabbi
 import { freePorts } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";
 import { failToStart, startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { start } from "../cli/run.ts";
 import { opsPort, scrape } from "./ops.ts";
 import { root } from "./tools.ts";
 
@@ -217,4 +219,39 @@ it("has a socket that is private, belongs to one gateway with all its workers, a
   expect(shell(env)("list_connections -s user").stdout).toBe("guest\nguest\n");
   for (const connection of connections) await connection.close();
   await second.stop();
+});
+
+it("the tools know what the gateway has: plugins, tags, columns and its storage limit", async () => {
+  const env = { ...controlled(), NATS_URL: (await startNats()).url };
+  const args = [
+    "--profile=rabbitmq",
+    "--user=guest:guest",
+    "--servicebus",
+    "--servicebus-admin-port=none",
+    "--stream-max-bytes=100MB",
+  ];
+  const gateway = await startGateway({ env, args });
+  const ctl = shell(env);
+  const connection = await connect(gateway.url);
+  const channel = await connection.createChannel();
+  for (const queue of ["read", "unread"]) await channel.assertQueue(queue);
+  await channel.consume("read", () => undefined);
+  expect.soft(ctl("list_queues -s name consumer_utilisation").stdout).toBe("read\t1\nunread\t0\n");
+  await connection.close();
+  for (const line of ["add_user u secret", "set_user_tags u protected", "set_user_tags u administrator,monitoring"])
+    ctl(line);
+  expect
+    .soft(JSON.parse((await start(["user", "list"], env).end).out))
+    .toMatchObject([{ name: "guest" }, { tags: ["administrator,monitoring"] }]);
+  const options = { env: { ...process.env, ...env, NO_COLOR: "1" }, encoding: "utf8" } as const;
+  const program = `'${process.execPath}' '${join(root, "apps/gateway/bin/amqp-gateway.js")}'`;
+  expect
+    .soft(spawnSync("script", ["-qc", `${program} user list`, "/dev/null"], options).stdout)
+    .toMatch(/^guest +administrator +\(all\) +\.\*/m);
+  const plugins = ["enable", "rabbitmq_auth_mechanism_ssl", "rabbitmq_auth_backend_oauth2"];
+  expect.soft(spawnSync(join(root, "deploy/docker/bin/rabbitmq-plugins"), plugins, options).status).toBe(0);
+  const { out } = await start(["check"], env).end;
+  expect(out).toContain("gateways");
+  expect(out).not.toContain("AMQP_STREAM_MAX_BYTES");
+  await gateway.stop();
 });

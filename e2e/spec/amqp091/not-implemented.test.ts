@@ -119,7 +119,15 @@ describe("on the wire", () => {
     if (differs("recover-async")) {
       await expectNotImplemented(socket, 60, 100, /basic\.recover/);
     } else {
-      await socket.channel(2);
+      socket.send(1, "queue.declare", { exclusive: true });
+      const { queue } = await socket.expect("queue.declare-ok");
+      socket.send(1, "basic.consume", { queue });
+      await socket.expect("basic.consume-ok");
+      socket.publish(1, { routingKey: queue });
+      await socket.expect("basic.deliver");
+      await socket.expectContent();
+      socket.send(1, "basic.recover-async", { requeue: true });
+      expect(await socket.expect("basic.deliver")).toMatchObject({ redelivered: true });
     }
     socket.destroy();
   });

@@ -1,5 +1,4 @@
 // AMQP_NAMES=escaped: names and routing keys of every kind, as RabbitMQ takes them.
-import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { refusalOf } from "../../harness/amqplib/refusal.ts";
@@ -64,17 +63,18 @@ describe("a name", () => {
   });
 });
 
-it.each(["a\tb", "a\r\nb", "a\u0000b"])("%j is no name and no key", async (text) => {
-  const actions: ((channel: ConfirmChannel) => unknown)[] = [
-    (channel) => channel.assertQueue(text, { exclusive: true }),
-    (channel) => channel.publish("amq.direct", text, Buffer.from("x")),
-  ];
-  // The profile removes line breaks from names, as RabbitMQ does.
-  for (const act of actions.slice(hasProfile() && text.includes("\n") ? 1 : 0)) {
-    const channel = await openConfirmChannel();
-    if (differs("control-characters")) expect((await refusalOf(channel, () => act(channel))).code).toBe(406);
-    else await act(channel);
+it.each(["a\tb", "a\r\nb", "a\u0000b"])("%j is a key, but no name", async (text) => {
+  const channel = await openConfirmChannel();
+  for (const exchange of ["amq.direct", "amq.topic"]) {
+    const { queue } = await channel.assertQueue("", { exclusive: true });
+    await channel.bindQueue(queue, exchange, text);
+    for (const key of ["ab", text]) await publish(channel, exchange, key, "x");
+    expect(await channel.get(queue)).toMatchObject({ fields: { routingKey: text } });
   }
+  const declare = () => channel.assertQueue(text, { exclusive: true });
+  // The profile removes line breaks from names, as RabbitMQ does.
+  if (differs("control-characters") && !(hasProfile() && text.includes("\n")))
+    expect((await refusalOf(channel, declare)).code).toBe(406);
 });
 
 describe("a routing key", () => {

@@ -69,7 +69,7 @@ describe("published keys", () => {
     async (key) => {
       const channel = await openConfirmChannel();
       const exchange = await newExchange(channel, "topic");
-      if (!(/\p{Cc}/u.test(key) ? differs("control-characters") : differs("publish-keys"))) {
+      if (!differs("publish-keys")) {
         await publish(channel, exchange, key, "x");
         return;
       }

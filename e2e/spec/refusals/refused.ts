@@ -87,7 +87,7 @@ async function connectionClosed(socket: AmqpSocket): Promise<void> {
   expect(await socket.expectClosed()).toEqual([]);
 }
 
-async function openSocket(at: Address, from: NonNullable<Case["from"]>): Promise<AmqpSocket> {
+export async function openSocket(at: Address, from: NonNullable<Case["from"]>): Promise<AmqpSocket> {
   if (from === "socket") return AmqpSocket.connect(at);
   const socket = await AmqpSocket.open(at);
   if (from === "channel") await socket.channel(1);

@@ -121,7 +121,7 @@ export const REFUSALS = {
   "recover-async": {
     code: 540,
     scope: "channel",
-    text: "basic.recover-async is not implemented; use basic.recover",
+    text: "basic.recover-async is not implemented; use basic.recover, or set AMQP_PROFILE=rabbitmq",
     notImplemented: { what: "`basic.recover-async`", class: "basic" },
   },
   argument: {

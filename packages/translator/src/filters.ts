@@ -5,7 +5,7 @@
 import { type Fault, isFault, refuse } from "./fault.ts";
 import { type ExchangeKind, isRoutedKind } from "./names.ts";
 import { lengthFault, ROOT, toPrefix, toWords } from "./subjects.ts";
-import { escapeWord, textFault } from "./words.ts";
+import { encodingFault, escapeWord } from "./words.ts";
 
 const FAULT_PREFIX = "binding key ";
 
@@ -26,7 +26,7 @@ export function toFilters(
     return refuse(540, "exchange type ", kind, " has no NATS filters; bind a queue and read that");
   if (kind === "fanout") return withRest(prefix);
   if (bindingKey === "") return [prefix];
-  const fault = textFault(540, FAULT_PREFIX, bindingKey) ?? lengthFault(540, FAULT_PREFIX, bindingKey);
+  const fault = encodingFault(540, FAULT_PREFIX, bindingKey) ?? lengthFault(540, FAULT_PREFIX, bindingKey);
   if (fault !== undefined) return fault;
   return kind === "direct" ? [`${prefix}.${toWords(bindingKey)}`] : topicFilters(prefix, bindingKey);
 }

@@ -9,7 +9,7 @@
  */
 import { type Fault, isFault, octetsOf, refuse } from "./fault.ts";
 import { isWord, toName, toWord } from "./names.ts";
-import { escapeWord, isLiteralKey, textFault, unescapeKey } from "./words.ts";
+import { encodingFault, escapeWord, isLiteralKey, textFault, unescapeKey } from "./words.ts";
 
 /** The subject tree of this gateway (HIP §2.2). */
 export const ROOT = "amqp";
@@ -20,7 +20,7 @@ const MAX_KEY_OCTETS = 255;
 /**
  * The subject that a message published to `exchange` under `routingKey` is stored at: `amqp.<exchange>.<key>`. The
  * default exchange `""` is the word `_`; an empty key is spelled by leaving the word out. UTF-8 keys are legal.
- * Returns 406 for control characters, malformed text and a key of more than 255 octets. Injective; {@link fromSubject} is its inverse. HIP §2.
+ * Returns 406 for control characters in the exchange, malformed text and a key of more than 255 octets. Injective; {@link fromSubject} is its inverse. HIP §2.
  */
 export function toSubject(exchange: string, routingKey: string, root: string = ROOT): string | Fault {
   const prefix = toPrefix(exchange, root);
@@ -28,7 +28,7 @@ export function toSubject(exchange: string, routingKey: string, root: string = R
   const fault = lengthFault(406, "routing key ", routingKey);
   if (fault !== undefined) return fault;
   if (isLiteralKey(routingKey)) return `${prefix}.${routingKey}`;
-  return textFault(406, "routing key ", routingKey) ?? `${prefix}.${toWords(routingKey)}`;
+  return encodingFault(406, "routing key ", routingKey) ?? `${prefix}.${toWords(routingKey)}`;
 }
 
 /** Refuses a key that is too long to deliver to an AMQP 0-9-1 client. */

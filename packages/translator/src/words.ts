@@ -2,7 +2,7 @@
  * The words of a routing or binding key as subject words, and back.
  *
  * A key that HIP §2 allows is its own spelling. In any other key `#XX` stands for an octet that no literal subject word
- * holds (whitespace, `*`, `#`, `>`), and `#` alone for an empty word. No allowed key has a `#`, so no two keys share a
+ * holds (whitespace, a control character, `*`, `#`, `>`), and `#` alone for an empty word. No allowed key has a `#`, so no two keys share a
  * spelling, and none that is allowed changes its own.
  */
 import { type Fault, refuse } from "./fault.ts";
@@ -11,7 +11,7 @@ import { type Fault, refuse } from "./fault.ts";
 const WORD = "[^\\s\\p{Cc}\\p{Cs}\\uFFFD.*#>]+";
 const LITERAL_WORD: RegExp = new RegExp(`^${WORD}$`, "u");
 const LITERAL_KEY: RegExp = new RegExp(`^${WORD}(?:\\.${WORD})*$`, "u");
-const ESCAPED = /[\s*#>]/gu;
+const ESCAPED = /[\s\p{Cc}*#>]/gu;
 const ESCAPES = /(?:#[0-9A-F]{2})+/g;
 const CONTROL = /\p{Cc}/u;
 const MALFORMED = /[\p{Cs}\uFFFD]/u;
@@ -60,11 +60,16 @@ export function unescapeOctets(run: string, mark: "#" | "="): string {
   }
 }
 
-/** Why no subject can stand for this text, however it is spelled. */
+/** Why this text can be no name, and no key of HIP §2. */
 export function textFault(code: Fault["code"], what: string, text: string): Fault | undefined {
   if (CONTROL.test(text)) {
     return refuse(code, what, text, " contains a control character, which a subject cannot; leave it out");
   }
+  return encodingFault(code, what, text);
+}
+
+/** Why no subject can stand for this key, however it is spelled. */
+export function encodingFault(code: Fault["code"], what: string, text: string): Fault | undefined {
   if (MALFORMED.test(text)) return refuse(code, what, text, " is not valid UTF-8; encode it as UTF-8");
   return undefined;
 }

@@ -194,10 +194,12 @@ describe("laws", () => {
     );
   });
 
-  it("total: every key without control characters has a subject", () => {
+  it("total: every well-formed key has a subject, without control characters", () => {
     law(
       fc.property(fc.oneof(keys, anyText), (key) => {
-        expect(isFault(toSubject("x", key))).toBe(hasControl(key) || !wellFormed(key));
+        const subject = toSubject("x", key);
+        expect(isFault(subject)).toBe(!wellFormed(key));
+        if (!isFault(subject)) expect(hasControl(subject)).toBe(false);
       }),
       RUNS,
     );

@@ -7,10 +7,17 @@ import type { Command } from "commander";
 import { BootError } from "../boot-error.ts";
 import { decodeText } from "../config/encoding.ts";
 import type { Machine } from "../config/folders.ts";
-import { printJson } from "./output.ts";
+import { printJson, printTable } from "./output.ts";
 import { addPlace, readPlace, visit } from "./visit.ts";
 
-const TAGS: readonly string[] = ["management", "policymaker", "monitoring", "administrator", "impersonator"];
+const TAGS: readonly string[] = [
+  "management",
+  "policymaker",
+  "monitoring",
+  "administrator",
+  "impersonator",
+  "protected",
+];
 
 export function addUsers(line: Command, machine: Machine, examples: (line: string) => string): void {
   const group = line.command("user").description("manage the stored users and their permissions");
@@ -34,17 +41,12 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       }),
     );
 
-  addPlace(add("list", "print the users and their permissions as JSON", "list")).action((_, command: Command) =>
-    withUsers(command, async (users) =>
-      printJson(
-        (await users.list()).map(({ name, tags, permissions, topicPermissions }) => ({
-          name,
-          tags,
-          permissions,
-          topicPermissions,
-        })),
-      ),
-    ),
+  const list = add("list", "print the users and their permissions", "list").option(
+    "--json",
+    "print JSON, as into a pipe or a file",
+  );
+  addPlace(list).action(({ json }: { json?: true }) =>
+    withUsers(list, async (users) => printUsers(await users.list(), json ?? !process.stdout.isTTY)),
   );
 
   const set = add(
@@ -87,6 +89,25 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       return withPermission(user, vhost, undefined);
     }),
   );
+}
+
+function printUsers(users: readonly User[], isJson: boolean): void {
+  if (isJson) {
+    printJson(
+      users.map(({ name, tags, permissions, topicPermissions }) => ({ name, tags, permissions, topicPermissions })),
+    );
+    return;
+  }
+  const rows = users.flatMap(({ name, tags, permissions, topicPermissions = [], revokedVhosts }) => {
+    const grants = [
+      ...(permissions === "all"
+        ? [[revokedVhosts ? `(all but ${revokedVhosts.join(", ")})` : "(all)", ".*", ".*", ".*"]]
+        : permissions.map(({ vhost, configure, write, read }) => [vhost, configure, write, read])),
+      ...topicPermissions.map(({ vhost, exchange, write, read }) => [vhost, "", write, read, exchange]),
+    ];
+    return (grants.length === 0 ? [[]] : grants).map((grant) => [name, tags.join(), ...grant]);
+  });
+  printTable(["user", "tags", "vhost", "configure", "write", "read", "keys of exchange"], rows);
 }
 
 async function readPassword(): Promise<string> {

@@ -16,7 +16,7 @@ export const CHANGES: readonly Command[] = [
   command("clear_password <user>", 'Clearing password for user "$1" ...',
     (_, user) => changeUser(user, { password_hash: "" })),
   command("set_user_tags <user> [tag...]", 'Setting tags for user "$1" to [$*] ...',
-    (_, user, ...tags) => changeUser(user, { tags: tags.join() })),
+    (_, user, ...tags) => changeUser(user, { tags })),
   command("authenticate_user <user> [password]", 'Authenticating user "$1" ...', authenticate),
 
   command("set_permissions <user> <configure> <write> <read>", 'Setting permissions for user "$1" in vhost "$vhost" ...', grant),

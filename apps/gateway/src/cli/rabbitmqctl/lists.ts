@@ -6,10 +6,15 @@ import { type Command, command, type Options } from "./command.ts";
 /** Scripts take a connection's `pid` from a list, and pass it to `close_connection` without quotes around its spaces. */
 export const pidOf = ({ name }: Row): string => `<${encodeURIComponent(String(name))}>`;
 
+/** Whether the queue could deliver a new message at this moment. RabbitMQ averages that over time. */
+const capacityOf = (queue: Row): number => Number(Number(queue.consumers) > 0 && queue.messages_ready === 0);
+
 /** The columns whose values are not the API's field of the same name. */
 const COMPUTED: Readonly<Record<string, (row: Row) => unknown>> = {
   user: (row) => row.user ?? row.name,
   pid: pidOf,
+  consumer_capacity: capacityOf,
+  consumer_utilisation: capacityOf,
   connection: (row) => pidOf(row.connection_details as Row),
   channel_pid: (row) => pidOf(row.channel_details as Row),
   queue_name: (row) => (row.queue as Row).name,
@@ -118,7 +123,7 @@ export const LISTS: readonly Command[] = [
   command("list_user_limits --user", 'Listing limits for user "$user" ...', ({ user = "guest" }) => limits(at`user-limits/${user}`)),
   list("queues", "Timeout: $timeout.0 seconds ...\nListing queues for vhost $vhost ...", ({ vhost }) => at`queues/${vhost}`,
     `name messages | messages_ready messages_unacknowledged consumers durable auto_delete exclusive arguments type state
-     policy operator_policy effective_policy_definition leader members online`),
+     policy operator_policy effective_policy_definition leader members online consumer_capacity consumer_utilisation`),
   list("exchanges", "Listing exchanges for vhost $vhost ...", ({ vhost }) => at`exchanges/${vhost}`,
     "name type | durable auto_delete internal arguments policy"),
   list("bindings", "Listing bindings for vhost $vhost...", ({ vhost }) => at`bindings/${vhost}`,

@@ -1,4 +1,5 @@
 /** Reads the SASL mechanisms that clients may use. */
+import { SASL_MECHANISMS } from "../../rabbitmq-plugins.ts";
 import type { Gathered } from "../gather.ts";
 import { bad, list } from "../values.ts";
 
@@ -7,7 +8,7 @@ export function readMechanisms({ authMechanisms: given, certificateLogin }: Gath
   readonly mechanisms?: readonly string[];
 } {
   if (given === undefined) return {};
-  const served = ["PLAIN", "AMQPLAIN", "ANONYMOUS", ...(certificateLogin ? ["EXTERNAL"] : [])];
+  const served = SASL_MECHANISMS.filter((name) => name !== "EXTERNAL" || certificateLogin !== undefined);
   const mechanisms = list(given);
   if (mechanisms.some((name) => served.includes(name))) return { mechanisms };
   throw bad(given, "leaves no way to log in", { instead: "list PLAIN, or EXTERNAL beside AMQP_CERTIFICATE_LOGIN" });

@@ -148,6 +148,7 @@ function toMetrics(
   return [
     ...ofConnections(statistics, prefix),
     ...ofResources(statistics, freeBytes, prefix),
+    ...(prefix === PREFIX ? [] : ofRabbitMqRules(statistics, prefix)),
     ...ofTraffic(statistics.traffic, prefix),
     ...ofLatencies(statistics.latencies, prefix),
     ofBackground(statistics, prefix),
@@ -180,6 +181,25 @@ function ofResources(
     gauge(`${prefix}_process_open_tcp_sockets`, "Sockets of clients", sockets),
     ...Object.entries(queueChurn ?? {}).map(([what, count]) =>
       counter(`${prefix}_queues_${what}_total`, `Queues ${what}`, count),
+    ),
+  ];
+}
+
+/** Figures that exist under other names, as RabbitMQ's published alerts and dashboard read them. */
+function ofRabbitMqRules(
+  { fullStreams = [], traffic: { amqp091, amqp10 } }: BrokerStatistics,
+  prefix: string,
+): readonly Metric[] {
+  const shared = [
+    gauge(`${prefix}_alarms_free_disk_space_watermark`, "1 while a stream is full", Math.sign(fullStreams.length)),
+    gauge(`${prefix}_disk_space_available_limit_bytes`, "Always 0: the room counts down to the limit", 0),
+    gauge(`${prefix}_erlang_uptime_seconds`, "Time since the gateway's start", process.uptime()),
+  ];
+  const unroutable = MESSAGES.filter(([name]) => name.startsWith("unroutable"));
+  return [
+    ...shared.map((metric): Metric => ({ ...metric, aggregator: "max" })),
+    ...unroutable.map(([name, help, read]) =>
+      counter(`${prefix}_channel_messages_${name}_total`, help, read(amqp091) + read(amqp10)),
     ),
   ];
 }

@@ -126,22 +126,28 @@ export const BASIC: Handlers<"basic"> = {
   "basic.reject": (channel, { deliveryTag, requeue }) =>
     settleTag(channel, deliveryTag, false, requeue ? "requeue" : "discard"),
 
-  // Everything outstanding goes back, whatever `requeue` says (HIP §3). RabbitMQ refuses `requeue=false`.
   "basic.recover": (channel, { requeue }) => {
-    if (!requeue && serves(channel.virtualHost.profile, "strict-settlements")) return refuse("recover-in-place");
-    const { unacked, transaction } = channel;
-    const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
-    settle(
-      channel,
-      tags.flatMap((tag) => unacked.take(tag) ?? []),
-      nackOutcome(channel),
-    );
-    channel.reply("basic.recover-ok", {});
-    return undefined;
+    const refusal = recover(channel, requeue);
+    if (refusal === undefined) channel.reply("basic.recover-ok", {});
+    return refusal;
   },
 
-  "basic.recover-async": () => refuse("recover-async"),
+  "basic.recover-async": (channel, { requeue }) =>
+    serves(channel.virtualHost.profile, "recover-async") ? recover(channel, requeue) : refuse("recover-async"),
 };
+
+/** Everything outstanding goes back, whatever `requeue` says (HIP §3). RabbitMQ refuses `requeue=false`. */
+function recover(channel: Channel, requeue: boolean): Refusal | undefined {
+  if (!requeue && serves(channel.virtualHost.profile, "strict-settlements")) return refuse("recover-in-place");
+  const { unacked, transaction } = channel;
+  const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
+  settle(
+    channel,
+    tags.flatMap((tag) => unacked.take(tag) ?? []),
+    nackOutcome(channel),
+  );
+  return undefined;
+}
 
 /** As in RabbitMQ, the consumer of a stream queue is paced by its own prefetch. */
 function checkStreamConsumer(channel: Channel, queue: string, acknowledge: boolean): Refusal | undefined {

@@ -128,6 +128,8 @@ export async function inspectStorage(
 ): Promise<readonly StorageReport[]> {
   const requests = clientRequests(connection, { domain: options.domain });
   const surveys = await survey(requests, { ...options, root: ROOT, hasServiceBus: true });
+  // Only the message stream shows the limit of the gateways, which they apply to the Service Bus stream themselves.
+  const isLimited = Number.isFinite(orUnlimited(surveys[0]?.present?.config.max_bytes));
   return surveys.flatMap(({ spec, present, refusal, changes, warnings, hazards, capacityWarning }) => {
     const isNeeded = options.hasServiceBus === true || spec.name !== serviceBusStream(options.stream);
     if (!isNeeded && present === undefined) return [];
@@ -138,7 +140,7 @@ export async function inspectStorage(
       refusal: isNeeded ? refusal : undefined,
       warnings:
         refusal === undefined
-          ? [...hazards, ...warnings, ...pending, ...(capacityWarning ? [capacityWarning] : [])]
+          ? [...hazards, ...warnings, ...pending, ...(capacityWarning && !isLimited ? [capacityWarning] : [])]
           : isNeeded
             ? []
             : [refusal],

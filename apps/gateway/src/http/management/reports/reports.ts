@@ -240,10 +240,19 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
   });
 }
 
+/** Counting reads the messages. */
+const MAX_COUNTED_DELAYED = 10_000;
+
 export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
   const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === exchangeNamed(name));
   if (found === undefined) throw missing(await session.manage(vhost), "exchange", name, vhost);
-  return found;
+  if (found.type !== "x-delayed-message") return found;
+  // As in RabbitMQ, the count needs no right to read the exchange.
+  const management = await (session.record === undefined ? session : session.unrestricted).manage(vhost);
+  const delayed = await management.readDelayed({ kind: "exchange", name, limit: MAX_COUNTED_DELAYED });
+  return "count" in delayed
+    ? { ...found, messages_delayed: delayed.count, messages_delayed_complete: delayed.isComplete }
+    : found;
 }
 
 export interface BindingFilter {

@@ -29,8 +29,10 @@ export const USER_ROUTES: readonly Route[] = [
   route("POST users/bulk-delete", ADMIN, {
     body: v.object({ users: names }),
     audit: ["users"],
-    run: async ({ body }, api) => {
-      const users = (await storeOf(api).list()).filter(({ name }) => body.users.includes(name));
+    run: async ({ body, session }, api) => {
+      const users = (await storeOf(api).list()).filter(
+        (user) => body.users.includes(user.name) && !isProtected(user, session),
+      );
       const configured = users.find(({ isConfigured }) => isConfigured);
       if (configured !== undefined) throw badRequest(`the gateway's settings define the user ${configured.name}`);
       for (const { name } of users) await storeOf(api).change(name, () => undefined);
@@ -44,13 +46,15 @@ export const USER_ROUTES: readonly Route[] = [
       tags: v.nullish(v.union([text, names], "a list of strings")),
     }),
     audit: ["tags"],
-    run: async ({ user, body }, api) =>
+    run: async ({ user, body, session }, api) =>
       stored(
-        !(await storeOf(api).change(user, (old) => readUser(user, old ? body : { password_hash: "", ...body }, old))),
+        !(await storeOf(api).change(user, (old) =>
+          readUser(user, old ? body : { password_hash: "", ...body }, unlessProtected(old, session)),
+        )),
       ),
   }),
-  route("DELETE users/:user", ADMIN, async ({ user }, api) => {
-    found(await storeOf(api).change(user, () => undefined));
+  route("DELETE users/:user", ADMIN, async ({ user, session }, api) => {
+    found(await storeOf(api).change(user, (old) => void unlessProtected(old, session)));
     return NO_CONTENT;
   }),
 
@@ -101,6 +105,17 @@ export const USER_ROUTES: readonly Route[] = [
     return NO_CONTENT;
   }),
 ];
+
+/** As in RabbitMQ, only commands change or delete a user with the tag `protected`. */
+function isProtected(user: User | undefined, { isOperator }: Session): boolean {
+  return !isOperator && user?.tags.includes("protected") === true;
+}
+
+function unlessProtected(user: User | undefined, session: Session): User | undefined {
+  if (isProtected(user, session))
+    throw badRequest("a protected user cannot be changed over HTTP: use amqp-gateway user, or rabbitmqctl");
+  return user;
+}
 
 type Grant = RequestTo<":vhostName/:user"> & { readonly body: Record<string, string> };
 

@@ -1,0 +1,145 @@
+// A full run provokes the refusals on a real RabbitMQ and under the profile. Whatever only the gateway refuses has its reason in the manual.
+import { readFileSync } from "node:fs";
+import { REFUSALS, type RefusalName } from "@amqp/broker";
+import { FrameType, fromPlain } from "@amqp/codec";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { bootGateway } from "../../harness/booted.ts";
+import { isFullRun } from "../../harness/full-run.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { type AmqpSocket, methodOf } from "../../harness/socket.ts";
+import { CONNECTION } from "../../spec/refusals/connection-refusals.ts";
+import { newExchange, newQueue } from "../../spec/refusals/declaring.ts";
+import { NOT_IMPLEMENTED } from "../../spec/refusals/not-implemented.ts";
+import { type Case, openSocket, type Scene } from "../../spec/refusals/refused.ts";
+import { WRONG } from "../../spec/refusals/wrong.ts";
+import { missingRabbitMq, startRabbitMqWith } from "./rabbitmq.ts";
+
+type Attempt = Pick<Case, "when" | "from" | "env" | "provoke">;
+
+async function newStream({ socket, name }: Scene): Promise<string> {
+  socket.send(1, "queue.declare", { queue: name(), durable: true, arguments: fromPlain({ "x-queue-type": "stream" }) });
+  return (await socket.expect("queue.declare-ok")).queue;
+}
+
+/** The refusals that only the profile has, and rare input. */
+const FURTHER: readonly (readonly [RefusalName, string, Case["provoke"]])[] = [
+  ["transaction", "commits outside a transaction", ({ socket }) => socket.send(1, "tx.commit", {})],
+  ["recover-in-place", "recovers without requeue", ({ socket }) => socket.send(1, "basic.recover", {})],
+  [
+    "stream-operation",
+    "gets from a stream",
+    async (scene) => scene.socket.send(1, "basic.get", { queue: await newStream(scene) }),
+  ],
+  [
+    "stream-prefetch",
+    "consumes a stream without a prefetch",
+    async (scene) => scene.socket.send(1, "basic.consume", { queue: await newStream(scene) }),
+  ],
+  [
+    "invalid-binding",
+    "binds with an unknown x-match",
+    async (scene) => {
+      const [queue, exchange] = [await newQueue(scene), await newExchange(scene, "headers")];
+      scene.socket.send(1, "queue.bind", { queue, exchange, arguments: fromPlain({ "x-match": "some" }) });
+    },
+  ],
+  [
+    "invalid-hash-source",
+    "hashes two things",
+    ({ socket, name }) => {
+      const sources = fromPlain({ "hash-header": "a", "hash-property": "message_id" });
+      socket.send(1, "exchange.declare", { exchange: name(), type: "x-consistent-hash", arguments: sources });
+    },
+  ],
+  [
+    "no-filter",
+    "declares an x-local-random exchange",
+    ({ socket, name }) => socket.send(1, "exchange.declare", { exchange: name(), type: "x-local-random" }),
+  ],
+  ["no-subject", "publishes with control characters", ({ socket }) => socket.publish(1, { routingKey: "a\r\n\t\0" })],
+  ["no-subject", "names a queue with a tab", ({ socket }) => socket.send(1, "queue.declare", { queue: "a\tb" })],
+  [
+    "no-subject",
+    "uses a key that is not UTF-8",
+    ({ socket }) => {
+      const frame = methodOf(1, "basic.publish", { exchange: "amq.direct", routingKey: "~" });
+      frame[frame.lastIndexOf("~")] = 0xe9;
+      socket.write(frame);
+      socket.frame(FrameType.HEADER, 1, Buffer.from([0, 60, ...Buffer.alloc(12)]));
+    },
+  ],
+];
+
+/** A case with settings tests a limit that the operator has chosen. */
+const ATTEMPTS = [
+  ...Object.entries({ ...NOT_IMPLEMENTED, ...WRONG, ...CONNECTION }).flatMap(([name, cases]) =>
+    cases.filter(({ env }) => env === undefined).map((attempt): [string, Attempt] => [name, attempt]),
+  ),
+  ...FURTHER.map(([name, when, provoke]): [string, Attempt] => [name, { when, provoke }]),
+];
+
+/** The attempts that only the gateway refuses, with the words of their rows in the manual. */
+const STATED: Readonly<Record<string, string>> = {
+  "announces 140 MiB on twenty channels": "`too-much-assembling`",
+  "names a queue with a tab": "a control character in the name",
+  "uses a key that is not UTF-8": "is not UTF-8",
+  "declares an x-local-random exchange": "an `x-local-random` exchange",
+};
+
+const MANUAL = readFileSync(new URL("../../../docs/reference/differences.md", import.meta.url), "utf8");
+const REASONS = /### Refused only here\n(.*?)\n#/s.exec(MANUAL)?.[1] ?? "";
+
+it("each refusal is compared, or has its reason in the manual", () => {
+  const others = Object.keys(REFUSALS).filter((name) => !ATTEMPTS.some(([compared]) => compared === name));
+  expect(
+    [...others.map((name) => `\`${name}\``), ...Object.values(STATED)].filter((words) => !REASONS.includes(words)),
+  ).toEqual([]);
+});
+
+let names = 0;
+
+async function isAccepted(port: number, refusal: string, { from = "channel", provoke }: Attempt): Promise<boolean> {
+  const at = { host: "127.0.0.1", port };
+  const sockets: AmqpSocket[] = [];
+  const open = async (stage: typeof from): Promise<AmqpSocket> => {
+    const opened = await openSocket(at, stage);
+    sockets.push(opened);
+    return opened;
+  };
+  const socket = await open(from);
+  try {
+    await provoke({ at, socket, name: () => `compared-${names++}`, another: () => open("channel") });
+    // The next step is answered only if the attempt was accepted.
+    if (refusal.startsWith("tune")) socket.send(0, "connection.open", { virtualHost: "/" });
+    if (refusal === "handshake-too-long")
+      socket.send(0, "connection.start-ok", { mechanism: "PLAIN", response: "\0guest\0guest" });
+    if (from === "connection") socket.send(99, "channel.open", {});
+    if (from === "channel") socket.send(1, "basic.cancel", { consumerTag: "next" });
+    for (;;) {
+      const received = await socket.next();
+      if (received.kind === "closed") return false;
+      if (received.kind !== "method") continue;
+      if (received.method.name.endsWith(".close")) return false;
+      if (from !== "channel" || received.method.name === "basic.cancel-ok") return true;
+    }
+  } finally {
+    for (const each of sockets) each.destroy();
+  }
+}
+
+describe.skipIf(!isFullRun || missingRabbitMq() !== undefined)("RabbitMQ and the gateway", () => {
+  let ports: readonly number[];
+  beforeAll(async () => {
+    const { url } = await startRabbitMqWith("", undefined, ["rabbitmq_consistent_hash_exchange"]);
+    ports = [Number(new URL(url).port), (await bootGateway({ args: ["--profile=rabbitmq"] })).port];
+  });
+  afterAll(releaseAll);
+
+  it.concurrent.each(ATTEMPTS.map(([name, attempt]) => [name, attempt.when, attempt] as const))(
+    "%s: a client that %s",
+    async (name, when, attempt) => {
+      const [there, here] = await Promise.all(ports.map((port) => isAccepted(port, name, attempt)));
+      expect(there === true && !here, "only the gateway refuses it").toBe(when in STATED);
+    },
+  );
+});
