@@ -16,6 +16,7 @@ import { pathToFileURL } from "node:url";
  * @property {Readonly<Record<string, {rabbitmq: string, here: string}>>} differences
  * @property {Readonly<Record<string, Setting>>} settings
  * @property {readonly {method: string, parts: readonly string[], summary?: string | undefined}[]} routes
+ * @property {readonly {names: readonly string[], isBuiltIn: boolean, advice?: string}[]} plugins
  */
 
 /** The documents with tables, relative to the repository. */

@@ -29,8 +29,9 @@ await build({
 });
 for (const name of ["index.html", "icon.svg"]) copyFileSync(here(name), out(name));
 
-// The libraries' licences require these notices.
+/** @param {string} name */
 const folderOf = (name) => realpathSync(here(`node_modules/${name}`));
+// The libraries' licences require these notices.
 const folders = [
   ...["preact", "uplot", "oidc-client-ts"].map(folderOf),
   resolve(folderOf("oidc-client-ts"), "../jwt-decode"),
