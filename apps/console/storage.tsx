@@ -18,8 +18,8 @@ export function Storage(): JSX.Element {
         none={noneOf({ data, error }, "NATS lists no stream.")}
       />
       <p class="faint">
-        To free space, consume the queues with the most bytes. The longest queue, and the one with the oldest message, may take very little.
-        A message stays until no queue needs it.
+        To free space, consume the queues with the most bytes. The longest queue, and the one with the oldest message,
+        may take very little. A message stays until no queue needs it.
       </p>
     </>
   );

@@ -56,7 +56,7 @@ it.for([
     const isReported = async (more = {}): Promise<boolean> => {
       const env = { NATS_URL: cluster.urls, AMQP_STREAM_MAX_BYTES: "10000000", AMQP_MANAGEMENT_PORT: "0", ...more };
       // The first start waits so long for a third server.
-const gateway = await startNamespace([], { env: "size" in options ? { ...env, AMQP_NATS_TIMEOUT: "10" } : env });
+      const gateway = await startNamespace([], { env: "size" in options ? { ...env, AMQP_NATS_TIMEOUT: "10" } : env });
       const { troubles } = await new Http(managementUrl(gateway)).get("status");
       await gateway.stop();
       return troubles.some(({ kind }: { kind: string }) => kind === "single-copy");
