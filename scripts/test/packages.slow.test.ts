@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
+import { sample } from "../../e2e/harness/full-run.ts";
 import { Packed } from "../packed.ts";
 import { packageFolders } from "../workspace.mjs";
 
@@ -17,7 +18,7 @@ const compilers = ["typescript-5.9", "typescript"].map((name) =>
 let packed: Packed | undefined;
 afterEach(() => packed?.remove());
 
-test.each(packageFolders().map((folder) => [folder.pathname.split("/").at(-2), folder]))(
+test.each(sample(packageFolders(), 3).map((folder) => [folder.pathname.split("/").at(-2), folder]))(
   "%s has types for TypeScript 5.9 and 7, and loads",
   (name, folder) => {
     packed = new Packed(fileURLToPath(folder));

@@ -4,7 +4,8 @@ import { streamNames } from "@amqp/jetstream";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { failToStart, startGateway } from "../../../e2e/harness/gateway.ts";
+import { bootGateway } from "../../../e2e/harness/booted.ts";
+import { failToStart } from "../../../e2e/harness/gateway.ts";
 import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
@@ -27,7 +28,7 @@ async function jobOn(url: string, path: string): Promise<Job> {
 
 it("keeps gateways out of an unfinished restore, and deletes its streams when it fails", async () => {
   const [source, nats, archive] = [await startNats(), await startNats(), join(folder, "archive")];
-  await (await startGateway({ env: { NATS_URL: source.url, AMQP_SERVICEBUS: "1" } })).stop();
+  await (await bootGateway({ env: { NATS_URL: source.url, AMQP_SERVICEBUS: "1" } })).stop();
   const manifest = await backUp(await jobOn(source.url, archive));
   const job = await jobOn(nats.url, archive);
   const begin = job.api.beginRestore.bind(job.api);
@@ -44,7 +45,7 @@ it("keeps gateways out of an unfinished restore, and deletes its streams when it
 
 it("refuses to restore a live backup to a server that lacks its format", async () => {
   const source = await startNats();
-  const gateway = await startGateway({ env: { NATS_URL: source.url } });
+  const gateway = await bootGateway({ env: { NATS_URL: source.url } });
   const manifest = { ...(await backUp(await jobOn(source.url, join(folder, "live")))), natsVersion: "2.14.2" };
   await gateway.stop();
   const job = await jobOn((await startNats()).url, join(folder, "live"));
@@ -56,7 +57,7 @@ it("refuses to restore a live backup to a server that lacks its format", async (
 it("starts over if a gateway ran during the snapshots", async () => {
   const nats = await startNats();
   const runGateway = async (env = {}): Promise<void> =>
-    (await startGateway({ env: { NATS_URL: nats.url, ...env } })).stop();
+    (await bootGateway({ env: { NATS_URL: nats.url, ...env } })).stop();
   await runGateway();
   const job = await jobOn(nats.url, join(folder, "raced"));
   const snapshot = job.api.snapshot.bind(job.api);
@@ -71,7 +72,7 @@ it("starts over if a gateway ran during the snapshots", async () => {
 
 it("agrees with the check and the storage report on the streams of a deployment", async () => {
   const nats = await startNats();
-  await (await startGateway({ env: { NATS_URL: nats.url } })).stop();
+  await (await bootGateway({ env: { NATS_URL: nats.url } })).stop();
   const connection = await connect({ servers: nats.url });
   onTestFinished(() => connection.close());
   const { streams } = await jetstreamManager(connection);
@@ -81,7 +82,7 @@ it("agrees with the check and the storage report on the streams of a deployment"
     const expected = ["AMQP", "KV_amqp", ...others];
     const manifest = await backUp(await jobOn(nats.url, join(folder, others.join())));
     expect(manifest.streams.map(({ config }) => config.name)).toEqual(expected);
-    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args: ["--management-port", "0"] });
+    const gateway = await bootGateway({ env: { NATS_URL: nats.url }, args: ["--management-port", "0"] });
     const stored = await new Http(managementUrl(gateway)).get("storage");
     expect(stored).toMatchObject(expected.toSorted().map((name) => ({ name })));
     await gateway.stop();
@@ -111,7 +112,7 @@ it("agrees with the check and the storage report on the streams of a deployment"
 
 it("refuses a target with a stream of an unfinished restore that the backup does not have", async () => {
   const [source, nats] = [await startNats(), await startNats()];
-  await (await startGateway({ env: { NATS_URL: source.url } })).stop();
+  await (await bootGateway({ env: { NATS_URL: source.url } })).stop();
   const manifest = await backUp(await jobOn(source.url, join(folder, "second")));
   const connection = await connect({ servers: nats.url });
   onTestFinished(() => connection.close());

@@ -9,6 +9,14 @@ import { missing } from "../../harness/script.ts";
 const PACKAGES: string = fileURLToPath(new URL(".packages", import.meta.url));
 export const GO: string = join(PACKAGES, "toolchain/bin/go");
 
+/** All builds have the same flags, so that they share Go's cache. These take a third less CPU time than the defaults. */
+export const GO_ENV: Readonly<Record<string, string>> = {
+  GOTOOLCHAIN: "local",
+  CGO_ENABLED: "0",
+  GOGC: "400",
+  GOFLAGS: "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w'",
+};
+
 /** The first build also compiles Go's standard library. */
 export const GO_BUILD_TIMEOUT_MS = 600_000;
 
@@ -20,7 +28,7 @@ export function missingGo(): string | undefined {
 /** Compiles a one-file program, offline, and resolves to the executable's path. */
 export async function buildGo(source: URL): Promise<string> {
   const program = join(temporaryFolder("amqp-go"), "program");
-  const env = { ...process.env, GOPATH: PACKAGES, GO111MODULE: "off", GOTOOLCHAIN: "local", CGO_ENABLED: "0" };
+  const env = { ...process.env, GOPATH: PACKAGES, GO111MODULE: "off", ...GO_ENV };
   await promisify(execFile)(GO, ["build", "-o", program, fileURLToPath(source)], { env });
   return program;
 }

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { temporaryFolder } from "../../harness/owned.ts";
 import type { Podman } from "../../harness/podman.ts";
 import { missing } from "../../harness/script.ts";
-import { GO } from "../go/go.ts";
+import { GO, GO_ENV } from "../go/go.ts";
 
 const PACKAGES = join(import.meta.dirname, ".packages");
 const PAGE = join(import.meta.dirname, "../../../docs/users/testcontainers.md");
@@ -46,12 +46,8 @@ export const RECIPES: Readonly<Record<string, (podman: Podman) => Promise<string
   Go: async (podman) => {
     const cwd = folderWith("recipe.go");
     for (const name of ["go.mod", "go.sum"]) copyFileSync(join(import.meta.dirname, name), join(cwd, name));
-    // The libraries compile faster unoptimised. The standard library is shared with the other tests' builds.
-    const flags = ["github.com", "go.opentelemetry.io", "golang.org"].map(
-      (host) => `-gcflags=${host}/...=-N -l -dwarf=false`,
-    );
-    const env = { ...process.env, GOTOOLCHAIN: "local", CGO_ENABLED: "0" };
-    await promisify(execFile)(GO, ["build", ...flags, "-ldflags=-s -w", "-o", "recipe"], { cwd, env });
+    const env = { ...process.env, ...GO_ENV };
+    await promisify(execFile)(GO, ["build", "-o", "recipe"], { cwd, env });
     return await podman.command(["./recipe"], { cwd });
   },
 };

@@ -5,7 +5,8 @@ import { pipeline } from "node:stream/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { bootGateway } from "../../harness/booted.ts";
+import type { Gateway } from "../../harness/gateway.ts";
 import { type NatsClient, openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
@@ -41,7 +42,7 @@ async function startWithChurn(seam: number) {
   }).listen(0, "127.0.0.1");
   await once(proxy, "listening");
   const NATS_URL = `nats://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  const gateway = await startGateway({ env: { NATS_URL, AMQP_VHOSTS: "shop" } });
+  const gateway = await bootGateway({ env: { NATS_URL, AMQP_VHOSTS: "shop" } });
   onTestFinished(async () => {
     await gateway.stop();
     proxy.close();
@@ -82,7 +83,7 @@ it("keeps the backlog of a native durable consumer at the seam of two pages of n
 it("keeps the backlog of a closed virtual host's queue that has lost its consumer, and warns", async () => {
   const nats = await startNats();
   const env = { NATS_URL: nats.url, AMQP_VHOSTS: "*" };
-  const first = await startGateway({ env });
+  const first = await bootGateway({ env });
   const root = await channelOf(await login(first.port, GUEST));
   await root.assertQueue("head");
   await publish(root, "", "head", "consumed");
@@ -94,7 +95,7 @@ it("keeps the backlog of a closed virtual host's queue that has lost its consume
   onTestFinished(() => natsClient.close());
   await natsClient.manager.consumers.delete("AMQP", "shop@orders");
 
-  const { port, lines } = await startGateway({ env });
+  const { port, lines } = await bootGateway({ env });
   expect(await drain(await channelOf(await login(port, GUEST)), "head")).toEqual(["consumed"]);
   await untilTrimmed({ lines });
   expect(await drain(await channelOf(await login(port, { ...GUEST, vhost: "shop" })), "orders")).toEqual(["backlog"]);
@@ -104,7 +105,7 @@ it("keeps the backlog of a closed virtual host's queue that has lost its consume
 it("keeps a consumer with messages whose queue's record was lost, and warns", async () => {
   const nats = await startNats();
   const env = { NATS_URL: nats.url };
-  const first = await startGateway({ env });
+  const first = await bootGateway({ env });
   const channel = await channelOf(await login(first.port, GUEST));
   for (const queue of ["lost", "deleted"]) {
     await channel.assertQueue(queue);
@@ -116,7 +117,7 @@ it("keeps a consumer with messages whose queue's record was lost, and warns", as
   await natsClient.manager.streams.purge("KV_amqp", { filter: "$KV.amqp.q.lost" });
   await (await natsClient.bucket()).delete("q.deleted");
 
-  const { lines } = await startGateway({ env });
+  const { lines } = await bootGateway({ env });
   await expect.poll(() => natsClient.consumers(), { timeout: 60_000 }).not.toContain("deleted");
   await expect.poll(() => lines).toContainEqual(expect.objectContaining({ queue: "lost", messages: 1 }));
   expect(await natsClient.manager.consumers.info("AMQP", "lost")).toMatchObject({ num_pending: 1 });

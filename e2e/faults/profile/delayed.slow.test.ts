@@ -5,8 +5,8 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { declareDelayed, publishDelayed, retryAt, transactor } from "../../harness/delays.ts";
-import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
@@ -19,7 +19,7 @@ it("gives a queue a dead letter once while its delayed copy is refused", async (
   const natsClient = await connect({ servers: nats.url });
   onTestFinished(() => natsClient.close());
   const { streams } = await jetstreamManager(natsClient);
-  const { port, lines } = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
+  const { port, lines } = await bootGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
   const channel = await channelOf(await login(port, GUEST));
   await channel.assertExchange("fork", "fanout");
   await declareDelayed(channel, "later", "fanout");
@@ -42,13 +42,13 @@ it("gives a queue a dead letter once while its delayed copy is refused", async (
 it("delivers what fell due while no gateway ran, and refuses delays without the profile", async () => {
   const { url } = await startNats();
   const env = { NATS_URL: url, AMQP_PROFILE: "rabbitmq" };
-  const first = await startGateway({ env });
+  const first = await bootGateway({ env });
   await (await channelOf(await login(first.port, GUEST))).assertQueue("q");
   const delayed = { body: "m", message_annotations: { "x-opt-delivery-delay": 2 * DELAY_MS } };
   expect(await send(await openSender(await connectTo(first.port), "q"), delayed)).toBe("accepted");
   await first.stop();
 
-  const plain = await startGateway({ env: { NATS_URL: url } });
+  const plain = await bootGateway({ env: { NATS_URL: url } });
   const connection = await connectTo(plain.port);
   expect(connection.offered_capabilities).not.toContain("DELAYED_DELIVERY");
   await (await channelOf(await login(plain.port, GUEST))).assertQueue("plain");
@@ -62,6 +62,6 @@ it("delivers what fell due while no gateway ran, and refuses delays without the 
   await sleep(2 * DELAY_MS);
   await plain.stop();
 
-  const { texts } = await openReceiver(await connectTo((await startGateway({ env })).port), "q");
+  const { texts } = await openReceiver(await connectTo((await bootGateway({ env })).port), "q");
   await expect.poll(() => texts).toEqual(["m"]);
 });

@@ -5,8 +5,8 @@ import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
-import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -21,7 +21,7 @@ afterEach(releaseAll);
 
 async function start(conf: string, env: object = {}) {
   const { url } = await server(conf);
-  const gateway = await startGateway({ env: { ...PROFILE, NATS_URL: url, ...env } });
+  const gateway = await bootGateway({ env: { ...PROFILE, NATS_URL: url, ...env } });
   const connection = await connect({ servers: url });
   onTestFinished(() => connection.close());
   return { gateway, jsm: await jetstreamManager(connection) };
@@ -124,7 +124,7 @@ it("needs the documented permissions: the gateway's for the streams, and a clien
   natsServer.edit((text) =>
     text.includes("amqp-q.>") ? text : text.replace(/^ *"amqp\.>"$/m, '"amqp.>", "amqp-q.>", "amqp-d.>"'),
   );
-  const gateway = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
+  const gateway = await bootGateway({ env: { ...natsServer.env, ...PROFILE } });
   const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
   const admin = await open(app);
   for (const queue of ["invoices", "secret"]) await admin.assertQueue(queue, STREAM);
