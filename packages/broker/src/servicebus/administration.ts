@@ -76,7 +76,7 @@ export interface RuntimeCounts extends MessageCounts {
   /** Messages on their way to another entity: there are none, since they are forwarded when they are sent. */
   readonly transfer: number;
   readonly transferDeadLetter: number;
-  /** Octets of all these, estimated where there are more than a hundred. */
+  /** The bytes of all these, with those of a topic's subscriptions, to within 5 %. */
   readonly size: number;
   /** When it was used last, since the gateways have started; milliseconds since the epoch, 0 for never. */
   readonly accessedAt: number;
@@ -234,26 +234,27 @@ export class Administration implements ServiceBusAdministration {
     const { kind } = await this.#find(path);
     const accessedAt = Math.max(entities.accessedAt(this.#pathOf(path)), await store.accessedAt(this.#pathOf(path)));
     const token = tokenOf(this.#pathOf(path));
-    const measure = (subjects: string): ReturnType<typeof store.measure> =>
-      store.measure(`${store.root}.${token}${subjects}`);
-    const [due, active, sessions, scheduled, dead, transfer] = await Promise.all([
-      measure(".m.due"),
-      measure(".m.active"),
-      measure(".m.session.*"),
-      measure(".m.scheduled.*"),
-      measure("$dlq.m.>"),
-      measure(`${TRANSFER_SUFFIX}.m.>`),
+    const count = (subjects: string): Promise<number> => store.count(`${store.root}.${token}${subjects}`);
+    const counts = await Promise.all([
+      count(".m.due"),
+      count(".m.active"),
+      count(".m.session.*"),
+      count(".m.scheduled.*"),
+      count("$dlq.m.>"),
+      count(`${TRANSFER_SUFFIX}.m.>`),
     ]);
+    const [due, active, sessions, scheduled, dead, transfer] = counts;
+    const size = kind === "topic" || counts.some((each) => each > 0) ? await store.admission.sizeOf(token) : 0;
     const subscriptions = kind === "topic" ? records.subscriptions(this.#pathOf(path)) : [];
     const rules = subscriptions.flatMap((each) => each.rules);
     const correlationFilters = rules.filter(({ filter }) => typeof filter !== "string").length;
     return {
-      active: active.messages + sessions.messages + due.messages,
-      deadLetter: dead.messages,
-      scheduled: scheduled.messages,
+      active: active + sessions + due,
+      deadLetter: dead,
+      scheduled,
       transfer: 0,
-      transferDeadLetter: transfer.messages,
-      size: due.bytes + active.bytes + sessions.bytes + scheduled.bytes + dead.bytes + transfer.bytes,
+      transferDeadLetter: transfer,
+      size,
       accessedAt,
       subscriptions: subscriptions.length,
       ...(kind === "topic" && { sqlFilters: rules.length - correlationFilters, correlationFilters }),

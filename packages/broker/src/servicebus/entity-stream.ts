@@ -23,6 +23,9 @@ import { followRecords, startMaintenance } from "./maintenance.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
 import type { EntityUse } from "./queue/use.ts";
 
+/** With more stored messages, the port opens before the work on them. */
+const MAX_AWAITED_BACKLOG = 200;
+
 export interface EntityStreamOptions extends StoreOptions {
   /** Applied to each namespace at the start, or at its first use. */
   readonly entities?: EntityFile | undefined;
@@ -50,7 +53,11 @@ export class EntityStream {
       await store.open();
       await logWait(options.log, "the consumers of Service Bus", store.consumers.repair());
       await logWait(options.log, "the entities of Service Bus", openRecords(stream, store, options));
-      await entities.startForwarding();
+      const { messages } = await store.state();
+      const backlogs = reportUnknown(entities, store, options).finally(() => entities.startForwarding());
+      // Where it takes no time, new messages do not overtake those that wait to be forwarded.
+      if (messages <= MAX_AWAITED_BACKLOG) await backlogs;
+      else backlogs.catch((err: unknown) => options.log.warn({ err }, "stored messages are forwarded later"));
       await stream.#due.open();
       stream.#timers = [
         ...startMaintenance({ entities, idle, store, log: options.log }),
@@ -152,7 +159,6 @@ async function openRecords(
   const { ending } = records;
   if (ending.length > 0) await finishDeletion(ending, records, store);
   await namespaces.start(options.tenant === undefined);
-  await reportUnknown(entities, store, options);
 }
 
 /** Entities that are not in the file any more, and hold messages: these stay where they are. */

@@ -1,13 +1,11 @@
-// Expires the messages that no receiver reaches. Every replica reads each stored message once, and remembers for each range of
+// Expires the messages that no receiver reaches. Every replica lists each stored message once, and remembers for each range of
 // sequences only when its first message expires. The range is read again then.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Message } from "@amqp/codec10";
-import type { StoredMessage } from "@amqp/jetstream";
 import { natsNow, TaskStatus } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import type { Entities, Node } from "./entities/entities.ts";
-import { readMessage } from "./message.ts";
+import type { Listed } from "./nats/listing.ts";
 import type { Store } from "./nats/store.ts";
 import type { Queue } from "./queue/queue.ts";
 
@@ -18,8 +16,6 @@ const MAX_SWEEP_PAUSE_MS = 60_000;
 /** A replica whose clock is behind by less than this delivers no message that is expired here. */
 const CLOCK_MARGIN_MS = 1_000;
 const RANGE_MESSAGES = 1_000;
-/** New messages are read in larger steps, because NATS visits the subjects of all stored messages for each. */
-const FIRST_READ_MESSAGES = 5_000;
 const CONCURRENT_EXPIRIES = 50;
 /** A dead letter is stored before its message is deleted, so these must fit into the reserve of a full store. */
 const CONCURRENT_BYTES: number = 256 * 1024;
@@ -30,11 +26,6 @@ interface Range {
   readonly count: number;
   /** Milliseconds since the epoch. */
   readonly dueAt: number;
-}
-
-interface Expired {
-  readonly stored: StoredMessage;
-  readonly message: Message;
 }
 
 export class Expiry {
@@ -94,21 +85,19 @@ export class Expiry {
     const ranges: Range[] = [];
     for (const range of this.#ranges) {
       if (range.dueAt > natsNow()) append(ranges, range);
-      else await this.#read(range.above, range.upTo, RANGE_MESSAGES, ranges);
+      else await this.#read(range.above, range.upTo, ranges);
     }
-    this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, FIRST_READ_MESSAGES, ranges);
+    this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, ranges);
     this.#ranges = ranges;
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Expires what is due between two sequences, and adds the rest to `ranges`. Resolves to the last sequence that it has read. */
-  async #read(above: number, upTo: number, step: number, ranges: Range[]): Promise<number> {
+  async #read(above: number, upTo: number, ranges: Range[]): Promise<number> {
     const store = this.#store;
     let position = above;
-    while (position < upTo && !this.#closed.signal.aborted) {
-      const found = await store.browse(`${store.root}.*.m.>`, position + 1, Math.min(step, upTo - position));
-      const wanted = found.filter(({ sequence }) => sequence <= upTo);
-      if (wanted.length === 0) break;
+    for await (const wanted of store.list(`${store.root}.*.m.>`, { above, upTo, needsTtl: true })) {
+      if (this.#closed.signal.aborted) break;
       for (let at = 0; at < wanted.length; at += RANGE_MESSAGES) {
         const page = wanted.slice(at, at + RANGE_MESSAGES);
         const last = page.at(-1)?.sequence ?? position;
@@ -120,29 +109,29 @@ export class Expiry {
   }
 
   /** Resolves to when the page must be read again. */
-  async #expireAmong(page: readonly StoredMessage[]): Promise<number> {
+  async #expireAmong(page: readonly Listed[]): Promise<number> {
     await this.#store.catchUp();
-    const expired = new Map<Node, Expired[]>();
+    const expired = new Map<Node, Listed[]>();
     let nextDueAt = Number.POSITIVE_INFINITY;
     for (const stored of page) {
       const [token = "", , state] = stored.subject.slice(this.#store.root.length + 1).split(".", 3);
       const node = state === "active" || state === "session" ? this.#entities.findByToken(token) : undefined;
       if (node?.queue === undefined) continue;
-      const message = readMessage(stored.payload);
-      const dueAt = node.queue.expiryOf(message, stored.time) + CLOCK_MARGIN_MS;
+      const { time, timeToLive = Number.POSITIVE_INFINITY } = stored;
+      const dueAt = time + Math.min(node.queue.options.timeToLive, timeToLive) + CLOCK_MARGIN_MS;
       if (dueAt > natsNow()) nextDueAt = Math.min(nextDueAt, dueAt);
-      else (expired.get(node) ?? expired.set(node, []).get(node))?.push({ stored, message });
+      else (expired.get(node) ?? expired.set(node, []).get(node))?.push(stored);
     }
     for (const [{ queue, sessions }, messages] of expired) {
       if (queue === undefined) continue;
-      const sequences = messages.map(({ stored }) => stored.sequence);
+      const sequences = messages.map(({ sequence }) => sequence);
       // Nobody can lock an expired message, so one that is free now stays free.
       const [held, heldSessions] = await Promise.all([
         this.#store.holders.heldAnywhere(queue.subject, sequences),
         sessions?.heldSubjects(),
       ]);
       const free = messages.filter(
-        ({ stored }) => held?.has(stored.sequence) === false && heldSessions?.has(stored.subject) !== true,
+        (stored) => held?.has(stored.sequence) === false && heldSessions?.has(stored.subject) !== true,
       );
       // The next sweep finds those that were locked, and those whose expiry has failed.
       if ((await this.#expire(queue, free)) < messages.length) nextDueAt = 0;
@@ -151,13 +140,11 @@ export class Expiry {
   }
 
   /** Resolves to the number of deferred messages, which do not expire. */
-  async #expire(queue: Queue, messages: readonly Expired[]): Promise<number> {
+  async #expire(queue: Queue, messages: readonly Listed[]): Promise<number> {
     let deferred = 0;
     for (const some of inGroups(messages)) {
       if (this.#closed.signal.aborted) break;
-      const results = await Promise.allSettled(
-        some.map(({ stored, message }) => queue.expire(stored.sequence, message)),
-      );
+      const results = await Promise.allSettled(some.map(({ sequence }) => queue.expire(sequence)));
       for (const result of results) {
         // A dead letter may not fit, while the deletion of other messages makes room.
         if (result.status === "rejected") this.#failure = result.reason;
@@ -169,10 +156,10 @@ export class Expiry {
 }
 
 /** The messages that may expire together. */
-function* inGroups(messages: readonly Expired[]): Generator<readonly Expired[]> {
-  let [group, bytes]: [Expired[], number] = [[], 0];
+function* inGroups(messages: readonly Listed[]): Generator<readonly Listed[]> {
+  let [group, bytes]: [Listed[], number] = [[], 0];
   for (const each of messages) {
-    const { length } = each.stored.payload;
+    const { bytes: length } = each;
     if (group.length === CONCURRENT_EXPIRIES || (group.length > 0 && bytes + length > CONCURRENT_BYTES)) {
       yield group;
       [group, bytes] = [[], 0];

@@ -36,6 +36,8 @@ export interface ListedMessage {
   readonly sequence: number;
   readonly subject: string;
   readonly headers: MsgHdrs | undefined;
+  /** When it was stored, in milliseconds since the epoch. */
+  readonly time: number;
 }
 
 /** How a durable consumer is created. */
@@ -219,7 +221,7 @@ export class Consumers {
     this.discard(name);
     return messages.flatMap(({ subject, reply, headers }) => {
       const facts = parseAckSubject(reply);
-      return facts === undefined ? [] : { subject, sequence: facts.sequence, headers };
+      return facts === undefined ? [] : { subject, sequence: facts.sequence, headers, time: facts.time };
     });
   }
 

@@ -17,14 +17,13 @@ const DIRECT_GET_TIMEOUT_MS = 2_500;
 /** For each batch, NATS visits every matching subject. This many cost as much as a single read. */
 const SUBJECTS_PER_READ = 2_000;
 
-const SIZE_SAMPLE_MESSAGES = 100;
 const MAX_LISTED_SUBJECTS = 1_000;
 
-/** Reads and measures the messages on a filter. */
+/** Reads and counts the messages on a filter. */
 export class Browser {
   readonly #stream: StreamRequests;
   readonly #wideFilters: Map<string, WideFilter> = new Map();
-  /** The filters that matched too many subjects for a list when they were last measured. */
+  /** The filters that matched too many subjects for a list when they were last counted. */
   readonly #unlistedFilters: Set<string> = new Set();
 
   constructor(stream: StreamRequests) {
@@ -67,27 +66,17 @@ export class Browser {
     return found;
   }
 
-  /** The number of messages on a filter, and their payload bytes, extrapolated from the oldest ones. */
-  async measure(filter: string): Promise<{ readonly messages: number; readonly bytes: number }> {
-    // The leader's answer is exact, but lists every subject: one for each scheduled message and session.
-    let found = this.#unlistedFilters.has(filter)
-      ? await readDirect(this.#stream, filter, 1, SIZE_SAMPLE_MESSAGES).then(({ found: sample, pending }) =>
-          sample.length === 0 || pending === undefined ? undefined : { sample, total: sample.length + pending },
-        )
-      : undefined;
-    if (found === undefined || found.total <= MAX_LISTED_SUBJECTS) {
-      const subjects = await this.#stream.subjects(filter);
-      if (subjects.size > MAX_LISTED_SUBJECTS) this.#unlistedFilters.add(filter);
-      else this.#unlistedFilters.delete(filter);
-      const total = [...subjects.values()].reduce((sum, each) => sum + each, 0);
-      found = { total, sample: total === 0 ? [] : await this.browse(filter, 1, SIZE_SAMPLE_MESSAGES) };
+  /** The number of messages on a filter. */
+  async count(filter: string): Promise<number> {
+    if (this.#unlistedFilters.has(filter)) {
+      const { found, pending = 0 } = await readDirect(this.#stream, filter, 1, 1);
+      if (found.length + pending > MAX_LISTED_SUBJECTS) return found.length + pending;
     }
-    const { total, sample } = found;
-    const bytes = sample.reduce((sum, { payload }) => sum + payload.length, 0);
-    return {
-      messages: total,
-      bytes: sample.length === 0 ? 0 : Math.round((bytes * Math.max(total, sample.length)) / sample.length),
-    };
+    // The leader's answer is exact, but lists every subject: one for each scheduled message and session.
+    const subjects = await this.#stream.subjects(filter);
+    if (subjects.size > MAX_LISTED_SUBJECTS) this.#unlistedFilters.add(filter);
+    else this.#unlistedFilters.delete(filter);
+    return [...subjects.values()].reduce((sum, each) => sum + each, 0);
   }
 }
 

@@ -74,6 +74,7 @@ export class Entities {
   expiryVersion: number = 0;
   /** False while the records are loaded at the start. */
   #isForwarding: boolean = false;
+  #isClosed: boolean = false;
 
   constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
     this.#records = records;
@@ -117,7 +118,12 @@ export class Entities {
   /** Forwards the stored messages of all entities that forward, and from now on whenever their target returns or grows. */
   async startForwarding(): Promise<void> {
     this.#isForwarding = true;
-    for (const queue of this.queues) if (queue.isForwarding) await queue.forwarding.forwardAll();
+    for (const queue of this.queues) {
+      if (!queue.isForwarding || this.#isClosed) continue;
+      // Maintenance repeats a pass that has failed.
+      queue.runInBackground(queue.forwarding.forwardAll());
+      await queue.forwarding.settled;
+    }
   }
 
   #resumeForwardingTo(path: string): void {
@@ -190,6 +196,7 @@ export class Entities {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const { queue, sessions } of this.#nodes.values()) {
       sessions?.close();
       queue?.close();
@@ -210,17 +217,8 @@ export class Entities {
     this.#context.store.admission.entities.set(tokenOf(path), {
       name: withoutNamespace(record.path),
       maxBytes: () => entity.settings.options.maxBytes,
-      measure: () => this.#measure(path),
+      token: tokenOf(path),
     });
-  }
-
-  async #measure(path: string): Promise<number> {
-    let bytes = 0;
-    for (const token of [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].map(tokenOf)) {
-      for (const part of [token, `${token}$dlq`, token + TRANSFER_SUFFIX])
-        bytes += (await this.#context.store.measure(`${this.#context.store.root}.${part}.m.>`)).bytes;
-    }
-    return bytes;
   }
 
   #remove(path: string, entity: Entity): void {

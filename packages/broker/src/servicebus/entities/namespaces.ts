@@ -40,7 +40,11 @@ export class Namespaces {
     if (this.#file === undefined) return;
     const { log } = this.#store;
     const isFirst = this.#records.all.length === 0;
-    const stored = await this.#countMessages();
+    let counting: Promise<StoredCounts> | undefined;
+    const stored = (): Promise<StoredCounts> => {
+      counting ??= this.#countMessages();
+      return counting;
+    };
     const changes: string[] = [];
     if (hasDefault) {
       for (const warning of this.#file.warnings ?? []) log.warn({}, `entity file: ${warning}`);
@@ -129,13 +133,17 @@ export class Namespaces {
 
   async #fill(namespace: string): Promise<void> {
     if ((await this.#store.get({ last_by_subj: this.#markerOf(namespace) })) !== undefined) return;
-    await this.#apply(namespace, await this.#countMessages());
+    await this.#apply(namespace, () => this.#countMessages());
     await this.#mark(namespace);
   }
 
-  async #apply(namespace: string, stored: StoredCounts): Promise<readonly string[]> {
+  async #apply(namespace: string, stored: () => Promise<StoredCounts>): Promise<readonly string[]> {
     const entities = this.#entitiesOf(namespace);
-    const conflicts = findConflicts(entities, this.#records, stored);
+    const reshaped = entities.filter((entity) => {
+      const present = this.#records.get(pathOf(entity.path));
+      return present === undefined || shapeOf(present) !== shapeOf(entity);
+    });
+    const conflicts = reshaped.length === 0 ? [] : findConflicts(reshaped, this.#records, await stored());
     for (const conflict of conflicts) this.#report(namespace, conflict);
     return await applyFile(namespace, entities, this.#records, conflicts);
   }

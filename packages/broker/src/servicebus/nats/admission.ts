@@ -1,18 +1,25 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
 // A forwarded copy for a full entity is routed anew instead of refused, so that it becomes a dead letter of its source.
-// NATS counts no bytes per subject, so an entity's size is estimated, and only once the whole stream exceeds the entity's limit.
+// Sizes are measured in the background, once the whole stream exceeds an entity's limit. Only a send that may exceed the limit waits.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RECORD_BYTES, type StreamSpace } from "@amqp/jetstream/internal";
 import { atMost } from "@amqp/jetstream/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
+import type { Sizes } from "./sizes.ts";
 
-/** The part of an entity's limit that one measurement allows: each further gateway can overshoot by as much. */
-const ALLOWANCE_RATIO: number = 1 / 16;
-/** A full entity is measured again after this multiple of the time that a measurement takes. */
+/** An entity is measured again when this gateway has added that part of its limit, or after this time. */
+const REMEASURE_RATIO: number = 1 / 32;
+const REMEASURE_AFTER_MS = 5_000;
+/** The measurement of a stream with more messages may take long, and is awaited only for these times. */
+const MAX_AWAITED_MESSAGES = 10_000;
+const SEND_WAIT_MS = 250;
+const REPORT_WAIT_MS = 2_000;
+/** A measurement stays valid for this multiple of the time that it took, up to {@link MAX_VALID_MS}. */
 const REMEASURE_PAUSE_FACTOR = 10;
 /** After so long without a send, the known sizes may lack what other gateways have stored. */
 const IDLE_MS = 1_000;
+const MAX_VALID_MS = 10_000;
 const PENDING_POLL_MS = 2;
 /** The sends to other entities wait meanwhile. */
 const MAKE_ROOM_TIMEOUT_MS = 500;
@@ -23,15 +30,7 @@ const MESSAGE_SUBJECT = /^\.([^.$]+)[^.]*\.m\./;
 export interface SizedEntity {
   readonly name: string;
   maxBytes(): number;
-  /** The size of its messages, with those of its subscriptions and dead-letter queues. */
-  measure(): Promise<number>;
-}
-
-interface Measurement {
-  readonly bytes: number;
-  /** Until then, by the monotonic clock, it is reason enough for a refusal. */
-  readonly validUntil: number;
-  admittedBytes: number;
+  readonly token: string;
 }
 
 export function storedBytes(messages: readonly NewMessage[]): number {
@@ -43,7 +42,15 @@ export class SendAdmission {
   readonly entities: Map<string, SizedEntity> = new Map();
   /** Removes expired messages, before a send is refused. */
   makeRoom: () => Promise<void> = async () => undefined;
-  #measurements: WeakMap<SizedEntity, Measurement> = new WeakMap();
+  /** The bytes that this gateway has admitted: in all, and those that the sizes include. */
+  readonly #admitted: WeakMap<SizedEntity, { all: number; measured: number }> = new WeakMap();
+  /** Until then, by the monotonic clock, an entity near its limit is not measured again. */
+  #checkedUntil: WeakMap<SizedEntity, number> = new WeakMap();
+  readonly #sizes: Sizes;
+  #measuring: Promise<void> | undefined;
+  #measuredAt: number = Number.NEGATIVE_INFINITY;
+  #validUntil = 0;
+  #hasFailed = false;
   readonly #space: StreamSpace;
   readonly #root: string;
   readonly #pendingBytes: () => number;
@@ -52,7 +59,8 @@ export class SendAdmission {
   #sentAt: number = Number.NEGATIVE_INFINITY;
 
   /** @param pendingBytes of the admitted sends that JetStream has not answered */
-  constructor(space: StreamSpace, pendingBytes: () => number, root: string) {
+  constructor(space: StreamSpace, sizes: Sizes, pendingBytes: () => number, root: string) {
+    this.#sizes = sizes;
     this.#root = root;
     this.#space = space;
     this.#pendingBytes = pendingBytes;
@@ -83,8 +91,49 @@ export class SendAdmission {
     this.#last = work.catch(refuse).then(() => void this.#waiting--);
   }
 
+  /** The size that an entity's limit applies to. In a large stream it can be some seconds old. */
+  async sizeOf(token: string): Promise<number> {
+    if (!this.#isLarge) await this.#measure();
+    else if (performance.now() > this.#validUntil) await atMost(REPORT_WAIT_MS, this.#measureOnce());
+    return this.#sizes.of(token);
+  }
+
+  get #isLarge(): boolean {
+    return this.#sizes.streamMessages > MAX_AWAITED_MESSAGES;
+  }
+
+  /** A long measurement is under way, or the last one has failed. Admitted messages may be long gone then, and justify no refusal. */
+  get #isOverdue(): boolean {
+    return this.#hasFailed || (this.#isLarge && this.#measuring !== undefined);
+  }
+
+  /** Joins the measurement that is under way. */
+  #measureOnce(): Promise<void> {
+    this.#measuring ??= this.#measure().finally(() => {
+      this.#measuring = undefined;
+    });
+    return this.#measuring;
+  }
+
+  /** If NATS does not answer, the earlier sizes apply, and the send reports the failure. */
+  async #measure(): Promise<void> {
+    const [start, pending] = [performance.now(), this.#pendingBytes()];
+    const counters = [...this.entities.values()].flatMap((entity) => this.#admitted.get(entity) ?? []);
+    const stored = counters.map((counter) => [counter, counter.all - pending] as const);
+    const [{ status }] = await Promise.allSettled([this.#sizes.measure()]);
+    this.#hasFailed = status === "rejected";
+    if (!this.#hasFailed) for (const [counter, bytes] of stored) counter.measured = Math.max(counter.measured, bytes);
+    this.#measuredAt = performance.now();
+    this.#validUntil = this.#measuredAt + Math.min(MAX_VALID_MS, (this.#measuredAt - start) * REMEASURE_PAUSE_FACTOR);
+  }
+
+  #unmeasured(entity: SizedEntity): number {
+    const { all = 0, measured = 0 } = this.#admitted.get(entity) ?? {};
+    return all - measured;
+  }
+
   async #refresh(): Promise<void> {
-    this.#measurements = new WeakMap();
+    this.#checkedUntil = new WeakMap();
     await this.#space.read();
   }
 
@@ -141,39 +190,44 @@ export class SendAdmission {
     };
   }
 
-  /** Measures the entity, unless it has just been found too full for `bytes`. */
+  /** Measures the entity, unless that was just done. */
   async #freeBytes(entity: SizedEntity, bytes: number): Promise<number> {
-    const maxBytes = entity.maxBytes();
-    let known = this.#measurements.get(entity);
-    if (known === undefined || known.bytes + bytes <= maxBytes || performance.now() > known.validUntil) {
-      while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
-      const start = performance.now();
-      // If NATS does not answer, the send waits for it and reports the failure.
-      let size = await entity.measure().catch(() => 0);
-      if (size + bytes > maxBytes) {
-        await atMost(MAKE_ROOM_TIMEOUT_MS, this.makeRoom());
-        size = await entity.measure().catch(() => 0);
-      }
-      const end = performance.now();
-      known = { bytes: size, validUntil: end + (end - start) * REMEASURE_PAUSE_FACTOR, admittedBytes: 0 };
-      this.#measurements.set(entity, known);
+    const free = (): number =>
+      entity.maxBytes() - this.#sizes.of(entity.token) - (this.#isOverdue ? 0 : this.#unmeasured(entity));
+    // The messages that were admitted since may have been received.
+    const isSure = free() >= bytes || this.#unmeasured(entity) === 0 || this.#isOverdue;
+    const start = performance.now();
+    if (isSure && start < (this.#checkedUntil.get(entity) ?? 0)) return free();
+    const measure = (): Promise<void> => (this.#isLarge ? atMost(SEND_WAIT_MS, this.#measureOnce()) : this.#measure());
+    while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
+    await measure();
+    if (free() < bytes) {
+      await atMost(MAKE_ROOM_TIMEOUT_MS, this.makeRoom());
+      await measure();
     }
-    return maxBytes - known.bytes - known.admittedBytes;
+    const end = performance.now();
+    this.#checkedUntil.set(entity, end + Math.min(MAX_VALID_MS, (end - start) * REMEASURE_PAUSE_FACTOR));
+    return free();
   }
 
+  /** Whether the bytes fit, even if all that the stream has gained since the measurement is this entity's. */
   #isAllowed(entity: SizedEntity, bytes: number): boolean {
-    const maxBytes = entity.maxBytes();
-    if (this.#space.streamBytes + bytes <= maxBytes) return true;
-    const known = this.#measurements.get(entity);
-    return (
-      known !== undefined && known.admittedBytes + bytes <= Math.min(maxBytes - known.bytes, maxBytes * ALLOWANCE_RATIO)
-    );
+    const [maxBytes, { streamBytes }] = [entity.maxBytes(), this.#space];
+    if (streamBytes + bytes <= maxBytes) return true;
+    const { measured } = this.#sizes;
+    const unmeasured = this.#unmeasured(entity);
+    const gained = measured === undefined && this.#isLarge ? 0 : streamBytes - (measured?.bytes ?? 0);
+    if (this.#sizes.of(entity.token) + Math.max(unmeasured, gained) + bytes > maxBytes) return false;
+    const isOld = performance.now() > Math.max(this.#validUntil, this.#measuredAt + REMEASURE_AFTER_MS);
+    if (isOld || unmeasured > maxBytes * REMEASURE_RATIO) void this.#measureOnce();
+    return true;
   }
 
   #count(shares: ReadonlyMap<SizedEntity, number>): void {
     for (const [entity, bytes] of shares) {
-      const known = this.#measurements.get(entity);
-      if (known !== undefined) known.admittedBytes += bytes;
+      const counter = this.#admitted.get(entity);
+      if (counter === undefined) this.#admitted.set(entity, { all: bytes, measured: 0 });
+      else counter.all += bytes;
     }
   }
 

@@ -75,6 +75,8 @@ export interface BatchesOptions {
   knowsLocks(): boolean;
   /** A subject of the stream that nothing reads, for `confirmRefusal`. */
   readonly barrierSubject: string;
+  /** Further headers to store with a message. */
+  headersFor(subject: string, payload: Uint8Array): NewMessage["headers"];
   /** Resolves to the stream's last sequence if the messages fit behind it: see quota.ts. @throws JetStreamError */
   admit(messages: readonly NewMessage[], isSend: boolean): Promise<number>;
 }
@@ -309,7 +311,9 @@ export class Batches {
   ): Promise<number | Conflict> {
     if (!this.#options.connection.isUp) throw disconnected();
     const { outcome, sequence, error, subject } = await this.#options.writer.write(
-      messages.map(({ subject, headers = {}, payload }) => toOutgoing(subject, encodeHeaders(headers), [payload])),
+      messages.map(({ subject, headers, payload }) =>
+        toOutgoing(subject, encodeHeaders({ ...headers, ...this.#options.headersFor(subject, payload) }), [payload]),
+      ),
       {
         choose,
         isOnce: choose === undefined || !this.isRepeated,

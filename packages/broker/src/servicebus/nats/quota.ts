@@ -14,8 +14,8 @@ import {
 } from "@amqp/jetstream/internal";
 import type { NewMessage } from "./batches.ts";
 
-/** An upper bound for the file store's record around a message, and the headers of a batch. */
-const RECORD_OVERHEAD_BYTES = 256;
+/** An upper bound for the file store's record around a message, the headers of a batch and that of listing.ts. */
+const RECORD_OVERHEAD_BYTES = 288;
 
 /** Nothing was stored, because NATS would have dropped messages. */
 export class QuotaError extends JetStreamError {

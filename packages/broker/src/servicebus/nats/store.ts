@@ -9,6 +9,7 @@ import {
   Code,
   Connections,
   Deletions,
+  encodeHeaders,
   isFull,
   JetStreamError,
   OverdueSchedules,
@@ -39,9 +40,11 @@ import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Freshness } from "./freshness.ts";
 import { Holders } from "./holders.ts";
 import { Journal } from "./journal.ts";
+import { type Listed, type ListedRange, listPages, TTL_HEADER_BYTES, ttlHeaderOf, WITHOUT_TTL } from "./listing.ts";
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
 import { requireRoom } from "./quota.ts";
+import { Sizes } from "./sizes.ts";
 
 export interface StoreOptions {
   /** Dedicated connections, so that slow clients of other protocols cannot block the store. */
@@ -80,7 +83,7 @@ const RESERVED_HEADER_BYTES = 1_024;
 const MAX_BATCH_HEADER_BYTES = 200;
 /** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
 const DELIVERY_TURN_BYTES: number = 256 * 1024;
-const EMPTY_HEADER_BLOCK = Buffer.from("NATS/1.0\r\n\r\n");
+const NO_TTL_HEADER_BLOCK = encodeHeaders(WITHOUT_TTL);
 
 export class Store {
   /** The prefix of every subject. */
@@ -95,10 +98,13 @@ export class Store {
   });
   /** The links on which clients of this process receive. */
   readonly receivers: Set<Receiver> = new Set();
+  readonly #sizes: Sizes = new Sizes(this);
   readonly #stream: Stream;
   readonly #browser: Browser;
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
+  /** At the last {@link state}. */
+  #streamBytes = 0;
   readonly #options: StoreOptions;
   readonly #sync: (() => Promise<void>) | undefined;
   readonly #connections: Connections;
@@ -152,6 +158,7 @@ export class Store {
     stream.space.writers.add({ pendingBytes: () => this.#pendingBytes });
     this.admission = new SendAdmission(
       stream.space,
+      this.#sizes,
       () => this.#pendingBytes + writer.publisher.pendingBytes,
       this.root,
     );
@@ -163,6 +170,7 @@ export class Store {
       timeout,
       knowsLocks: () => this.#connections.isUp,
       barrierSubject: `${this.root}.$barrier`,
+      headersFor: (subject, payload) => this.#headersFor(subject, payload),
       admit: (messages, isSend) => this.#admit(messages, isSend),
     });
     this.#deletions = new Deletions(connection, stream, log);
@@ -280,11 +288,23 @@ export class Store {
     );
   }
 
+  #headersFor(subject: string, payload: Uint8Array): NewMessage["headers"] {
+    const isMessage = subject.startsWith(".m.", subject.indexOf(".", this.root.length + 1));
+    return isMessage && payload.length + TTL_HEADER_BYTES <= this.largest ? ttlHeaderOf(payload) : undefined;
+  }
+
   #publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
     // A batch would overtake a message that the publisher has to repeat.
     const isBatched = this.#options.groupCommit === true || this.#stream.mayDrop || this.#batches.isRepeated;
     if (!isBatched && this.#batchedPublishes === 0) {
-      this.#writer.publisher.publish(subject, EMPTY_HEADER_BLOCK, [payload], sink, tag);
+      const headers = this.#headersFor(subject, payload) ?? {};
+      this.#writer.publisher.publish(
+        subject,
+        headers === WITHOUT_TTL ? NO_TTL_HEADER_BLOCK : encodeHeaders(headers),
+        [payload],
+        sink,
+        tag,
+      );
       return;
     }
     const answer = (outcome: PublishOutcome): void => {
@@ -441,7 +461,10 @@ export class Store {
   }
 
   async state(): Promise<StreamState> {
-    return await this.#stream.state();
+    const state = await this.#stream.state();
+    this.#sizes.streamMessages = state.messages;
+    this.#streamBytes = state.bytes;
+    return state;
   }
 
   /** See {@link OverdueSchedules.overdue}. */
@@ -480,9 +503,14 @@ export class Store {
     return await this.#stream.subjects(filter);
   }
 
-  /** See {@link Browser.measure}. */
-  measure(filter: string): Promise<{ readonly messages: number; readonly bytes: number }> {
-    return this.#browser.measure(filter);
+  /** The number of messages on a filter. */
+  count(filter: string): Promise<number> {
+    return this.#browser.count(filter);
+  }
+
+  /** See {@link listPages}. */
+  list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]> {
+    return listPages(this.#stream, this.#browser, filter, range, this.#streamBytes);
   }
 
   /** See {@link BatchesOptions.admit}. */

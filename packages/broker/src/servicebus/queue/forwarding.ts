@@ -15,7 +15,6 @@ import { type Route, routed, type Target } from "./target.ts";
 const MOVED_RECORD_TTL_MS = 3_600_000;
 
 const HOP_LIMIT_REASON = "MaxTransferHopCountExceeded";
-const BROWSE_MESSAGES = 100;
 
 /** A stored dead letter cannot be forwarded yet. */
 class NotForwarded extends Error {}
@@ -168,14 +167,14 @@ export class Forwarding {
   /** Replaces each message, unless deferred, with a new copy. Stops at a dead letter whose target is full. */
   async #republish(from: number, to: number): Promise<void> {
     const { target } = this;
-    // Once the queue no longer forwards, the pass would meet its own copies.
-    for (let next = from; next <= to && target === this.target; ) {
-      const messages = await this.#store.browse(this.#queue.active, next, BROWSE_MESSAGES);
-      if (messages.length === 0) return;
-      for (const { sequence, payload } of messages) {
-        if (sequence > to || target !== this.target) return;
-        next = sequence + 1;
-        if (!this.#canLeave(readMessage(payload))) continue;
+    let deferred: ReadonlySet<number> | undefined;
+    for await (const page of this.#store.list(this.#queue.active, { above: from - 1, upTo: to })) {
+      // The first pass meets every deferred message, and a later one only the new ones.
+      if (from === 1) deferred ??= await this.#queue.records.deferred();
+      for (const { sequence } of page) {
+        // Once the queue no longer forwards, the pass would meet its own copies.
+        if (target !== this.target) return;
+        if (deferred?.has(sequence) === true) continue;
         try {
           while (!(await this.#replace(sequence)));
         } catch (error) {
@@ -191,9 +190,10 @@ export class Forwarding {
     await this.#store.catchUp();
     // Read the record first, because it is deleted after the message.
     const record = await this.#queue.records.read(sequence);
-    // Browsing may read from a lagging follower; the leader knows whether the message still exists.
+    if (record?.state === "deferred") return true;
+    // A listing may come from a lagging follower; the leader knows whether the message still exists.
     const stored = await this.#store.get({ seq: sequence });
-    if (stored === undefined || record?.state === "deferred") return true;
+    if (stored === undefined || !this.#canLeave(readMessage(stored.payload))) return true;
     if (record?.state !== "moved") {
       const moved = this.#queue.records.toMoved(sequence, record);
       const headers = { ...moved.headers, "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };

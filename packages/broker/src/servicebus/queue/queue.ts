@@ -463,10 +463,10 @@ export class Queue implements Target {
   }
 
   /** Deletes or dead-letters an expired message that nobody holds. If several replicas try, one stores the dead letter. */
-  async expire(sequence: number, message: Message): Promise<"deferred" | undefined> {
+  async expire(sequence: number): Promise<"deferred" | undefined> {
     const record = await this.records.read(sequence);
     if (record?.state === "deferred") return "deferred";
-    const held = new HeldMessage(this, sequence, this.deliveriesOf(message, record), undefined, performance.now());
+    const held = new HeldMessage(this, sequence, record?.deliveries ?? 0, undefined, performance.now());
     await (record?.state === "moved" ? this.settlement.remove(sequence) : this.settlement.expire(held, record));
     return undefined;
   }

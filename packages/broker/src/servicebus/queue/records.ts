@@ -24,6 +24,7 @@ export interface MessageRecord {
 
 const STATES = ["active", "deferred", "moved"] as const;
 const FENCE_RETRY_DELAY_MS = 20;
+const BROWSED_RECORDS = 2_000;
 const MAX_LISTED_RECORDS = 500;
 
 export class Records {
@@ -43,6 +44,19 @@ export class Records {
     const subjects = await this.#store.subjects(`${this.#subject}.*`);
     for (const subject of subjects.keys()) this.#known.add(Number(subject.slice(this.#subject.length + 1)));
     return this.#known;
+  }
+
+  /** The sequences of the deferred messages. It may lack the latest ones. */
+  async deferred(): Promise<ReadonlySet<number>> {
+    const found = new Set<number>();
+    for (let next = 1; ; ) {
+      const page = await this.#store.browse(`${this.#subject}.*`, next, BROWSED_RECORDS);
+      for (const { subject, sequence, payload } of page) {
+        if (decode(payload).state === "deferred") found.add(Number(subject.slice(this.#subject.length + 1)));
+        next = sequence + 1;
+      }
+      if (page.length < BROWSED_RECORDS) return found;
+    }
   }
 
   /** Whether {@link list} costs more than reading the records of a few messages. */

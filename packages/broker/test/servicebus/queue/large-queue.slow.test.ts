@@ -71,11 +71,11 @@ it("accepts the next session without reading each one that has only deferred mes
 
 it("counts and finds records without listing their subjects again", async () => {
   const filter = `${queue.subject}.m.session.*`;
-  const { messages } = await store.measure(filter);
+  const messages = await store.count(filter);
   expect(messages).toBeGreaterThanOrEqual(SESSIONS);
   const sequence = (await send("counted")) ?? 0;
   const subjects = vi.spyOn(store, "subjects");
-  expect((await store.measure(filter)).messages).toBe(messages + 1);
+  expect(await store.count(filter)).toBe(messages + 1);
   const deferred = (await store.first(filter)) ?? 0;
   queue.records.forget(deferred);
   const recorded = await queue.records.listAmong([deferred, sequence]);

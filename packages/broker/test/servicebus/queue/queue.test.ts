@@ -104,21 +104,30 @@ it("is gone after its transaction was committed, though nobody was told and its 
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
 });
 
-it("keeps its sequence number while it is deferred, although the consumer has passed it", async () => {
-  const [replica] = replicas;
-  const { queue, store } = replica;
-  for (const id of ["deferred", "skipped"]) await replica.send(id);
-  const { held } = await replica.receive();
-  await queue.settlement.settle(held, { ...ABANDONED, undeliverableHere: true });
-  const skipped = await replica.pull();
-  store.consumers.terminate(skipped.ackSubject);
-  await until(async () => (await store.consumers.ackFloor("orders")) >= skipped.sequence);
-  await queue.recover();
-  const [first, second, ...others] = (await store.browse(queue.all, 1, 10)).map(({ sequence }) => sequence);
-  expect([first, others]).toEqual([held.sequence, []]);
-  expect(second).toBeGreaterThan(skipped.sequence);
-  expect((await replica.receive()).id).toBe("skipped");
-});
+it.for(["first", "second"])(
+  "keeps its sequence number while it is deferred, in the %s search for skipped messages",
+  async (search) => {
+    const [replica] = replicas;
+    const { queue, store } = replica;
+    if (search === "second") {
+      await replica.send("completed");
+      await queue.settlement.complete((await replica.receive()).held);
+      await until(async () => (await store.consumers.ackFloor("orders")) > 0);
+      await queue.recover();
+    }
+    for (const id of ["deferred", "skipped"]) await replica.send(id);
+    const { held } = await replica.receive();
+    await queue.settlement.settle(held, { ...ABANDONED, undeliverableHere: true });
+    const skipped = await replica.pull();
+    store.consumers.terminate(skipped.ackSubject);
+    await until(async () => (await store.consumers.ackFloor("orders")) >= skipped.sequence);
+    await queue.recover();
+    const [first, second, ...others] = (await store.browse(queue.all, 1, 10)).map(({ sequence }) => sequence);
+    expect([first, others]).toEqual([held.sequence, []]);
+    expect(second).toBeGreaterThan(skipped.sequence);
+    expect((await replica.receive()).id).toBe("skipped");
+  },
+);
 
 it("is not taken from its next client where the last one gave it up while the server was started again", async () => {
   const [a, b] = replicas;

@@ -1,0 +1,88 @@
+// Sizes, counts and expiry beside a backlog: their costs in requests to NATS, and in bytes from it.
+import { setTimeout as sleep } from "node:timers/promises";
+import { encodeMessage } from "@amqp/codec10";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { openReplica, type Replica, startReplica } from "../../harness/servicebus/replica.ts";
+import { NatsTap } from "../answers/nats-tap.ts";
+
+const BACKLOG_BYTES = 10_000_000;
+
+let nats: NatsServer;
+let first: Replica;
+
+async function send({ administration }: Replica, path: string, count: number, bytes: number, brokerProperties = {}) {
+  const message = { body: Buffer.alloc(bytes), brokerProperties, userProperties: new Map() };
+  await Promise.all(Array.from({ length: count }, () => administration.messaging(path).send([message])));
+}
+
+beforeAll(async () => {
+  nats = await startNats();
+  first = await startReplica(nats.url);
+  await first.administration.create("queue", "backlog", {});
+  await send(first, "backlog", 200, BACKLOG_BYTES / 200);
+});
+afterAll(async () => {
+  await first.close();
+  await releaseAll();
+});
+
+it("a queue with large and tiny messages reports its size, and takes sends below its limit", async () => {
+  await first.administration.create("queue", "mixed", { MaxSizeInMegabytes: "4" });
+  await send(first, "mixed", 100, 10_000);
+  await send(first, "mixed", 400, 5);
+  for (const replica of [first, await openReplica(nats.url)]) {
+    await send(replica, "mixed", 1, 5);
+    expect((await replica.administration.counts("mixed")).size / 1_030_000).toBeCloseTo(1, 1);
+  }
+});
+
+it("a topic has the size of its subscriptions, and a send does not ask for each", async () => {
+  const { administration } = first;
+  await administration.create("topic", "wide", { MaxSizeInMegabytes: "8" });
+  for (let n = 0; n < 50; n++) await administration.create("subscription", `wide/Subscriptions/s${n}`, {});
+  await send(first, "wide", 2, 5_000);
+  expect.soft((await administration.counts("wide")).size / 500_000).toBeCloseTo(1, 1);
+  await sleep(1_100);
+  const before = first.traffic().sent;
+  await send(first, "wide", 1, 5);
+  // The copies themselves are 50.
+  expect(first.traffic().sent - before).toBeLessThan(150);
+});
+
+it("a new gateway counts and expires without reading the bodies of the backlog", async () => {
+  await first.administration.create("queue", "expiring", {});
+  await send(first, "expiring", 1, 5, { TimeToLive: 3_600 });
+  await first.close();
+  first = await startReplica(nats.url);
+  expect((await first.administration.counts("backlog")).size / BACKLOG_BYTES).toBeCloseTo(1, 1);
+  await send(first, "expiring", 1, 5, { TimeToLive: 1 });
+  await expect.poll(async () => (await first.administration.counts("expiring")).active, { interval: 1_000 }).toBe(1);
+  expect(first.traffic().receivedBytes).toBeLessThan(BACKLOG_BYTES / 5);
+});
+
+it("a message of an earlier release, whose time to live is only in its body, expires", async () => {
+  await first.administration.create("queue", "older", {});
+  const client = await nats.connect();
+  onTestFinished(() => client.close());
+  for (const ttl of [3_600_000, 1])
+    await client.request("amqp-sb.older.m.active", encodeMessage({ header: { ttl }, body: Buffer.from("x") }), {
+      timeout: 30_000,
+    });
+  await expect.poll(async () => (await first.administration.counts("older")).active, { interval: 1_000 }).toBe(1);
+});
+
+it("a gateway serves before it has forwarded a backlog", async () => {
+  await first.administration.create("queue", "target", {});
+  await first.administration.create("queue", "source", { ForwardTo: "target" });
+  await first.close();
+  const client = await nats.connect();
+  onTestFinished(() => client.close());
+  await client.request("amqp-sb.source.m.active", "x", { timeout: 30_000 });
+  const tap = await NatsTap.start(Number(new URL(nats.url).port));
+  tap.hold(/MSG\.GET/, "amqp-sb.source.r.");
+  first = await startReplica(tap.url);
+  tap.release();
+  await expect.poll(async () => (await first.administration.counts("target")).active).toBe(1);
+});

@@ -1,0 +1,156 @@
+// The payload bytes of each queue, subscription and dead-letter queue. NATS counts messages by subject, but no bytes. So each new
+// message is listed once, and the sums are kept for pages of sequences. The counts then show how many messages were deleted, though not
+// which. Pages are listed again, oldest first, until that leaves no size in doubt by more than 4 %.
+import type { StreamState } from "../../core/ports/jetstream.ts";
+import { KeyedMutex } from "../../util/keyed-mutex.ts";
+import { tokenIn } from "../descriptions/addresses.ts";
+import { type Listed, type ListedRange, PAGE_MESSAGES } from "./listing.ts";
+
+const MAX_ERROR_RATIO = 0.04;
+/** Bounds the memory for deleted messages, if all have one size. */
+const MAX_DELETED_RATIO = 0.5;
+
+/** The members of `Store` that a measurement uses. */
+export interface MeasuredStore {
+  readonly root: string;
+  state(): Promise<Pick<StreamState, "lastSequence" | "messages" | "bytes">>;
+  subjects(filter: string): Promise<ReadonlyMap<string, number>>;
+  list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]>;
+}
+
+interface Tally {
+  count: number;
+  bytes: number;
+  smallest: number;
+  largest: number;
+}
+
+/** By subject token. */
+type Tallies = Map<string, Tally>;
+
+interface Page extends ListedRange {
+  readonly tallies: Tallies;
+}
+
+export class Sizes {
+  /** The stream when the latest finished measurement began. */
+  measured: Awaited<ReturnType<MeasuredStore["state"]>> | undefined;
+  /** The number of the stream's messages, which the store keeps up to date. */
+  streamMessages: number = 0;
+  readonly #store: MeasuredStore;
+  readonly #turns: KeyedMutex = new KeyedMutex();
+  #pages: readonly Page[] = [];
+  #listedUpTo = 0;
+  #bytes: ReadonlyMap<string, number> = new Map();
+
+  constructor(store: MeasuredStore) {
+    this.#store = store;
+  }
+
+  /** As last measured. Includes the tokens that continue this one with `$`: subscriptions and dead-letter queues. */
+  of(token: string): number {
+    return this.#bytes.get(token) ?? 0;
+  }
+
+  /** Resolves after a measurement that began after the call. Concurrent calls share one. */
+  measure(): Promise<void> {
+    return this.#turns.batch("", undefined, this.#measureFor);
+  }
+
+  readonly #measureFor = async (callers: readonly undefined[]): Promise<readonly undefined[]> => {
+    const state = await this.#store.state();
+    if (state.lastSequence !== this.measured?.lastSequence || state.messages !== this.measured.messages)
+      await this.#measure(state.lastSequence);
+    this.measured = state;
+    return callers;
+  };
+
+  async #measure(lastSequence: number): Promise<void> {
+    const { root } = this.#store;
+    const counts = new Map<string, number>();
+    for (const [subject, count] of await this.#store.subjects(`${root}.*.m.>`))
+      increase(counts, tokenIn(root, subject), count);
+    // A stream that has lost data uses sequences again.
+    if (lastSequence < this.#listedUpTo) [this.#pages, this.#listedUpTo] = [[], 0];
+    const added = await this.#list({ above: this.#listedUpTo, upTo: lastSequence });
+    const totals = sum([...this.#pages, ...added]);
+    const pages: Page[] = [];
+    for (const page of this.#pages) {
+      const isDoubtful = [...page.tallies.keys()].some((token) => isInDoubt(totals.get(token), counts.get(token) ?? 0));
+      const current = isDoubtful ? await this.#list(page) : [page];
+      if (isDoubtful) {
+        for (const [token, tally] of page.tallies)
+          add(totals, token, { ...tally, count: -tally.count, bytes: -tally.bytes });
+        for (const [token, tally] of sum(current)) add(totals, token, tally);
+      }
+      pages.push(...current);
+    }
+    this.#pages = joined([...pages, ...added]);
+    this.#listedUpTo = added.at(-1)?.upTo ?? this.#listedUpTo;
+    const bytes = new Map<string, number>();
+    for (const [token, total] of totals) {
+      const size =
+        total.count === 0 ? 0 : Math.round(total.bytes * Math.min(1, (counts.get(token) ?? 0) / total.count));
+      for (let end = token.length; end > 0; end = token.lastIndexOf("$", end - 1))
+        increase(bytes, token.slice(0, end), size);
+    }
+    this.#bytes = bytes;
+  }
+
+  async #list(range: ListedRange): Promise<readonly Page[]> {
+    const { root } = this.#store;
+    const pages: Page[] = [];
+    for await (const listed of this.#store.list(`${root}.*.m.>`, range)) {
+      const tallies: Tallies = new Map();
+      for (const { subject, bytes } of listed)
+        add(tallies, tokenIn(root, subject), { count: 1, bytes, smallest: bytes, largest: bytes });
+      pages.push({ above: pages.at(-1)?.upTo ?? range.above, upTo: listed.at(-1)?.sequence ?? range.upTo, tallies });
+    }
+    return pages;
+  }
+}
+
+/** Whether it matters which of the listed messages are the `remaining` ones. */
+function isInDoubt(listed: Tally | undefined, remaining: number): boolean {
+  if (listed === undefined || listed.count <= remaining) return false;
+  const { count, bytes, smallest, largest } = listed;
+  const deleted = count - remaining;
+  return (
+    deleted > count * MAX_DELETED_RATIO ||
+    deleted * (largest - smallest) > (bytes - deleted * largest) * MAX_ERROR_RATIO
+  );
+}
+
+function increase(numbers: Map<string, number>, key: string, by: number): void {
+  numbers.set(key, (numbers.get(key) ?? 0) + by);
+}
+
+function add(tallies: Tallies, token: string, more: Tally): void {
+  const tally = tallies.get(token);
+  if (tally === undefined) {
+    tallies.set(token, { ...more });
+    return;
+  }
+  tally.count += more.count;
+  tally.bytes += more.bytes;
+  tally.smallest = Math.min(tally.smallest, more.smallest);
+  tally.largest = Math.max(tally.largest, more.largest);
+}
+
+function sum(pages: readonly Page[]): Tallies {
+  const totals: Tallies = new Map();
+  for (const { tallies } of pages) for (const [token, tally] of tallies) add(totals, token, tally);
+  return totals;
+}
+
+/** Joins neighbours that fit into one listing. */
+function joined(pages: readonly Page[]): readonly Page[] {
+  const countOf = ({ tallies }: Page): number => [...tallies.values()].reduce((all, { count }) => all + count, 0);
+  const result: Page[] = [];
+  for (const page of pages) {
+    const last = result.at(-1);
+    if (last === undefined || countOf(last) + countOf(page) > PAGE_MESSAGES) result.push(page);
+    else result[result.length - 1] = { above: last.above, upTo: page.upTo, tallies: sum([last, page]) };
+  }
+  return result;
+}

@@ -1,0 +1,81 @@
+// The sizes of entities, against a list of messages that changes at random.
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { type Listed, PAGE_MESSAGES } from "../../src/servicebus/nats/listing.ts";
+import { type MeasuredStore, Sizes } from "../../src/servicebus/nats/sizes.ts";
+
+class Model implements MeasuredStore {
+  readonly root = "sb";
+  messages: Listed[] = [];
+  listed = 0;
+  #last = 0;
+
+  add(token: string, count: number, bytes: number): void {
+    const subject = `sb.${token}.m.active`;
+    for (let n = 0; n < count; n++)
+      this.messages.push({ subject, sequence: ++this.#last, time: 0, bytes, timeToLive: undefined });
+  }
+
+  async state() {
+    return { lastSequence: this.#last, messages: this.messages.length, bytes: 0 };
+  }
+
+  async subjects() {
+    const counts = new Map<string, number>();
+    for (const { subject } of this.messages) counts.set(subject, (counts.get(subject) ?? 0) + 1);
+    return counts;
+  }
+
+  async *list(_: string, { above, upTo }: { above: number; upTo: number }) {
+    const found = this.messages.filter(({ sequence }) => sequence > above && sequence <= upTo);
+    this.listed += found.length;
+    while (found.length > 0) yield found.splice(0, PAGE_MESSAGES);
+  }
+}
+
+const TOKENS = ["q", "q$dlq", "t$a", "t$a$dlq", "t$b"];
+
+it("is within 5 % for any mix of sizes and deletions", async () => {
+  const step = fc.record({
+    token: fc.constantFrom(...TOKENS),
+    count: fc.constantFrom(0, 1, 30, 2_500),
+    bytes: fc.constantFrom(5, 1_000, 1_100, 250_000),
+    deletesEvery: fc.constantFrom(1, 2, 50, 3_000),
+    deletesFrom: fc.nat(6_000),
+    deletesFor: fc.constantFrom(0, 10, 3_000),
+  });
+  const property = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 14 }), async (steps) => {
+    const model = new Model();
+    const sizes = new Sizes(model);
+    for (const { token, count, bytes, deletesEvery, deletesFrom, deletesFor } of steps) {
+      model.add(token, count, bytes);
+      model.messages = model.messages.filter(
+        (_, at) => at < deletesFrom || at >= deletesFrom + deletesFor || at % deletesEvery > 0,
+      );
+      await sizes.measure();
+      for (const each of [...TOKENS, "t"]) {
+        const own = model.messages.filter(({ subject }) => subject.startsWith(each, 3));
+        const exact = own.reduce((sum, message) => sum + message.bytes, 0);
+        expect(Math.abs(sizes.of(each) - exact)).toBeLessThanOrEqual(exact * 0.05);
+      }
+    }
+  });
+  await fc.assert(property, { numRuns: 30, seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1) });
+});
+
+it.for([10_000, 100_000])("lists little more than the new messages of a queue that holds %i", async (backlog) => {
+  const model = new Model();
+  const sizes = new Sizes(model);
+  const send = (count: number): void => {
+    for (let n = 0; n < count; n++) model.add("q", 1, n % 10 === 0 ? 100_000 : 5);
+  };
+  send(backlog);
+  await sizes.measure();
+  model.listed = 0;
+  for (let round = 0; round < 5; round++) {
+    send(3_000);
+    model.messages.splice(0, 3_000);
+    await sizes.measure();
+  }
+  expect(model.listed).toBeLessThanOrEqual(5 * (3_000 + PAGE_MESSAGES));
+});
