@@ -93,8 +93,11 @@ describe("a partitioned queue", () => {
     [[undefined], NOT_ALLOWED],
   ])("needs one key in a transaction: %j", async (keys, outcome) => {
     const [queue, txn] = [await open({ enablePartitioning: true }), await client.declare()];
+    const answers: unknown[] = [];
+    client.onOutcome = (state) => answers.push(state.type === "transactional-state" ? state.outcome : state);
     for (const groupId of keys) await client.request(queue, { properties: { groupId }, body: BODY }, txn);
-    expect(await client.discharge(txn)).toMatchObject(outcome);
+    expect(answers.at(-1)).toMatchObject(outcome);
+    expect((await client.discharge(txn)).type).toBe(outcome.type);
   });
 
   it("is one of at most 100", async () => {
@@ -119,8 +122,10 @@ describe("a transaction that completes a message and sends one", () => {
     const via =
       how === "via the same queue" ? fields({ "com.microsoft:transfer-destination-address": other }) : undefined;
     client.accept(taken, txn);
-    await client.send(await client.sender(how.endsWith("same queue") ? source : other, via), "x", txn);
-    expect(await client.discharge(txn)).toMatchObject(outcome);
+    expect(
+      await client.send(await client.sender(how.endsWith("same queue") ? source : other, via), "x", txn),
+    ).toMatchObject(outcome);
+    expect((await client.discharge(txn)).type).toBe(outcome.type);
   });
 });
 

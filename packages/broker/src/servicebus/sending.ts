@@ -1,8 +1,8 @@
-// Turns the messages that a client sends, over AMQP or HTTP, into the copies to store.
+// Checks the messages that a client sends, by a link, a schedule, a transaction or HTTP, and turns them into the copies to store.
 
 import { ErrorCondition, type Message } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
-import { scheduledTime, toStored } from "./message.ts";
+import { readWhole, scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
@@ -27,9 +27,29 @@ export interface StateWrite extends NewMessage {
 /** What a transaction stores when it commits. */
 export type Write = SentMessage | StateWrite;
 
-/** @throws CodecError */
-export function toSent(target: Target, octets: Uint8Array): SentMessage {
-  const message = toStored(octets);
+/**
+ * The messages of one request as they are stored, or the error for the first one that the entity, or the chosen tier of Azure, does
+ * not take. Sizes are those that the client has sent. @throws CodecError
+ */
+export function accept(
+  target: Target,
+  encoded: readonly Uint8Array[],
+  { tier }: Store,
+): readonly SentMessage[] | Refusal {
+  const large = encoded.find(({ length }) => length > target.maxMessageSize);
+  if (large !== undefined) {
+    const description = `a message of ${large.length} bytes exceeds the limit (${target.maxMessageSize} bytes)`;
+    return { condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED, description, size: large.length };
+  }
+  const messages = encoded.map((octets) => toSent(target, toStored(octets)));
+  for (const { message } of messages) {
+    const refused = target.refuses(message);
+    if (refused !== undefined) return { condition: ErrorCondition.NOT_ALLOWED, description: refused };
+  }
+  return (tier && checkBatch(target, encoded.map(readWhole))) ?? messages;
+}
+
+function toSent(target: Target, message: Message): SentMessage {
   const at = scheduledTime(message);
   const isDue = at === undefined || at <= natsNow();
   return isDue ? { target, message } : { target, message, scheduled: toScheduled(target, message, at) };
@@ -38,20 +58,6 @@ export function toSent(target: Target, octets: Uint8Array): SentMessage {
 /** The copies to store, by the rules and the forwarding that apply now. */
 export function toCopies({ target, message, scheduled }: SentMessage): readonly NewMessage[] {
   return scheduled ?? copiesOf(target, message);
-}
-
-/** The error for the first message that the entity, or the chosen tier of Azure, does not take. */
-export function refusalOf(
-  target: Target,
-  messages: readonly Pick<SentMessage, "message">[],
-  { tier }: Store,
-): Refusal | undefined {
-  const all = messages.map(({ message }) => message);
-  for (const message of all) {
-    const refused = target.refuses(message);
-    if (refused !== undefined) return { condition: ErrorCondition.NOT_ALLOWED, description: refused };
-  }
-  return tier && checkBatch(target, all);
 }
 
 /** Stores a client's message or batch, or none of it if there is no room. @throws QuotaError */

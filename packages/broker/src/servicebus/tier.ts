@@ -3,26 +3,37 @@ import { ErrorCondition, encodeValue, type Message, textOf, type Value } from "@
 import { topLevelOf } from "./descriptions/addresses.ts";
 import { Topic } from "./entities/topic.ts";
 import { partitionKeyOf } from "./message.ts";
+import type { HeldMessage } from "./queue/held-message.ts";
 import type { Target } from "./queue/target.ts";
 
 export interface Refusal {
   readonly condition: string;
   readonly description: string;
+  /** Set for a message that is too large. */
+  readonly size?: number;
 }
 
 /** Azure's wording, which programs match. */
 export const SPANS_ENTITIES = "Local transactions cannot span multiple top-level entities such as queue or topic.";
 const MAX_PROPERTIES_BYTES = 65_536;
 const MAX_PROPERTY_BYTES = 32_768;
+const MAX_BATCH_MESSAGES = 4_500;
 const MAX_MESSAGE_ID_CHARS = 128;
 
-/** Checks the messages of one send. */
+/** Checks the messages of one send, before the gateway gives them ids. */
 export function checkBatch(target: Target, messages: readonly Message[]): Refusal | undefined {
+  if (messages.length > MAX_BATCH_MESSAGES)
+    return notAllowed(`a batch has at most ${MAX_BATCH_MESSAGES} messages in Azure`);
+  const needsKey = target.options.isPartitioned === true && target.options.duplicateWindow !== undefined;
   for (const message of messages) {
     const description = checkProperties(target, message);
     // Azure reports an unsupported type with this condition too.
     if (description !== undefined) return { condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED, description };
     const { messageId, groupId } = message.properties ?? {};
+    if (needsKey && (messageId ?? groupId ?? partitionKeyOf(message)) === undefined)
+      return notAllowed(
+        `'${target.name}' is partitioned and detects duplicates: give the message an id or a partition key`,
+      );
     if (typeof messageId === "string" && messageId.length > MAX_MESSAGE_ID_CHARS)
       return notAllowed(`a message id has at most ${MAX_MESSAGE_ID_CHARS} characters in Azure`);
     if (
@@ -36,18 +47,17 @@ export function checkBatch(target: Target, messages: readonly Message[]): Refusa
   return keys.size > 1 ? notAllowed(onePartition(target, "batch")) : undefined;
 }
 
-/**
- * @param settled the names of the queues whose messages the transaction settles
- * @param isCrossEntity the client has enabled cross-entity transactions
- */
+/** Checks a transaction of a client that has not enabled cross-entity transactions. */
 export function checkTransaction(
   sent: readonly { readonly target: Target; readonly message: Message }[],
-  settled: readonly string[],
-  isCrossEntity: boolean,
+  settled: readonly HeldMessage[],
 ): Refusal | undefined {
-  const names = [...sent.map(({ target }) => target.via ?? target.name), ...settled];
-  if (!isCrossEntity && new Set(names.map((name) => topLevelOf(name.toLowerCase()))).size > 1)
+  const names = [...sent.map(({ target }) => target.via ?? target.name), ...settled.map(({ queue }) => queue.name)];
+  if (new Set(names.map((name) => topLevelOf(name.toLowerCase()))).size > 1)
     return notAllowed(`${SPANS_ENTITIES} Enable cross-entity transactions in the client.`);
+  const [held] = settled;
+  if (held !== undefined && new Set(settled.flatMap(({ partition }) => partition ?? [])).size > 1)
+    return notAllowed(onePartition(held.queue, "transaction"));
   // A message that is sent via another entity takes part in the transaction there.
   const direct = sent.filter(({ target }) => target.via === undefined && target.options.isPartitioned === true);
   const keys = new Set(direct.map(({ target, message }) => partitionOf(target, message)));
@@ -82,7 +92,7 @@ function partitionOf({ options }: Target, message: Message): string | undefined 
   return groupId ?? partitionKeyOf(message) ?? (options.duplicateWindow === undefined ? undefined : `${id}`);
 }
 
-function onePartition({ name }: Target, what: string): string {
+function onePartition({ name }: Pick<Target, "name">, what: string): string {
   return `'${name}' is partitioned: give all messages of a ${what} the same session id or partition key`;
 }
 

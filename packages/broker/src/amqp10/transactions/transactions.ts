@@ -123,6 +123,11 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     return this.#open.get(keyOf(txnId))?.messages ?? [];
   }
 
+  /** The deliveries that an open transaction has settled so far. */
+  deliveriesOf(txnId: Uint8Array): readonly D[] {
+    return this.#open.get(keyOf(txnId))?.steps.map(({ delivery }) => delivery) ?? [];
+  }
+
   /** Adds a message of `octets` bytes to its transaction. Returns an error if it was not added. */
   publish({ txnId }: TransactionalState, message: M, octets: number): ErrorInput | undefined {
     const transaction = this.#open.get(keyOf(txnId));

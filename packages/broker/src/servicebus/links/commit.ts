@@ -128,7 +128,7 @@ async function commit(
   } catch (error) {
     log.warn({ err: error }, "a transaction over Service Bus entities was not committed");
     resumeLocks();
-    if (error instanceof QuotaError) return "full";
+    if (error instanceof QuotaError) return errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, error.message);
     if (error instanceof BatchOverflowError) return "too-many";
     if (limitIn(String(error)) !== undefined) throw error;
     return isUnanswered(error) ? "unknown" : "refused";

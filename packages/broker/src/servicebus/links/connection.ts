@@ -8,7 +8,6 @@ import { toError } from "../../amqp10/errors.ts";
 import { hasSelector, readFilters, toSelects } from "../../amqp10/links/filters.ts";
 import { type ConnectionNodes, DELAYED_DELIVERY, type NodeConnection } from "../../amqp10/nodes.ts";
 import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
-import { Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { Log } from "../../logger.ts";
 import { Authorizations } from "../auth/authorizations.ts";
 import type { Authorization } from "../auth/sas.ts";
@@ -34,7 +33,7 @@ import type { Queue } from "../queue/queue.ts";
 import { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 import type { Target } from "../queue/target.ts";
-import { checkTransaction, SPANS_ENTITIES } from "../tier.ts";
+import { SPANS_ENTITIES } from "../tier.ts";
 import { Browser } from "./browser.ts";
 import { CBS, openCbs } from "./cbs.ts";
 import { committer } from "./commit.ts";
@@ -58,7 +57,7 @@ import {
 } from "./properties.ts";
 import { Publisher } from "./publisher.ts";
 import { AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
-import { type EntityTransactions, inEither } from "./transactions.ts";
+import { EntityTransactions, inEither } from "./transactions.ts";
 import { sentVia } from "./via.ts";
 
 export interface Shared {
@@ -119,14 +118,13 @@ export class ServiceBusConnection implements ConnectionNodes {
     const { log } = shared;
     const commit: ReturnType<typeof committer> = async (writes, settlements) => {
       const { store, entities } = this.#shared;
-      const sent = writes.filter((write) => "message" in write);
-      const settled = settlements.map(({ delivery }) => delivery.queue.name);
-      const refused = store.tier && this.#usesTokens ? checkTransaction(sent, settled, this.#isCrossEntity) : undefined;
-      return refused ?? (await committer(store, entities, log)(writes, settlements));
+      return await committer(store, entities, log)(writes, settlements);
     };
-    this.#transactions = new Transactions(commit, TRANSACTION_TIMEOUT_MS, () =>
+    this.#transactions = new EntityTransactions(commit, TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),
     );
+    this.#transactions.isLimited = () =>
+      this.#shared.store.tier !== undefined && this.#usesTokens && !this.#isCrossEntity;
   }
 
   /** The first token decides the namespace, before any link to an entity is accepted. */
@@ -268,6 +266,7 @@ export class ServiceBusConnection implements ConnectionNodes {
       link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
       return;
     }
+    this.#firstEntityOf(link, via);
     const { store, records, log } = this.#shared;
     const [authorizations, transactions, connection] = [this.#authorizations, this.#transactions, this.#connection];
     const management = openManagement({ path, node, store, records, authorizations, transactions, connection, log });

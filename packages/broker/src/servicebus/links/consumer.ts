@@ -412,6 +412,13 @@ export class Consumer implements OutgoingLink, DeliverySink {
         if (!settled) delivery.settle(this.#lockLost);
         continue;
       }
+      const refused = this.#transactions.refusalOf(state, held);
+      if (refused !== undefined) {
+        this.#connection.failTransaction(state.txnId, refused.description);
+        if (settled) void held.settle();
+        else delivery.settle({ type: "rejected", error: refused });
+        continue;
+      }
       // That SDK takes a bare outcome for a refusal.
       const onEnd = (end: StateInput): void => delivery.settle(inTransaction(state, answerTo(end as Outcome)));
       const error =

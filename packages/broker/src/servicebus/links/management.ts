@@ -16,14 +16,14 @@ import { receiveBySequenceNumber } from "../operations/deferred.ts";
 import { batchDeleteMessages } from "../operations/deletion.ts";
 import { renewLock, updateDisposition } from "../operations/locks.ts";
 import type { Answer } from "../operations/operation.ts";
-import { Arguments, BadArgument, type Entity, type Operation } from "../operations/operation.ts";
+import { ARGUMENT_ERROR, Arguments, BadArgument, type Entity, type Operation } from "../operations/operation.ts";
 import { peekMessage } from "../operations/peek.ts";
 import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
 import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
 import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import type { Request, RequestNode } from "./requests.ts";
-import { type EntityTransactions, enlist } from "./transactions.ts";
+import type { EntityTransactions } from "./transactions.ts";
 
 const OPERATIONS: Readonly<Record<string, Operation | undefined>> = {
   "com.microsoft:renew-lock": renewLock,
@@ -71,7 +71,11 @@ export function openManagement(options: ManagementOptions): RequestNode {
         if (options.connection.signal?.aborted === true)
           return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };
         if (error instanceof BadArgument || error instanceof CodecError) {
-          return { status: 400, description: error.message, condition: "com.microsoft:argument-error" };
+          return {
+            status: 400,
+            description: error.message,
+            condition: error instanceof BadArgument ? error.condition : ARGUMENT_ERROR,
+          };
         }
         if (error instanceof QuotaError) {
           return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
@@ -132,9 +136,10 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     isTopic: node.queue === undefined,
     enlist:
       transaction &&
-      ((writes) => {
-        const error = enlist(transactions, transaction, writes, store);
-        if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
+      (async (writes) => {
+        const error = transactions.enlist(transaction, writes, store);
+        if (error !== undefined) throw new BadArgument(error.description ?? error.condition, error.condition);
+        await transactions.requireRoom(transaction, writes, store);
       }),
     rules: subscription === undefined ? undefined : new SubscriptionRules(records, subscription, store.tier, signal),
     session: (id) =>
@@ -160,6 +165,8 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       const held = await find(token, transaction === undefined ? toAction(outcome) : { action: "hand-over" });
       if (typeof held === "boolean") return held;
       if (transaction === undefined) return await held.queue.settlement.settle(held, outcome);
+      const refused = transactions.refusalOf(transaction, held);
+      if (refused !== undefined) throw new BadArgument(refused.description, refused.condition);
       const error = transactions.end(held, { ...transaction, outcome }, "complete", () => undefined);
       if (error !== undefined) throw new BadArgument(error.description ?? error.condition);
       return true;

@@ -15,8 +15,8 @@ import { storedBytes } from "../nats/admission.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Target } from "../queue/target.ts";
-import { refusalOf, type SentMessage, storeSent, toCopies, toSent } from "../sending.ts";
-import { type EntityTransactions, enlist } from "./transactions.ts";
+import { accept, type SentMessage, storeSent, toCopies } from "../sending.ts";
+import type { EntityTransactions } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
   full: errorOf(
@@ -112,17 +112,17 @@ export class Publisher implements IncomingLink, Revocable {
       this.#rejectLarge(delivery, size, Number(link.own.maxMessageSize));
       return;
     }
-    let messages: readonly SentMessage[];
+    let messages: ReturnType<typeof accept>;
     try {
-      messages = messagesOf(delivery.message, delivery.messageFormat).map((octets) => toSent(this.#target, octets));
+      messages = accept(this.#target, messagesOf(delivery.message, delivery.messageFormat), this.#store);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#confirms.reject(delivery, errorOf(error.condition, `the message is malformed: ${error.message}`));
       return;
     }
-    const refused = refusalOf(this.#target, messages, this.#store);
-    if (refused !== undefined) {
-      this.#confirms.reject(delivery, refused);
+    if ("condition" in messages) {
+      if (messages.size === undefined) this.#confirms.reject(delivery, messages);
+      else this.#rejectLarge(delivery, messages.size, this.#target.maxMessageSize);
       return;
     }
     const { state } = delivery;
@@ -133,12 +133,8 @@ export class Publisher implements IncomingLink, Revocable {
     traffic[copies.length === 0 && !isTransactional ? "unroutableDropped" : "routed"] += messages.length;
     if (!delivery.settled) traffic.receivedConfirm += messages.length;
     const [first] = copies;
-    const maxBytes = this.#target.maxMessageSize;
-    const large = messages.find(({ message }) => message.octets.length > maxBytes);
     if (messages.length === 0) {
       this.#confirms.reject(delivery, errorOf(ErrorCondition.NOT_ALLOWED, "a batch without messages"));
-    } else if (large !== undefined) {
-      this.#rejectLarge(delivery, large.message.octets.length, maxBytes);
     } else if (isTransactional) {
       this.#publishInTransaction(delivery, state, messages);
     } else if (first === undefined) {
@@ -178,9 +174,11 @@ export class Publisher implements IncomingLink, Revocable {
   }
 
   #publishInTransaction(delivery: IncomingDelivery, state: TransactionalState, messages: readonly SentMessage[]): void {
-    const error = enlist(this.#transactions, state, messages, this.#store);
-    if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
-    else this.#confirms.reject(delivery, error);
+    const error = this.#transactions.enlist(state, messages, this.#store);
+    const checking = error === undefined ? this.#transactions.requireRoom(state, messages, this.#store) : undefined;
+    if (error !== undefined) this.#confirms.reject(delivery, error);
+    else if (checking === undefined) this.#confirms.settle(delivery, ACCEPTED);
+    else this.#connection.finish(this.#confirmWhenStored(delivery, checking));
   }
 
   async #confirmWhenStored(delivery: IncomingDelivery, storing: Promise<unknown>): Promise<void> {

@@ -4,12 +4,11 @@
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import type { Transactor } from "../../amqp10/transactions/coordinator.ts";
-import type { TransactionalState, Transactions } from "../../amqp10/transactions/transactions.ts";
+import { type TransactionalState, Transactions } from "../../amqp10/transactions/transactions.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
-import type { Write } from "../sending.ts";
-
-export type EntityTransactions = Transactions<Write, HeldMessage>;
+import { type SentMessage, toCopies, type Write } from "../sending.ts";
+import { checkTransaction, type Refusal } from "../tier.ts";
 
 /** Azure's quota. */
 const MAX_TIER_MESSAGES = 100;
@@ -19,24 +18,45 @@ const TOO_MANY = errorOf(
 );
 const TWO_STREAMS = "a transaction cannot cover both Service Bus entities and other queues or exchanges";
 
-/** Adds writes to a transaction. Returns the error if one of them is refused. */
-export function enlist(
-  transactions: EntityTransactions,
-  state: TransactionalState,
-  writes: readonly Write[],
-  { tier }: Store,
-): ErrorInput | undefined {
-  for (const write of writes) {
-    const error = transactions.publish(
-      state,
-      write,
-      ("message" in write ? write.message.octets : write.payload).length,
-    );
-    if (error !== undefined) return error;
+/** Refuses an operation itself where it can, because the SDK for .NET reports every refused commit as "in doubt". */
+export class EntityTransactions extends Transactions<Write, HeldMessage> {
+  /** Whether a transaction is limited to one entity and partition. */
+  isLimited: () => boolean = () => false;
+  /** The bytes that each message will add to its entity. */
+  readonly #shares: WeakMap<SentMessage, number> = new WeakMap();
+
+  /** Adds writes to a transaction. Returns the error if one of them is refused; the caller then fails the transaction. */
+  enlist(state: TransactionalState, writes: readonly Write[], { tier }: Store): ErrorInput | undefined {
+    for (const write of writes) {
+      const error = this.publish(state, write, ("message" in write ? write.message.octets : write.payload).length);
+      if (error !== undefined) return error;
+    }
+    return tier !== undefined && this.#sentIn(state).length > MAX_TIER_MESSAGES ? TOO_MANY : this.refusalOf(state);
   }
-  if (tier === undefined) return undefined;
-  const sent = transactions.messagesOf(state.txnId).filter((write) => "message" in write);
-  return sent.length > MAX_TIER_MESSAGES ? TOO_MANY : undefined;
+
+  /** Checks the transaction's operations so far, with a further settlement. */
+  refusalOf(state: TransactionalState, ...settled: readonly HeldMessage[]): Refusal | undefined {
+    if (!this.isLimited()) return undefined;
+    return checkTransaction(this.#sentIn(state), [...this.deliveriesOf(state.txnId), ...settled]);
+  }
+
+  /** Checks that the entity of these enlisted writes has room for all that the transaction sends there. @throws QuotaError */
+  requireRoom(state: TransactionalState, writes: readonly Write[], { admission }: Store): Promise<void> | undefined {
+    // A message that is sent via another entity becomes a dead letter there instead.
+    const sent = writes
+      .filter((write) => "message" in write)
+      .filter(({ target, scheduled }) => target.via === undefined || scheduled !== undefined);
+    const { target } = sent[0] ?? {};
+    if (target === undefined) return undefined;
+    for (const each of sent) this.#shares.set(each, admission.shareOf(target.due, toCopies(each)));
+    let bytes = 0;
+    for (const each of this.#sentIn(state)) if (each.target.name === target.name) bytes += this.#shares.get(each) ?? 0;
+    return admission.requireRoom(target.due, bytes);
+  }
+
+  #sentIn({ txnId }: TransactionalState): readonly SentMessage[] {
+    return this.messagesOf(txnId).filter((write) => "message" in write);
+  }
 }
 
 export function inEither(entities: EntityTransactions, queues: Transactions): Transactor["transactions"] {

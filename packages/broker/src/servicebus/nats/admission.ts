@@ -91,6 +91,25 @@ export class SendAdmission {
     this.#last = work.catch(refuse).then(() => void this.#waiting--);
   }
 
+  /** The bytes that these copies add to the entity that has the subject. */
+  shareOf(subject: string, copies: readonly NewMessage[]): number {
+    const entity = this.#entityOf(subject);
+    return (entity && this.#sharesOf(copies, true).get(entity)) ?? 0;
+  }
+
+  /** For a send that is stored later. Reserves nothing. Undefined if the bytes are known to fit. @throws QuotaError */
+  requireRoom(subject: string, bytes: number): Promise<void> | undefined {
+    const entity = this.#entityOf(subject);
+    if (entity === undefined || bytes === 0 || this.#isAllowed(entity, bytes)) return undefined;
+    const checking = this.#last.then(async () => {
+      const left = await this.#freeBytes(entity, bytes);
+      if (left < bytes) throw entityFull(entity, left);
+    });
+    this.#waiting++;
+    this.#last = checking.catch(() => undefined).then(() => void this.#waiting--);
+    return checking;
+  }
+
   /** The size that an entity's limit applies to. In a large stream it can be some seconds old. */
   async sizeOf(token: string): Promise<number> {
     if (!this.#isLarge) await this.#measure();

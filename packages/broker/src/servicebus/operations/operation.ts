@@ -26,8 +26,8 @@ export interface Entity {
   readonly isTopic: boolean;
   /** Aborts when the client has gone. An operation checks it before its first write. */
   readonly signal: AbortSignal | undefined;
-  /** Adds writes to the request's transaction; undefined outside of one. @throws BadArgument */
-  readonly enlist: ((writes: readonly Write[]) => void) | undefined;
+  /** Adds writes to the request's transaction; undefined outside of one. @throws BadArgument | QuotaError */
+  readonly enlist: ((writes: readonly Write[]) => Promise<void>) | undefined;
   /** Undefined where nobody can send to it. */
   readonly target: Target | undefined;
   /** @throws BadArgument where it keeps no messages */
@@ -67,8 +67,17 @@ export interface Operation {
   run(body: Arguments, entity: Entity): Promise<Answer>;
 }
 
+export const ARGUMENT_ERROR = "com.microsoft:argument-error";
+
 /** A sentence about what is wrong with a request. */
-export class BadArgument extends Error {}
+export class BadArgument extends Error {
+  readonly condition: string;
+
+  constructor(message: string, condition: string = ARGUMENT_ERROR) {
+    super(message);
+    this.condition = condition;
+  }
+}
 
 export const OK: Answer = { status: 200, description: "OK" };
 

@@ -1,11 +1,11 @@
 // Schedules messages, and cancels what is scheduled.
-import { arrayOf, ErrorCondition } from "@amqp/codec10";
+import { arrayOf } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
-import { scheduledTime, toStored } from "../message.ts";
+import { scheduledTime } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import { cancelAll, findScheduled, reserveSequence, toCancellation, toScheduled } from "../queue/schedule.ts";
-import { refusalOf, storeSent } from "../sending.ts";
+import { accept, storeSent } from "../sending.ts";
 import type { Answer } from "./operation.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
@@ -14,20 +14,17 @@ export const scheduleMessage: Operation = {
   moves: "Send",
   async run(body, { target, store, enlist, signal }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
-    const messages = body.each("messages").map((each) => {
-      const message = toStored(each.binary("message"));
+    const sent = accept(
+      target,
+      body.each("messages").map((each) => each.binary("message")),
+      store,
+    );
+    if ("condition" in sent) return { status: 400, ...sent };
+    const messages = sent.map(({ message }) => {
       const at = scheduledTime(message);
       if (at === undefined) throw new BadArgument("a message lacks the annotation x-opt-scheduled-enqueue-time");
       return { message, at };
     });
-    const most = target.maxMessageSize;
-    const large = messages.find(({ message }) => message.octets.length > most);
-    if (large !== undefined) {
-      const description = `a message of ${large.message.octets.length} bytes exceeds the limit (${most} bytes)`;
-      return { status: 400, description, condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED };
-    }
-    const refused = refusalOf(target, messages, store);
-    if (refused !== undefined) return { status: 400, ...refused };
     const sequences = await (enlist === undefined
       ? storeNumbered(
           store,
@@ -35,7 +32,7 @@ export const scheduleMessage: Operation = {
           signal,
         )
       : Promise.all(messages.map(() => reserveSequence(store))));
-    enlist?.(
+    await enlist?.(
       messages.map(({ message, at }, index) => ({
         target,
         message,
@@ -76,7 +73,7 @@ export const cancelScheduledMessage: Operation = {
       messages.push(message);
     }
     if (enlist !== undefined) {
-      enlist(messages.map((message) => toCancellation(store, message)));
+      await enlist(messages.map((message) => toCancellation(store, message)));
       return OK;
     }
     const late = await cancelAll(store, messages, signal);

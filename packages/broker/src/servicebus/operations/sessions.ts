@@ -27,7 +27,7 @@ export const setSessionState: Operation = {
     if (session === undefined) return LOST;
     const state = body.has("session-state") ? body.binary("session-state") : new Uint8Array(0);
     if (entity.enlist === undefined) return (await entity.sessions.setState(session, state)) ? OK : LOST;
-    entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
+    await entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
     return OK;
   },
 };

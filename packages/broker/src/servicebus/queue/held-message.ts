@@ -46,6 +46,8 @@ export class HeldMessage implements Lock {
   /** The queue's `run` at delivery. The lock is void once the two differ. */
   readonly run: number;
   until: number;
+  /** Its partition key, if the entity is partitioned. */
+  partition: string | undefined;
 
   /** @param since the start of the lock, by the monotonic clock */
   constructor(

@@ -10,7 +10,7 @@ import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
-import { readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
+import { partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
@@ -439,6 +439,7 @@ export class Queue implements Target {
       return undefined;
     }
     this.#locks.add(held, since);
+    if (this.options.isPartitioned === true) held.partition = message.properties?.groupId ?? partitionKeyOf(message);
     this.use.delivered++;
     if (deliveryCount > 0) this.use.redelivered++;
     const state =

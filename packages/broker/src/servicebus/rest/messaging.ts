@@ -14,7 +14,7 @@ import type { Store } from "../nats/store.ts";
 import type { Taken } from "../queue/held-message.ts";
 import { LOCK_LOST_TEXT } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
-import { refusalOf, storeSent, toCopies, toSent } from "../sending.ts";
+import { accept, storeSent, toCopies } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
@@ -51,11 +51,11 @@ export class Messaging implements RestMessaging {
     const { target } = await this.#find("Send");
     if (target === undefined) throw new RestError(400, "Messages can be sent only to a queue or topic.");
     try {
-      const sent = messages.map((message) => toSent(target, fromRest(message, natsNow())));
-      const size = sent.reduce((sum, { message }) => sum + message.octets.length, 0);
+      const encoded = messages.map((message) => fromRest(message, natsNow()));
+      const size = encoded.reduce((sum, { length }) => sum + length, 0);
       if (size > target.maxMessageSize) throw tooLarge(size, target.maxMessageSize);
-      const refused = refusalOf(target, sent, this.#store);
-      if (refused !== undefined) throw new RestError(400, refused.description);
+      const sent = accept(target, encoded, this.#store);
+      if ("condition" in sent) throw new RestError(400, sent.description);
       await storeSent(this.#store, sent.flatMap(toCopies), this.#signal);
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);
