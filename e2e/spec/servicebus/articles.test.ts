@@ -144,12 +144,16 @@ describe("a dead letter", () => {
 });
 
 describe("a time to live", () => {
-  it("is the shortest of the message's, the subscription's and the topic's", async () => {
+  it("is the shortest of the message's, the subscription's and the topic's, although a peek shows what was sent", async () => {
     const topic = await openTopic("PT1H");
     await admin.createSubscription(topic, "short", { defaultMessageTimeToLive: "PT10M" });
     await client.createSender(topic).sendMessages([7_200_000, 300_000].map((timeToLive) => ({ body: 1, timeToLive })));
-    const minutes = async (name: string): Promise<number[]> =>
-      (await client.createReceiver(topic, name).peekMessages(2)).map(({ timeToLive = 0 }) => timeToLive / 60_000);
+    const peeked = await client.createReceiver(topic, "short").peekMessages(2);
+    expect(peeked.map(({ timeToLive }) => timeToLive)).toEqual([7_200_000, 300_000]);
+    const minutes = async (name: string): Promise<number[]> => {
+      const receiver = client.createReceiver(topic, name);
+      return [await receiveOne(receiver), await receiveOne(receiver)].map(({ timeToLive = 0 }) => timeToLive / 60_000);
+    };
     expect([await minutes("s"), await minutes("short")]).toEqual([
       [60, 5],
       [10, 5],

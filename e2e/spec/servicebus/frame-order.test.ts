@@ -218,12 +218,12 @@ it("errors have the status and condition from which .NET derives its exception t
   expect(lookup((await client.take(answers)).message.applicationProperties, "status-code")).toBe(404);
 });
 
-it("the default rule is listed as an SQL filter", async () => {
+it("the default rule is listed as a true filter", async () => {
   await open();
   await admin.createTopic("listed");
   await admin.createSubscription("listed", "s");
   const { rules } = await call("listed/Subscriptions/s", "enumerate-rules", { skip: 0, top: 1 });
-  expect(rules).toHaveProperty("0.value.0.1.value.0.value", ["1=1", 20]);
+  expect(rules).toHaveProperty("0.value.0.1.value.0.descriptor.value", 0x1370000007n);
 });
 
 it("refuses a JMS selector instead of ignoring it", async () => {

@@ -219,7 +219,7 @@ describe("a queue", () => {
     const { send, receiver } = open("expiring");
     await send("x");
     const [peeked] = await receiver.peekMessages(1);
-    await until(() => Number(peeked?.expiresAtUtc) < Date.now());
+    await until(() => Number(peeked?.enqueuedTimeUtc) + 1_000 < Date.now());
     await expectEmpty(receiver);
     const dead = client.createReceiver("expiring", { subQueueType: "deadLetter" });
     expect(await one(dead)).toMatchObject({ body: "x", deadLetterReason: "TTLExpiredException" });

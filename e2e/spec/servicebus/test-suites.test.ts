@@ -45,6 +45,18 @@ describe("health", () => {
   });
 });
 
+it.for(["Contoso.Ordering.IntegrationTests.Checkout.EmptyBasketTests", "Outer+Inner"])(
+  "the key name %s is refused with the rule for names",
+  async (name) => {
+    const send = (key?: string) =>
+      connect(connectionString(port, key, name))
+        .createSender("orders")
+        .sendMessages({ body: 1 });
+    await expect(send()).rejects.toThrow("at most 50 letters");
+    await expect(send("wrong")).rejects.toThrow("InvalidSignature");
+  },
+);
+
 describe("a reset", () => {
   it("deletes messages and their duplicate history, while clients stay connected", async () => {
     const client = connect(connectionString(port));

@@ -31,7 +31,7 @@ import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./des
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./descriptions/rule.ts";
 import { checkTierCount, checkTierSize } from "./descriptions/tier.ts";
 import type { MessageCounts } from "./entities/counts.ts";
-import { deleteEntity, finishDeletion, purge, tokensOf } from "./entities/deletion.ts";
+import { deleteEntity, empty, finishDeletion, tokensOf } from "./entities/deletion.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
 import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
@@ -348,7 +348,8 @@ export class Administration implements ServiceBusAdministration {
 
   async empty(): Promise<void> {
     await this.#shared.store.catchUp();
-    await purge(this.#records.flatMap(tokensOf), this.#shared.store, undefined, this.#signal);
+    const tokens = new Set(this.#records.flatMap(tokensOf));
+    await empty((token) => tokens.has(token), this.#shared.store, this.#signal);
   }
 
   async clear(): Promise<void> {

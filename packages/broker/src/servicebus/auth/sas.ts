@@ -51,6 +51,9 @@ export interface Authorization {
 /** Key names that are valid as namespace names. */
 const NAMESPACE_KEY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,49}$/;
 
+const BAD_NAMESPACE_NAME =
+  "SharedAccessKeyName names a namespace: use at most 50 letters, digits, dots, hyphens and underscores, and start with a letter or digit";
+
 /** A key of one queue or topic. */
 export interface EntityKey extends SharedAccessKey {
   readonly namespace: string;
@@ -85,6 +88,9 @@ export function authorize(
   const isShared = shared !== undefined && hasSigned(shared);
   const entityKey = isShared ? undefined : entityKeys.find((each) => each.name === keyName && hasSigned(each));
   const key = isShared ? shared : (entityKey ?? (shared === UNCHECKED_KEY ? shared : undefined));
+  // Only a client that has the key learns this.
+  if (key === undefined && shared === undefined && keys.some((each) => each.name === "*" && hasSigned(each)))
+    return BAD_NAMESPACE_NAME;
   // One answer for both cases, so that key names cannot be discovered by guessing.
   if (key === undefined) return INVALID_SIGNATURE;
   const expiresAt = Number(se) * 1_000;

@@ -10,6 +10,7 @@ import type { EntityRecord, EntityRecords } from "./records.ts";
  * For more tokens than this, the subjects are listed first and empty ones skipped: a purge costs more than an entry in that list.
  */
 const MAX_BLIND_PURGES = 10;
+const MAX_EMPTYING_PASSES = 3;
 
 /** Returns false if the entity does not exist, or `mayEnd` rejects its record. */
 export function deleteEntity(
@@ -68,21 +69,39 @@ export async function finishDeletion(
   await records.remove(paths.filter(isDeleted));
 }
 
-/** Deletes the contents of entities; with `before`, only below that sequence. */
-export async function purge(
-  tokens: readonly string[],
-  store: Store,
-  before?: number,
-  signal?: AbortSignal,
-): Promise<void> {
-  const below = before ?? (await store.state()).lastSequence + 1;
+/**
+ * Deletes the contents of entities that stay in use, except for the locks of their sessions. A settlement that has read its message
+ * can store a dead letter after the first pass. The second pass deletes the record that such a write expects, and the third its copy.
+ */
+export async function empty(isWanted: (token: string) => boolean, store: Store, signal?: AbortSignal): Promise<void> {
+  for (let pass = 0; pass < MAX_EMPTYING_PASSES; pass++) {
+    const below = (await store.state()).lastSequence + 1;
+    const filters = new Set<string>();
+    for (const subject of (await store.subjects(`${store.root}.>`)).keys()) {
+      const [token = "", part, rest] = subject.slice(store.root.length + 1).split(".", 3);
+      if (isWanted(token) && part !== "s")
+        filters.add(rest === undefined ? subject : `${store.root}.${token}.${part}.>`);
+    }
+    if (pass === 0) signal?.throwIfAborted();
+    // After an outage, a further pass would delete what was sent since the client left.
+    if (filters.size === 0 || signal?.aborted === true) return;
+    // Messages first: one that outlived its record would be delivered again.
+    const { true: messages = [], false: others = [] } = Object.groupBy(
+      filters,
+      (filter) => `${filter.endsWith(".m.>")}`,
+    );
+    for (const some of [messages, others]) await Promise.all(some.map((filter) => store.purge(filter, below)));
+  }
+}
+
+/** Deletes the contents of entities below a sequence. */
+async function purge(tokens: readonly string[], store: Store, below: number): Promise<void> {
   let holding = tokens;
   if (tokens.length > MAX_BLIND_PURGES) {
     const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
     const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
     holding = tokens.filter((token) => present.has(token));
   }
-  signal?.throwIfAborted();
   await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, below)));
 }
 

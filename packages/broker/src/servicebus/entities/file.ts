@@ -193,7 +193,12 @@ function toRule(value: unknown, subscription: string, source: Source): RuleDescr
 }
 
 function toSql(value: unknown, place: string, source: Source): readonly [text: string, parameters?: Parameters] {
-  const { SqlExpression: text, Parameters: given } = fieldsOf(value, place, ["SqlExpression", "Parameters"], source);
+  const { SqlExpression: text, Parameters: given } = fieldsOf(
+    value,
+    place,
+    ["SqlExpression", "Parameters", "RequiresPreprocessing"],
+    source,
+  );
   if (typeof text !== "string") throw new EntityFileError(`${place} has no SqlExpression`);
   return given === undefined ? [text] : [text, toValues(given, "Parameters", place, source)];
 }
@@ -212,7 +217,12 @@ const CORRELATION_FIELDS = {
 
 function toCorrelation(value: unknown, rule: string, source: Source): CorrelationFilter {
   const place = `${rule}: CorrelationFilter`;
-  const given = fieldsOf(value, place, [...Object.keys(CORRELATION_FIELDS), "Properties"], source);
+  const given = fieldsOf(
+    value,
+    place,
+    [...Object.keys(CORRELATION_FIELDS), "Properties", "RequiresPreprocessing"],
+    source,
+  );
   const { Properties: properties = {} } = given;
   const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
     const text = given[name];

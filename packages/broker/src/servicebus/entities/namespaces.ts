@@ -1,7 +1,7 @@
 // Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a reset.
 // A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a client has deleted.
 import { BootError } from "@amqp/jetstream/internal";
-import { inNamespace, namespaceOf, pathOf, tokenIn, tokenOf } from "../descriptions/addresses.ts";
+import { inNamespace, namespaceOf, pathOf, tokenOf } from "../descriptions/addresses.ts";
 import type { EntityDescription } from "../descriptions/description.ts";
 import type { Store } from "../nats/store.ts";
 import {
@@ -14,7 +14,7 @@ import {
   shapeOf,
   toRecord,
 } from "./apply-file.ts";
-import { deleteEntities, finishDeletion } from "./deletion.ts";
+import { deleteEntities, empty, finishDeletion } from "./deletion.ts";
 import type { EntityFile } from "./file.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
@@ -91,14 +91,9 @@ export class Namespaces {
   /** Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the entity. */
   async reset(namespace: string, signal?: AbortSignal): Promise<void> {
     const [records, store] = [this.#records, this.#store];
-    // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
-    const before = (await store.state()).lastSequence + 1;
-    const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
-    const tokens = [...new Set(subjects.map((subject) => tokenIn(store.root, subject)))];
-    const own = tokens.filter((token) => isTokenOf(namespace, token));
     await store.catchUp();
-    signal?.throwIfAborted();
-    await Promise.all(own.map((token) => store.purge(`${store.root}.${token}.>`, before)));
+    // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
+    await empty((token) => isTokenOf(namespace, token), store, signal);
     const wanted = new Map(this.#entitiesOf(namespace).map((entity) => [pathOf(entity.path), entity]));
     for (;;) {
       const ending = records.ending.filter(({ path }) => wanted.has(pathOf(path)));

@@ -12,7 +12,7 @@ import {
   type StateInput,
 } from "@amqp/engine10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, sleep } from "@amqp/jetstream/util";
 import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
@@ -31,6 +31,8 @@ import type { EntityTransactions } from "./transactions.ts";
 const MAX_PULL_MESSAGES = 1_000;
 /** How long the answer to a detach waits for NATS. */
 const DETACH_TIMEOUT_MS = 2_000;
+/** How often a session that waits for a returned message checks that the message still exists. */
+const RETURN_CHECK_INTERVAL_MS = 100;
 
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",
@@ -65,6 +67,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   #buffered: Taken[] = [];
   /** Sequences of session messages that await redelivery: returned by the client, or lost in transit. */
   readonly #returned: Set<number> = new Set<number>();
+  #isCheckingReturned: boolean = false;
   /** While lost session messages are being identified, nothing is pulled or delivered, so that none is overtaken. */
   #isRecalling: boolean = false;
   /** Waiting for the client to read enough to take more messages. */
@@ -279,10 +282,30 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#buffered.sort((one, other) => one.held.sequence - other.held.sequence);
     const missing = Math.min(...this.#returned, ...this.#deciding.values());
     for (let next = this.#buffered[0]; next !== undefined; next = this.#buffered[0]) {
+      if (missing < next.held.sequence && this.#returned.has(missing)) void this.#forgetDeleted();
       if (this.#link.credit === 0 || missing < next.held.sequence) return;
       this.#buffered.shift();
       this.#deliver(next);
     }
+  }
+
+  /** An operator or a reset, on any gateway, may have deleted a returned message, and the later ones that wait for it. */
+  async #forgetDeleted(): Promise<void> {
+    if (this.#isCheckingReturned) return;
+    this.#isCheckingReturned = true;
+    await sleep(RETURN_CHECK_INTERVAL_MS);
+    const deletedAmong = async (sequences: readonly number[]): Promise<readonly number[]> =>
+      (await Promise.all(sequences.map(async (each) => ((await this.#queue.mayExist(each)) ? [] : each)))).flat();
+    const returned = this.#buffered.length === 0 ? [] : await deletedAmong([...this.#returned]);
+    const buffered = new Set(
+      returned.length === 0 ? [] : await deletedAmong(this.#buffered.map(({ held }) => held.sequence)),
+    );
+    for (const sequence of returned) this.#returned.delete(sequence);
+    for (const { held } of this.#buffered) if (buffered.has(held.sequence)) this.#queue.settlement.release(held);
+    this.#buffered = this.#buffered.filter(({ held }) => !buffered.has(held.sequence));
+    this.#isCheckingReturned = false;
+    this.#flushBuffered();
+    this.#refill();
   }
 
   #deliver(taken: Taken): void {

@@ -33,9 +33,12 @@ export const peekMessage: Operation = {
       for (const filter of filters) if (found.length === 0) found = await store.browse(filter, from, count);
       if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
       const recorded = await queue?.records.listAmong(found.map(({ sequence }) => sequence));
+      // Azure shows the time to live that was sent, until the message is delivered or dead-lettered.
+      const timeToLive =
+        queue !== undefined && queue.deadLetters === undefined ? options.timeToLive : Number.POSITIVE_INFINITY;
       for (const stored of found) {
         from = stored.sequence + 1;
-        const message = await show(queue, stored, recorded?.has(stored.sequence) === true, options.timeToLive);
+        const message = await show(queue, stored, recorded?.has(stored.sequence) === true, timeToLive);
         if (message === undefined) continue;
         const shown = omitsBody ? Buffer.from(new Message(message).slice("header", "application-properties")) : message;
         messages.push(typed("map", [["message", shown]]));

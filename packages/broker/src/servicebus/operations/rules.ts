@@ -4,7 +4,7 @@
 import { type Described, type Entries, ErrorCondition, typed, type Value } from "@amqp/codec10";
 import { SelectorError } from "@amqp/selector";
 import { DescriptionError, TooManyEntities } from "../descriptions/description-error.ts";
-import type { CorrelationFilter, RuleDescription } from "../descriptions/rule.ts";
+import { type CorrelationFilter, DEFAULT_RULE, type RuleDescription } from "../descriptions/rule.ts";
 import { type PropertyValue, toListed, toPropertyValue } from "../descriptions/rule-values.ts";
 import { missing } from "../entities/entities.ts";
 import type { Answer } from "./operation.ts";
@@ -12,6 +12,7 @@ import { type Arguments, BadArgument, notFound, OK, type Operation } from "./ope
 
 const Descriptor = {
   sqlFilter: 0x1370000006n,
+  trueFilter: 0x1370000007n,
   correlationFilter: 0x1370000009n,
   rule: 0x13700000004n,
   emptyAction: 0x13700000005n,
@@ -116,7 +117,9 @@ function toProperty(value: Value): PropertyValue {
 
 function encode({ name, filter, action, createdAt }: RuleDescription): Value {
   return described(Descriptor.rule, [
-    encodeFilter(filter),
+    name === DEFAULT_RULE.name && filter === DEFAULT_RULE.filter
+      ? described(Descriptor.trueFilter, [])
+      : encodeFilter(filter),
     action === undefined
       ? described(Descriptor.emptyAction, [])
       : described(Descriptor.sqlAction, [action, SQL_COMPATIBILITY_LEVEL]),

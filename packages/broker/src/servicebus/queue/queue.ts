@@ -480,6 +480,14 @@ export class Queue implements Target {
     return record?.deliveries ?? (this.deadLetters === undefined ? (header?.deliveryCount ?? 0) : 0);
   }
 
+  /** False only if the message is certainly deleted. */
+  async mayExist(sequence: number): Promise<boolean> {
+    return await this.#store.getOrProveGone(sequence).then(
+      (stored) => stored !== undefined,
+      () => true,
+    );
+  }
+
   /** Finds a held message by its lock token. */
   find(token: Uint8Array): HeldMessage | undefined {
     return this.#locks.find(token);

@@ -103,3 +103,10 @@ it("reads ~ in a name as /, as Azure's portal writes it", () => {
   const { entities } = parseEntityFile(JSON.stringify({ UserConfig: { Namespaces: [namespace] } }));
   expect(entities).toMatchObject([{ path: "a/b", properties: { ForwardTo: "c/d" } }, { path: "c/d" }]);
 });
+
+it("accepts the RequiresPreprocessing of Aspire's filters without a warning", () => {
+  const Properties = { FilterType: "Correlation", CorrelationFilter: { Label: "a", RequiresPreprocessing: false } };
+  const Topics = [{ Name: "t", Subscriptions: [{ Name: "s", Rules: [{ Name: "r", Properties }] }] }];
+  const { warnings = [] } = parseEntityFile(JSON.stringify({ UserConfig: { Namespaces: [{ Name: "n", Topics }] } }));
+  expect(warnings).toEqual([]);
+});

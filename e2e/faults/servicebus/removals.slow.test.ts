@@ -1,0 +1,76 @@
+// Messages are removed through one gateway, while their receivers stay attached to another.
+import type { ServiceBusReceivedMessage, ServiceBusSessionReceiver } from "@azure/service-bus";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";
+import { type Replica, startReplica } from "../../harness/servicebus/replica.ts";
+import { NatsTap } from "../answers/nats-tap.ts";
+
+let taps: readonly [NatsTap, NatsTap];
+let holder: Replica;
+let operator: Replica;
+let sessions = 0;
+
+beforeAll(async () => {
+  const port = Number(new URL((await startNats()).url).port);
+  const queues = [{ Name: "orders" }, { Name: "parked" }, { Name: "carts", Properties: { RequiresSession: true } }];
+  taps = [await NatsTap.start(port), await NatsTap.start(port)];
+  [holder, operator] = [await startReplica(taps[0].url, queues), await startReplica(taps[1].url, queues)];
+});
+afterAll(async () => {
+  for (const replica of [holder, operator]) await replica.close();
+  await releaseAll();
+});
+
+const carts = () => operator.administration.explorer.explore("carts");
+const REMOVALS = {
+  "a discard": async () => (await carts()).move({}, { kind: "discard" }),
+  "a move": async () => (await carts()).move({}, { kind: "queue", name: "parked" }),
+  $messages: () => operator.administration.empty(),
+  $reset: () => operator.administration.reset(),
+};
+
+type Step = (session: ServiceBusSessionReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>;
+const abandon: Step = (session, message) => session.abandonMessage(message);
+const STATES: Readonly<Record<string, { readonly before?: Step; readonly after?: Step }>> = {
+  abandoned: { before: abandon },
+  deferred: { before: (session, message) => session.deferMessage(message) },
+  "locked, and then abandoned": { after: abandon },
+  "locked, and then completed": { after: (session, message) => session.completeMessage(message) },
+  "locked, and then dead-lettered": { after: (session, message) => session.deadLetterMessage(message) },
+};
+
+describe.for(Object.entries(REMOVALS))("after %s", ([, remove]) => {
+  it.for(Object.entries(STATES))("of a message that was %s, its session goes on", async ([, { before, after }]) => {
+    const client = connect(holder.connection);
+    const [sender, sessionId] = [client.createSender("carts"), `s${++sessions}`];
+    await sender.sendMessages({ sessionId, body: "removed" });
+    const session = await client.acceptSession("carts", sessionId);
+    const message = await receiveOne(session);
+    await before?.(session, message);
+    await remove();
+    await after?.(session, message).catch(({ code }) => expect(code).toBe("MessageLockLost"));
+    await session.setSessionState("state");
+    await session.renewSessionLock();
+    await sender.sendMessages({ sessionId, body: "next" });
+    const next = await receiveOne(session);
+    expect(next.body).toBe("next");
+    await session.completeMessage(next);
+    expect(await operator.administration.counts("carts")).toMatchObject({ active: 0, deadLetter: 0 });
+  });
+});
+
+it.for(["$messages", "$reset"] as const)("%s deletes a dead letter that is stored meanwhile", async (name) => {
+  const client = connect(holder.connection);
+  await client.createSender("orders").sendMessages({ body: 1 });
+  const receiver = client.createReceiver("orders");
+  const message = await receiveOne(receiver);
+  taps[1].hold(/PURGE\.AMQP_SB/);
+  const removing = REMOVALS[name]();
+  await expect.poll(() => taps[1].heldCount).toBeGreaterThan(0);
+  await receiver.deadLetterMessage(message);
+  taps[1].release();
+  await removing;
+  expect(await operator.administration.counts("orders")).toMatchObject({ active: 0, deadLetter: 0 });
+});
