@@ -86,10 +86,8 @@ export async function empty(isWanted: (token: string) => boolean, store: Store, 
     // After an outage, a further pass would delete what was sent since the client left.
     if (filters.size === 0 || signal?.aborted === true) return;
     // Messages first: one that outlived its record would be delivered again.
-    const { true: messages = [], false: others = [] } = Object.groupBy(
-      filters,
-      (filter) => `${filter.endsWith(".m.>")}`,
-    );
+    const messages = [...filters].filter((filter) => filter.endsWith(".m.>"));
+    const others = [...filters].filter((filter) => !filter.endsWith(".m.>"));
     for (const some of [messages, others]) await Promise.all(some.map((filter) => store.purge(filter, below)));
   }
 }

@@ -79,8 +79,9 @@ export class SendAdmission {
   ): void {
     let work: Promise<unknown> | undefined;
     const arrivedAt = performance.now();
-    const wasIdle = isSend && arrivedAt - this.#sentAt > IDLE_MS;
-    if (isSend) this.#sentAt = arrivedAt;
+    const isCounted = isSend || messages.some(({ reroute }) => reroute);
+    const wasIdle = isCounted && arrivedAt - this.#sentAt > IDLE_MS;
+    if (isCounted) this.#sentAt = arrivedAt;
     if (this.#waiting === 0 && !wasIdle && this.#tryAdmit(messages, isSend)) work = store(messages);
     else {
       const ready = wasIdle ? this.#last.then(() => this.#refresh()) : this.#last;
@@ -233,6 +234,8 @@ export class SendAdmission {
   #isAllowed(entity: SizedEntity, bytes: number): boolean {
     const [maxBytes, { streamBytes }] = [entity.maxBytes(), this.#space];
     if (streamBytes + bytes <= maxBytes) return true;
+    // Another gateway may have just filled it.
+    if (!this.#admitted.has(entity) && !this.#isLarge) return false;
     const { measured } = this.#sizes;
     const unmeasured = this.#unmeasured(entity);
     const gained = measured === undefined && this.#isLarge ? 0 : streamBytes - (measured?.bytes ?? 0);
