@@ -9,7 +9,13 @@ import { beforeAll, describe, expect, it } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { openNats } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
-import { connect, connectionString, ruleNames, startNamespace } from "../../harness/servicebus/namespace.ts";
+import {
+  connect,
+  connectionString,
+  receiveOne,
+  ruleNames,
+  startNamespace,
+} from "../../harness/servicebus/namespace.ts";
 
 const WAIT = { maxWaitTimeInMs: 20_000 };
 
@@ -231,7 +237,8 @@ describe("an action that fails", () => {
     await send("failing", { body, applicationProperties: { text: "x".repeat(1_500) } });
     const [letter] = await letters(1);
     expect(letter?.deadLetterErrorDescription).toMatch(/\d+ bytes exceed the limit \(8388408 bytes\)/);
-    expect(await drain("failing", "all")).toHaveLength(1);
+    const intact = await receiveOne(client.createReceiver("failing", "all", { receiveMode: "receiveAndDelete" }));
+    expect(intact.body.length).toBe(body.length);
   });
 });
 
