@@ -11,12 +11,12 @@ import { Clients, OPERATIONS } from "./table.ts";
 
 /** A command line program is its own client, and its work ends with its process. */
 const WITHOUT_CONNECTION = /^the command/;
-/** Their SDK opens its connection with the request. */
-const SDK = /^(a Service Bus|a scheduled|complete|dead-letter|abandon|defer|a session)/;
 /** A message that was not confirmed may be stored or not. */
-const PUBLISHES = /^basic\.publish/;
+const PUBLISHES = /^(basic\.publish|a Service Bus (send|batch))/;
+/** A completion removes only the message that its client has processed, and only while the lock lasts. */
+const COMPLETION = "complete";
 
-const rows = Object.entries(OPERATIONS).filter(([name]) => !WITHOUT_CONNECTION.test(name) && !SDK.test(name));
+const rows = Object.entries(OPERATIONS).filter(([name]) => !WITHOUT_CONNECTION.test(name));
 let site: Site;
 
 beforeAll(async () => {
@@ -34,6 +34,7 @@ it.for([
 ] as const)("no waiting operation of the %s takes effect after its client has left", async ([role, slot]) => {
   const [gateway, tap] = [site.gateways[slot] as Gateway, site.taps[slot]];
   const amqp = await startProxy("127.0.0.1", gateway.port);
+  const serviceBus = await startProxy("127.0.0.1", gateway.port);
   const http = await startProxy("127.0.0.1", Number(new URL(managementUrl(gateway)).port));
   onTestFinished(() => tap?.release());
   const outage = Promise.withResolvers<void>();
@@ -48,13 +49,20 @@ it.for([
         return outage.promise;
       };
       operation
-        .run(new Clients(site, slot, other.name, { port: amqp.port, managementPort: http.port, connected }))
+        .run(
+          new Clients(site, slot, other.name, {
+            port: amqp.port,
+            managementPort: http.port,
+            serviceBusPort: serviceBus.port,
+            connected,
+          }),
+        )
         .catch(reject);
     });
     runs.push({
       name,
       read: () => operation.read(other),
-      allowed: PUBLISHES.test(name) ? [before, operation.done] : [before],
+      allowed: PUBLISHES.test(name) || name === COMPLETION ? [before, operation.done] : [before],
     });
   }
 
@@ -64,7 +72,7 @@ it.for([
   await expect.poll(() => logged("JetStream is unavailable")).toBeGreaterThan(0);
   outage.resolve();
   await sleep(500);
-  await Promise.all([amqp.close(), http.close()]);
+  await Promise.all([amqp.close(), http.close(), serviceBus.close()]);
   await expect.poll(() => logged("connection closed")).toBeGreaterThanOrEqual(amqp.accepted);
   tap?.release();
   // A change that is sent now comes behind those that have waited.

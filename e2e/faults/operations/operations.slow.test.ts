@@ -81,6 +81,11 @@ async function run(operation: Operation, armed?: Request & { readonly fault: Fau
     await sleep(500);
   let broken = allowed.includes(found) && error !== HUNG ? undefined : `told "${told}", and found "${found}"`;
   if (/^\s+at /m.test(told)) broken ??= `told a stack trace: ${told}`;
+  if (error !== undefined && operation.isRepeated) {
+    await patiently(() => operation.run(second));
+    found = await read();
+    if (found !== operation.done) broken ??= `told "${told}", and found "${found}" after a repetition`;
+  }
   if (armed?.fault === "late") {
     await patiently(() => operation.later(second));
     site.release();

@@ -10,7 +10,7 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { BIN, type Gateway } from "../../harness/gateway.ts";
 import { Http } from "../../harness/http.ts";
-import { connectionString, putToken } from "../../harness/servicebus/entity-file.ts";
+import { connectionString, putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import type { Site } from "./site.ts";
 
@@ -25,6 +25,8 @@ const closed = (client: { close(): Promise<void> }) =>
 export interface Detour {
   readonly port: number;
   readonly managementPort: number;
+  /** For HTTP on the AMQP port. */
+  readonly serviceBusPort: number;
   /** A client is about to send its request, and waits for this. */
   connected(): Promise<void>;
 }
@@ -106,9 +108,24 @@ export class Clients {
     }
   }
 
+  /** An SDK attaches its links with their first use, so its operations say when they are ready. */
+  async connected(): Promise<void> {
+    await this.#detour?.connected();
+  }
+
+  /** A request to Service Bus's own HTTP API, in the namespace of this run. */
+  async namespace(method: string, path: string, body?: string): Promise<void> {
+    await this.connected();
+    const port = this.#detour?.serviceBusPort ?? this.#gateway.port;
+    const headers = { Authorization: tokenFor(port, undefined, this.name).token };
+    const response = await fetch(`http://127.0.0.1:${port}/${path}`, { method, headers, body: body ?? null });
+    const text = `${response.status} ${await response.text()}`;
+    if (!response.ok) throw new (response.status < 500 ? SureFailure : Error)(text);
+  }
+
   async sdk<T>(work: (client: ServiceBusClient) => Promise<T>): Promise<T> {
     const retryOptions = { maxRetries: 0, timeoutInMs: 20_000 };
-    const client = new ServiceBusClient(connectionString(this.#gateway.port), { retryOptions });
+    const client = new ServiceBusClient(connectionString((this.#detour ?? this.#gateway).port), { retryOptions });
     try {
       return await work(client);
     } catch (error) {
@@ -171,6 +188,8 @@ export interface Operation extends Thing {
   readonly done: string;
   /** What it may also find if the client was told no outcome. */
   readonly between?: string;
+  /** After a failure the client repeats it, and must then find `done`. */
+  readonly isRepeated?: true;
   /** A change through the other gateway. */
   readonly later: Step;
   /** What must be found after it, whenever the operation's requests arrive. */
@@ -182,9 +201,9 @@ const inChannel =
   (clients) =>
     clients.channel((channel) => work(channel, clients.name));
 const inSdk =
-  (work: (client: ServiceBusClient, name: string) => Promise<unknown>): Step =>
+  (work: (client: ServiceBusClient, name: string, connected: () => Promise<void>) => Promise<unknown>): Step =>
   (clients) =>
-    clients.sdk((client) => work(client, clients.name));
+    clients.sdk((client) => work(client, clients.name, () => clients.connected()));
 const ignoreMissing = (error: unknown): void => {
   if (!(error instanceof SureFailure)) throw error;
 };
@@ -327,11 +346,18 @@ const rule = definition(
 
 // --- Service Bus ---
 
+const withIds = (words: string) => words.split(" ").map((body) => ({ body, messageId: body }));
+const DETECTING = { RequiresDuplicateDetection: true };
+
 /** A Service Bus queue with these messages. `read` adds its dead letters. */
 function entity(texts: string, properties: object = {}) {
   const put: Step = (each) => each.http("PUT", `servicebus/${each.name}`, { kind: "queue", properties });
   const send = (words: string) =>
-    inSdk((client, name) => client.createSender(name).sendMessages(words.split(" ").map((body) => ({ body }))));
+    inSdk(async (client, name, connected) => {
+      const sender = client.createSender(name);
+      await sender.createMessageBatch().then(connected);
+      await sender.sendMessages(withIds(words));
+    });
   const create: Step = async (each) => {
     if (texts !== "missing") await put(each);
     if (texts !== "missing" && texts !== "") await send(texts)(each);
@@ -346,16 +372,19 @@ function entity(texts: string, properties: object = {}) {
 }
 
 const locked = (settle: (receiver: ServiceBusReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>) =>
-  inSdk(async (client, name) => {
+  inSdk(async (client, name, connected) => {
     const receiver = client.createReceiver(name, { maxAutoLockRenewalDurationInMs: 0 });
     const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: 20_000 });
     if (message === undefined) throw new Error("no message has arrived");
+    await connected();
     await settle(receiver, message);
   });
 
 const inSession = <T>(each: Clients, work: (state: (text?: string) => Promise<string>) => Promise<T>) =>
   each.sdk(async (client) => {
     const session = await client.acceptSession(each.name, "s", { maxAutoLockRenewalDurationInMs: 0 });
+    await session.getSessionState();
+    await each.connected();
     return await work(async (text) => `${await (text ? session.setSessionState(text) : session.getSessionState())}`);
   });
 
@@ -366,6 +395,40 @@ const subscription: Step = async (each) => {
 const readRule = async (each: Clients) =>
   /first|later/.exec(JSON.stringify(await each.get(`servicebus/${each.name}%2FSubscriptions%2Fs`)))?.[0] ?? "missing";
 const TOMORROW = new Date(Date.now() + 86_400_000);
+
+/** The peek opens the link to `$management`, which senders and receivers share. */
+const managing = (
+  work: (client: ServiceBusClient, name: string, peeked: ServiceBusReceivedMessage[]) => Promise<unknown>,
+) =>
+  inSdk(async (client, name, connected) => {
+    const peeked = await client.createReceiver(name).peekMessages(10);
+    await connected();
+    await work(client, name, peeked);
+  });
+const numbersOf = (messages: ServiceBusReceivedMessage[]) =>
+  messages.flatMap(({ sequenceNumber }) => sequenceNumber ?? []);
+const schedule = managing((client, name) => client.createSender(name).scheduleMessages(withIds("a b c"), TOMORROW));
+
+const QUEUE_XML = "<entry><content><QueueDescription/></content></entry>";
+
+/** A request that removes the queue `q` of the run's own namespace, or its message. */
+function removal(method: string, path: string, done: string): Operation {
+  const fill =
+    (text: string): Step =>
+    async (each) => {
+      await each.namespace("PUT", "q", QUEUE_XML).catch(ignoreMissing);
+      await each.namespace("POST", "q/messages", text);
+    };
+  const read = (each: Clients) => each.texts(`servicebus/${each.name}:q`);
+  return {
+    create: fill("a"),
+    read,
+    run: (each) => each.namespace(method, path),
+    done,
+    later: fill("later"),
+    kept: LATER_ONCE,
+  };
+}
 
 const QUORUM = { "x-queue-type": "quorum" };
 
@@ -545,13 +608,40 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   "a Service Bus send": { ...entity("a"), run: entity("").send("b"), done: "a b|" },
   "a Service Bus batch": { ...entity("a"), run: entity("").send("b c"), done: "a b c|" },
-  "a scheduled message": {
-    ...entity(""),
-    run: inSdk((client, name) => client.createSender(name).scheduleMessages({ body: "a" }, TOMORROW)),
-    read: async (each) => `${(await each.get(`servicebus/${each.name}`))?.scheduled}`,
-    done: "1",
-    kept: /^[01]$/,
+  "a Service Bus batch with duplicate detection": {
+    ...entity("a", DETECTING),
+    run: entity("").send("b a c"),
+    done: "a b c|",
+    isRepeated: true,
   },
+  "scheduled messages": { ...entity("", DETECTING), run: schedule, done: "a b c|", isRepeated: true },
+  "the cancellation of scheduled messages": {
+    ...entity(""),
+    create: (each) =>
+      entity("", DETECTING)
+        .create(each)
+        .then(() => schedule(each)),
+    run: managing(
+      async (client, name, peeked) =>
+        peeked.length > 0 && client.createSender(name).cancelScheduledMessages(numbersOf(peeked)),
+    ),
+    done: "|",
+    isRepeated: true,
+  },
+  "the removal of a rule by a rule manager": {
+    ...rule.delete,
+    create: (each) => subscription(each).then(() => rule.put.run(each)),
+    run: inSdk(async (client, name, connected) => {
+      const manager = client.createRuleManager(name, "s");
+      await manager.listRules().next().then(connected);
+      await manager.deleteRule("r");
+    }),
+    read: readRule,
+  },
+  "the deletion of an entity by an administration client": removal("DELETE", "q", "missing"),
+  "DELETE of $messages": removal("DELETE", "$messages", ""),
+  "DELETE of $entities": removal("DELETE", "$entities", "missing"),
+  "POST of $reset": { ...removal("POST", "$reset", "missing"), between: "" },
   complete: { ...entity("a b"), run: locked((receiver, message) => receiver.completeMessage(message)), done: "b|" },
   "dead-letter": { ...entity("a b"), run: locked((to, message) => to.deadLetterMessage(message)), done: "b|a" },
   "abandon with changed properties": {
@@ -561,14 +651,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   defer: { ...entity("a"), run: locked((receiver, message) => receiver.deferMessage(message)), done: "a|" },
   "a Service Bus transaction": {
-    ...entity("a"),
+    ...entity("a", DETECTING),
     run: (each) =>
       each.transaction(true, async (client, id) => {
         const [source, target] = [await client.receiver(each.name, 1, true), await client.sender(each.name)];
         await client.settle(await client.take(source), id, { type: "accepted" });
-        await client.send(target, "b", id);
+        for (const text of ["b", "c"]) await client.send(target, text, id, text);
       }),
-    done: "b|",
+    done: "b c|",
   },
   "a session's state": {
     create: entity("", { RequiresSession: true, LockDuration: "PT10S" }).put,

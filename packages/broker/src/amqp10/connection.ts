@@ -126,7 +126,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     );
     const isAnonymous =
       authenticator.acceptsAnonymous === true || (nodes !== undefined && authenticator.serviceBusHost !== undefined);
+    const signal = (): AbortSignal | undefined => this.#opened?.client.signal;
     this.#nodes = nodes?.open({
+      get signal() {
+        return signal();
+      },
       peer: () => this.#engine.peer,
       remote: transport.remote,
       isServiceBusOnly: () => this.#login.isServiceBusOnly,

@@ -24,6 +24,7 @@ import type { HttpClient } from "../connection.ts";
 import { targetOf } from "../target.ts";
 import { type Entry, type Feed, NAMESPACE, type Origin, writeEntry, writeError, writeFeed } from "./atom.ts";
 import { readAuthorizationRules } from "./authorization-xml.ts";
+import { clientSignal } from "./client-signal.ts";
 import { CONNECT, DESCRIPTIONS, entityNode, readProperties, timeOf } from "./entity-xml.ts";
 import { type Resource, toResource } from "./resource.ts";
 import { readRule, ruleNode } from "./rule-xml.ts";
@@ -90,7 +91,8 @@ export class AdministrationApi {
 
   async answer(message: IncomingMessage, response: ServerResponse, client: HttpClient): Promise<void> {
     const audit: Audit = {};
-    const { status, type, body } = await this.#run(message, client, audit).catch((error: unknown): Answer => {
+    const signal = clientSignal(response);
+    const { status, type, body } = await this.#run(message, client, audit, signal).catch((error: unknown): Answer => {
       if (error instanceof Refused) return { status: error.status, body: writeError(error.status, error.message) };
       if (error instanceof AdministrationError) {
         const [failed, prefix] = STATUS[error.failure];
@@ -102,7 +104,8 @@ export class AdministrationApi {
         return { status: failed, body: writeError(failed, `${prefix} A limit of NATS is reached: ${limit}`) };
       }
       // Nearly always JetStream did not answer. Clients retry.
-      client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
+      if (error !== signal.reason)
+        client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
       return { status: 503, body: writeError(503, "The server is busy: try again.") };
     });
     if (audit.fields !== undefined) client.services.log.info({ ...audit.fields, status }, "audit");
@@ -115,7 +118,7 @@ export class AdministrationApi {
     response.end(body);
   }
 
-  async #run(message: IncomingMessage, client: HttpClient, audit: Audit): Promise<Answer> {
+  async #run(message: IncomingMessage, client: HttpClient, audit: Audit, signal: AbortSignal): Promise<Answer> {
     const { headers, method } = message;
     const { host = "localhost" } = headers;
     const base = `${client.encrypted ? "https" : "http"}://${host}`;
@@ -134,7 +137,7 @@ export class AdministrationApi {
       needsToken ? this.#entities.authorize(token, remote, path, undefined) : undefined,
     );
     if (refused !== undefined) throw new Refused(401, `SubCode=40100: Unauthorized : ${refused}.`);
-    const entities = await this.#entities.of(token, remote, path);
+    const entities = await this.#entities.until(signal).of(token, remote, path);
     if (namespace !== undefined && keyNameOf(token).toLowerCase() !== namespace.toLowerCase())
       throw invalid(`the token does not belong to the namespace '${namespace}', so nothing was deleted`);
     if (method === "PUT" || method === "DELETE" || resource.kind === "reset") {

@@ -7,6 +7,7 @@ import type { HttpClient } from "../connection.ts";
 import { targetOf } from "../target.ts";
 import { keyNameOf } from "./administration.ts";
 import { writeError } from "./atom.ts";
+import { clientSignal } from "./client-signal.ts";
 import { readMessages, toHeaders } from "./rest-headers.ts";
 
 export type RestRoute = { readonly path: string } & (
@@ -43,9 +44,11 @@ export async function answerRest(
   response: ServerResponse,
   client: HttpClient,
 ): Promise<void> {
+  const signal = clientSignal(response);
   try {
-    await run(serviceBus, route, request, response, client);
+    await run(serviceBus.until(signal), route, request, response, client);
   } catch (error) {
+    if (error === signal.reason) return;
     const { status, message } = toRestError(error, client);
     response.writeHead(status, { "Content-Type": "application/xml;charset=utf-8" }).end(writeError(status, message));
   }

@@ -82,6 +82,7 @@ export class EntityExplorer implements QueueExplorer {
     tally.passed = 0;
     try {
       for await (const batch of this.#batches(first, last)) {
+        await this.#store.catchUp();
         if (!tally.proceed()) break;
         await this.#transfer(queue, batch, plan, tally);
       }
@@ -126,7 +127,6 @@ export class EntityExplorer implements QueueExplorer {
 
   async #transfer(queue: Queue, batch: readonly Entry[], plan: Planner, tally: MoveTally): Promise<void> {
     const before = performance.now() + BATCH_TIMEOUT_MS;
-    await this.#store.catchUp();
     const steps = batch.flatMap((entry) => {
       const copies = plan(entry);
       return typeof copies === "object" ? { ...entry, copies } : [];

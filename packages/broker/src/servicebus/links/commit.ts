@@ -80,7 +80,12 @@ function appendFenced(store: Store, messages: readonly StateWrite[], terms: Term
   return append(states);
 }
 
-export function committer(store: Store, entities: Entities, log: Log): Commit<Write, HeldMessage> {
+export function committer(
+  store: Store,
+  entities: Entities,
+  log: Log,
+  signal?: AbortSignal,
+): Commit<Write, HeldMessage> {
   return async (writes, settlements) => {
     try {
       if (writes.length > 0) await store.catchUp();
@@ -88,13 +93,16 @@ export function committer(store: Store, entities: Entities, log: Log): Commit<Wr
       return "refused";
     }
     const messages = route(writes, store.root, entities);
-    return "condition" in messages ? messages : await commit(store, log, withoutOverwritten(messages), settlements);
+    return "condition" in messages
+      ? messages
+      : await commit(store, log, signal, withoutOverwritten(messages), settlements);
   };
 }
 
 async function commit(
   store: Store,
   log: Log,
+  signal: AbortSignal | undefined,
   ...[messages, settlements]: Parameters<Commit<StateWrite, HeldMessage>>
 ): ReturnType<Commit<Write, HeldMessage>> {
   const sessions = messages.flatMap(({ session }) => session ?? []);
@@ -119,7 +127,7 @@ async function commit(
       ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
       ...sessions.map(({ until }) => until),
     );
-    const terms = { before, isSend: messages.length > sessions.length };
+    const terms = { before, signal, isSend: messages.length > sessions.length };
     if (!isWhole || (all.length > 0 && (await appendFenced(store, all, terms)) === undefined)) {
       resumeLocks();
       if (settlements.length === 0 && sessions.some(({ isLocked }) => !isLocked)) return SESSION_ENDED;

@@ -118,7 +118,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const { log } = shared;
     const commit: ReturnType<typeof committer> = async (writes, settlements) => {
       const { store, entities } = this.#shared;
-      return await committer(store, entities, log)(writes, settlements);
+      return await committer(store, entities, log, connection.signal)(writes, settlements);
     };
     this.#transactions = new EntityTransactions(commit, TRANSACTION_TIMEOUT_MS, () =>
       log.warn({ peer: connection.remote }, "a transaction was idle for too long, and rolled back"),

@@ -150,12 +150,15 @@ export class RequestLink implements IncomingLink {
       const value = body?.type === "amqp-value" ? body.value : null;
       if (typeof operation === "string" && READING_OPERATIONS.includes(operation)) await this.#turnToRead(sent.promise);
       release = this.#connection.input.hold(octets.length);
-      answer = await this.#node.answer({
+      const answering = this.#node.answer({
         operation: typeof operation === "string" ? operation : "",
         properties,
         body: value,
         ...(transaction !== undefined && { transaction }),
       });
+      // An orderly close lets it finish.
+      this.#connection.finish(answering);
+      answer = await answering;
     } catch (error) {
       answer = {
         status: 400,

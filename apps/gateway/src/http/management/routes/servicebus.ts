@@ -98,26 +98,32 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     summary: "Creates an entity, or without `kind` changes the given `properties` of an existing one",
     body: only({ kind: v.nullish(oneOf("queue", "topic", "subscription")), properties: optionalTable }),
     audit: ["kind"],
-    run: async ({ entity, body: { kind, properties } }, api) => {
+    run: async ({ entity, signal, body: { kind, properties } }, api) => {
       const given = Object.fromEntries(Object.entries(properties).map(([name, value]) => [name, String(value)]));
       const present = await open(api).get(editable(entity));
       const known = [...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})];
       parse(only(v.entriesFromList(known, v.optional(text))), given);
       const isNew = present === undefined || kind !== undefined;
-      if (isNew) await open(api).create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
-      else await open(api).update(entity, (current) => ({ ...current, ...given }));
+      if (isNew)
+        await open(api)
+          .until(signal)
+          .create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
+      else
+        await open(api)
+          .until(signal)
+          .update(entity, (current) => ({ ...current, ...given }));
       return stored(isNew);
     },
   }),
   route("DELETE servicebus/:entity", SERVICE_BUS_ADMIN, {
     summary: "Deletes an entity with its messages",
-    run: ({ entity }, api) => done(open(api).delete(editable(entity))),
+    run: ({ entity, signal }, api) => done(open(api).until(signal).delete(editable(entity))),
   }),
   route("PUT servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
     summary: "Sets a rule's `filter`, which is SQL or the fields of a correlation filter, and its `action`",
     body: only({ filter: v.union([text, table], "SQL text or an object"), action: v.optional(text) }),
     audit: ["filter"],
-    run: async ({ entity, name, body: { filter, action } }, api) => {
+    run: async ({ entity, name, signal, body: { filter, action } }, api) => {
       const rule = {
         name,
         filter: typeof filter === "string" ? filter : parse(CorrelationFilter, filter),
@@ -125,13 +131,15 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
         createdAt: Date.now(),
       };
       const isNew = (await open(api).rule(editable(entity), name)) === undefined;
-      await (isNew ? open(api).createRule(entity, rule) : open(api).updateRule(entity, rule));
+      await (isNew
+        ? open(api).until(signal).createRule(entity, rule)
+        : open(api).until(signal).updateRule(entity, rule));
       return stored(isNew);
     },
   }),
   route("DELETE servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
     summary: "Deletes a rule",
-    run: ({ entity, name }, api) => done(open(api).deleteRule(editable(entity), name)),
+    run: ({ entity, name, signal }, api) => done(open(api).until(signal).deleteRule(editable(entity), name)),
   }),
   list(
     "GET servicebus/:entity/sessions",
@@ -145,8 +153,12 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     body: only(Content.entries),
     carries: "message",
     audit: false,
-    run: ({ entity, body }, api) =>
-      done(open(api).explorer.send(entity, toRestMessage(body.properties, decodePayload(body)))),
+    run: ({ entity, body, signal }, api) =>
+      done(
+        open(api)
+          .until(signal)
+          .explorer.send(entity, toRestMessage(body.properties, decodePayload(body))),
+      ),
   }),
   route("GET servicebus/:entity/match", SERVICE_BUS_MONITOR, {
     summary: "Lists the subscriptions that a message with the JSON `properties` would reach",
