@@ -24,7 +24,6 @@ const LOOPS: readonly string[] = [
 
   "provision/guard",
   "stream/overdue",
-  "servicebus/expiry",
   "local-queues",
   "lease",
 ];

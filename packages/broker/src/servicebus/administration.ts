@@ -1,9 +1,8 @@
 // The port by which entities are administered while the gateway runs: what Azure's administration API does, without its HTTP and
 // XML. All replicas see a change at once, and links that are open follow it.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { Code, JetStreamError } from "@amqp/jetstream";
-import { atMost, natsNow } from "@amqp/jetstream/util";
+import { atMost, natsNow, within } from "@amqp/jetstream/util";
 import { SelectorError } from "@amqp/selector";
 import { appliesTo, lacksRight } from "./auth/sas.ts";
 import {
@@ -364,11 +363,8 @@ export class Administration implements ServiceBusAdministration {
   async probe(): Promise<void> {
     const headers = { "Nats-Rollup": "sub" };
     const message = { subject: `${this.#shared.store.root}.$probe`, headers, payload: new Uint8Array(0) };
-    const timeout = new AbortController();
-    const late = sleep(PROBE_TIMEOUT_MS, undefined, { ref: false, signal: timeout.signal }).then(() => {
+    if ((await within(PROBE_TIMEOUT_MS, this.#shared.store.append([message]))) === undefined)
       throw new Error(`JetStream has stored nothing for ${PROBE_TIMEOUT_MS} ms`);
-    });
-    await Promise.race([this.#shared.store.append([message]), late]).finally(() => timeout.abort());
   }
 
   async rules(subscription: string, page: Page = {}): Promise<readonly RuleDescription[]> {

@@ -1,7 +1,7 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
 import { BootError } from "@amqp/jetstream/internal";
-import { natsNow } from "@amqp/jetstream/util";
+import { Lifetime, natsNow } from "@amqp/jetstream/util";
 import type { Gateways } from "../core/ports/gateways.ts";
 import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
 import { logWait } from "../util/log-wait.ts";
@@ -43,7 +43,7 @@ export class EntityStream {
   readonly #due: DueMessages;
   readonly #expiry: Expiry;
   readonly #alarms: readonly AlarmWatch[];
-  #timers: readonly NodeJS.Timeout[] = [];
+  readonly #lifetime: Lifetime = new Lifetime();
 
   /** @throws BootError */
   static async open(options: EntityStreamOptions): Promise<EntityStream> {
@@ -59,11 +59,9 @@ export class EntityStream {
       if (messages <= MAX_AWAITED_BACKLOG) await backlogs;
       else backlogs.catch((err: unknown) => options.log.warn({ err }, "stored messages are forwarded later"));
       await stream.#due.open();
-      stream.#timers = [
-        ...startMaintenance({ entities, idle, store, log: options.log }),
-        followRecords(stream, options.gateways),
-      ];
-      if (options.visits !== true) void stream.#expiry.run();
+      startMaintenance({ entities, idle, store, log: options.log }, stream.#lifetime);
+      followRecords(stream, options.gateways, stream.#lifetime);
+      if (options.visits !== true) stream.#expiry.start();
       return stream;
     } catch (error) {
       await stream.close();
@@ -85,7 +83,7 @@ export class EntityStream {
     this.namespaces = new Namespaces(records, store, options.entities);
     this.isTenant = options.tenant !== undefined;
     this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
-    this.#expiry = new Expiry(store, entities, log);
+    this.#expiry = new Expiry(store, entities, log, this.#lifetime);
     store.admission.makeRoom = () => this.#expiry.sweep();
     store.journal.isServed = (subject) => entities.serves(subject);
     const stalls = new Stalls();
@@ -119,9 +117,8 @@ export class EntityStream {
   }
 
   async close(): Promise<void> {
-    for (const timer of this.#timers) clearInterval(timer);
+    this.#lifetime.end();
     for (const alarm of this.#alarms) alarm.close();
-    this.#expiry.close();
     await this.#due.close();
     this.entities.close();
     await this.store.close();

@@ -1,8 +1,7 @@
 // Expires the messages that no receiver reaches. Every replica lists each stored message once, and remembers for each range of
 // sequences only when its first message expires. The range is read again then.
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { natsNow, TaskStatus } from "@amqp/jetstream/util";
+import { type Lifetime, natsNow, TaskStatus } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { Listed } from "./nats/listing.ts";
@@ -32,7 +31,7 @@ export class Expiry {
   readonly #store: Store;
   readonly #entities: Entities;
   readonly #status: TaskStatus;
-  readonly #closed: AbortController = new AbortController();
+  readonly #lifetime: Lifetime;
   /** Only those with a message that expires. */
   #ranges: readonly Range[] = [];
   #readUpTo = 0;
@@ -41,23 +40,21 @@ export class Expiry {
   #sweeping: Promise<void> | undefined;
   #failure: unknown;
 
-  constructor(store: Store, entities: Entities, log: Log) {
+  constructor(store: Store, entities: Entities, log: Log, lifetime: Lifetime) {
+    this.#lifetime = lifetime;
     this.#store = store;
     this.#entities = entities;
     this.#status = new TaskStatus({ name: "servicebus-expiry", failure: "expired messages were not removed", log });
   }
 
-  /** Sweeps until {@link close}. */
-  async run(): Promise<void> {
-    const { signal } = this.#closed;
-    for (let pauseMs = SWEEP_INTERVAL_MS; ; ) {
-      await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
-      if (signal.aborted) return;
+  /** Sweeps until the lifetime ends. */
+  start(): void {
+    this.#lifetime.every(SWEEP_INTERVAL_MS, async () => {
       const start = performance.now();
       await this.sweep();
       const afterSweepMs = (performance.now() - start) * SWEEP_PAUSE_FACTOR;
-      pauseMs = Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
-    }
+      return Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
+    });
   }
 
   /** Concurrent calls share a sweep. Never rejects. */
@@ -65,16 +62,12 @@ export class Expiry {
     this.#sweeping ??= this.#sweep()
       .then(
         () => this.#status.succeeded(),
-        (error: unknown) => void (this.#closed.signal.aborted || this.#status.failed(error)),
+        (error: unknown) => void (this.#lifetime.hasEnded || this.#status.failed(error)),
       )
       .finally(() => {
         this.#sweeping = undefined;
       });
     return this.#sweeping;
-  }
-
-  close(): void {
-    this.#closed.abort();
   }
 
   async #sweep(): Promise<void> {
@@ -97,7 +90,7 @@ export class Expiry {
     const store = this.#store;
     let position = above;
     for await (const wanted of store.list(`${store.root}.*.m.>`, { above, upTo, needsTtl: true })) {
-      if (this.#closed.signal.aborted) break;
+      if (this.#lifetime.hasEnded) break;
       for (let at = 0; at < wanted.length; at += RANGE_MESSAGES) {
         const page = wanted.slice(at, at + RANGE_MESSAGES);
         const last = page.at(-1)?.sequence ?? position;
@@ -143,7 +136,7 @@ export class Expiry {
   async #expire(queue: Queue, messages: readonly Listed[]): Promise<number> {
     let deferred = 0;
     for (const some of inGroups(messages)) {
-      if (this.#closed.signal.aborted) break;
+      if (this.#lifetime.hasEnded) break;
       const results = await Promise.allSettled(some.map(({ sequence }) => queue.expire(sequence)));
       for (const result of results) {
         // A dead letter may not fit, while the deletion of other messages makes room.

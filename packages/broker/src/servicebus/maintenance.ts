@@ -1,5 +1,5 @@
 // Periodic background work: binds exchanges declared on other replicas, finishes large writes, recovers stranded messages and deletes idle entities.
-import { TaskStatus } from "@amqp/jetstream/util";
+import { type Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import type { Gateways } from "../core/ports/gateways.ts";
 import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
@@ -10,13 +10,10 @@ const RECOVERY_INTERVAL_MS = 30_000;
 /** Also the time after which a large write that makes no progress is taken over. */
 const JOURNAL_INTERVAL_MS = 5_000;
 
-/** Returns the timers, which the caller clears on close. */
-export function startMaintenance({
-  entities,
-  idle,
-  store,
-  log,
-}: Pick<Shared, "entities" | "idle" | "store" | "log">): readonly NodeJS.Timeout[] {
+export function startMaintenance(
+  { entities, idle, store, log }: Pick<Shared, "entities" | "idle" | "store" | "log">,
+  lifetime: Lifetime,
+): void {
   const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
   const journal = new TaskStatus({
     name: "servicebus-journal",
@@ -33,18 +30,17 @@ export function startMaintenance({
       await report(status, queue.recover());
     }
   };
-  return [
-    every(RECOVERY_INTERVAL_MS, recover),
-    every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep())),
-    every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS))),
-  ];
+  lifetime.every(RECOVERY_INTERVAL_MS, recover);
+  lifetime.every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()));
+  lifetime.every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS)));
 }
 
 /** Reads the changes that no announcement has brought: this gateway had no lease, or their writer failed or died. */
 export function followRecords(
   { records, store }: Pick<Shared, "records" | "store">,
   gateways: Gateways,
-): NodeJS.Timeout {
+  lifetime: Lifetime,
+): void {
   const status = new TaskStatus({
     name: "servicebus-records",
     failure: "changes of entities could not be read",
@@ -58,16 +54,16 @@ export function followRecords(
     if (lapsed.some((lease) => !seen.includes(lease))) await records.open();
     seen = lapsed;
   };
-  return every(RECORDS_INTERVAL_MS, () => report(status, follow()));
+  lifetime.every(RECORDS_INTERVAL_MS, () => report(status, follow()));
 }
 
-export function followExchanges({ exchanges, log }: Shared): NodeJS.Timeout {
+export function followExchanges({ exchanges, log }: Shared, lifetime: Lifetime): void {
   const binding = new TaskStatus({
     name: "servicebus-exchange-bind",
     failure: "exchanges could not be bound to their topics",
     log,
   });
-  return every(RECOVERY_INTERVAL_MS, () => report(binding, exchanges.followChanges()));
+  lifetime.every(RECOVERY_INTERVAL_MS, () => report(binding, exchanges.followChanges()));
 }
 
 function report(status: TaskStatus, work: Promise<void>): Promise<void> {
@@ -75,15 +71,4 @@ function report(status: TaskStatus, work: Promise<void>): Promise<void> {
     () => status.succeeded(),
     (error: unknown) => status.failed(error),
   );
-}
-
-/** Runs never overlap. */
-function every(intervalMs: number, work: () => Promise<void>): NodeJS.Timeout {
-  let running: Promise<void> | undefined;
-  return setInterval(() => {
-    if (running !== undefined) return;
-    running = work().finally(() => {
-      running = undefined;
-    });
-  }, intervalMs).unref();
 }

@@ -32,6 +32,7 @@
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages
 
+import { Lifetime } from "@amqp/jetstream/util";
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";
 import type { Gateways } from "../core/ports/gateways.ts";
 import type { StreamState } from "../core/ports/jetstream.ts";
@@ -95,13 +96,13 @@ export class ServiceBus implements Nodes {
   readonly #shared: Shared;
 
   readonly #streams: NamespaceStreams;
-  readonly #timer: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
 
   private constructor(shared: Shared, streams: NamespaceStreams) {
     this.#shared = shared;
     this.#streams = streams;
     this.administration = new Administration(shared);
-    this.#timer = followExchanges(shared);
+    followExchanges(shared, this.#lifetime);
   }
 
   /** @throws BootError */
@@ -194,7 +195,7 @@ export class ServiceBus implements Nodes {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#lifetime.end();
     await this.#shared.exchanges.close();
     await this.#streams.close();
     await this.#streams.of("").close();

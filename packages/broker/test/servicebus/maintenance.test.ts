@@ -1,4 +1,4 @@
-import { backgroundFailures } from "@amqp/jetstream/util";
+import { backgroundFailures, Lifetime } from "@amqp/jetstream/util";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Shared } from "../../src/servicebus/links/connection.ts";
 import { followExchanges, startMaintenance } from "../../src/servicebus/maintenance.ts";
@@ -21,8 +21,9 @@ it("logs and counts persistent failures, also those of one queue among healthy o
     idle: { sweep: fail },
     log,
   } as unknown as Shared;
-  startMaintenance(shared);
-  followExchanges(shared);
+  const lifetime = new Lifetime();
+  startMaintenance(shared, lifetime);
+  followExchanges(shared, lifetime);
   await vi.advanceTimersByTimeAsync(30_000);
   expect(log.warn.mock.calls.map(([{ task }]) => task)).toEqual(["servicebus-journal"]);
   await vi.advanceTimersByTimeAsync(90_000);
@@ -36,4 +37,6 @@ it("logs and counts persistent failures, also those of one queue among healthy o
     "servicebus-exchange-bind": 3,
     "servicebus-auto-delete": 1,
   });
+  lifetime.end();
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -1,10 +1,9 @@
 // A JMS QueueBrowser: a link that peeks at a queue's active messages until the client drains or detaches it.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
 import type { OutcomeEvent, Sender } from "@amqp/engine10";
 import type { StoredMessage } from "@amqp/jetstream";
-import { natsNow } from "@amqp/jetstream/util";
+import { atMost, natsNow } from "@amqp/jetstream/util";
 import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import { readFilters, toSelects } from "../../amqp10/links/filters.ts";
@@ -74,7 +73,7 @@ export class Browser implements OutgoingLink {
       }
       if (page.length > 0) continue;
       if (draining) link.drained();
-      else if (!link.draining) await Promise.race([this.#change(), sleep(POLL_INTERVAL_MS, undefined, { ref: false })]);
+      else if (!link.draining) await atMost(POLL_INTERVAL_MS, this.#change());
     }
   }
 

@@ -1,9 +1,9 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
 // A forwarded copy for a full entity is routed anew instead of refused, so that it becomes a dead letter of its source.
 // Sizes are measured in the background, once the whole stream exceeds an entity's limit. Only a send that may exceed the limit waits.
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { RECORD_BYTES, type StreamSpace } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, sleep } from "@amqp/jetstream/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 import type { Sizes } from "./sizes.ts";

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { BatchTerms, Connection } from "@amqp/jetstream/internal";
 import {
   batchLimitOf,
@@ -15,7 +14,7 @@ import {
   type StreamWriter,
   toOutgoing,
 } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, sleep } from "@amqp/jetstream/util";
 
 /** A message to be stored. */
 export interface NewMessage {
@@ -245,7 +244,7 @@ export class Batches {
       const { code, timeout, message } = error as JetStreamError;
       if (!timeout && isBatchTemporary(code, message)) {
         again = this.#rejectOverdue(units, error);
-        await sleep(RETRY_DELAY_MS, undefined, { ref: false });
+        await sleep(RETRY_DELAY_MS);
       } else if (timeout || units.length === 1) {
         for (const { reject } of units) reject(error);
         return;

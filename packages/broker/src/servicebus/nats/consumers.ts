@@ -1,7 +1,6 @@
 // The JetStream consumers of the Service Bus stream, one per queue or accepted session: creation, repair, pulls and
 // acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
 import { createHash } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { ConsumerInfo, DeliverySink } from "@amqp/jetstream/internal";
 import {
   type BriefPull,
@@ -13,6 +12,7 @@ import {
   toAckSubject,
   toFilters,
 } from "@amqp/jetstream/internal";
+import { sleep } from "@amqp/jetstream/util";
 import type { Log } from "../../logger.ts";
 import { type NewMessage, ttlHeader } from "./batches.ts";
 

@@ -1,5 +1,6 @@
 // Bounds how long an arriving message may have been in transit. After this process was suspended (SIGSTOP, a paused container),
 // its socket holds messages that the server has since given to others; they arrive before the answer to any later ping.
+import { Lifetime } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 
 /** The time between pings. */
@@ -7,13 +8,12 @@ const PING_INTERVAL_MS = 1_000;
 
 export class Pings {
   readonly #client: NatsConnection;
-  readonly #tick: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   #answered: number = performance.now();
-  #isWaiting: boolean = false;
 
   constructor(client: NatsConnection) {
     this.#client = client;
-    this.#tick = setInterval(() => void this.#ping(), PING_INTERVAL_MS).unref();
+    this.#lifetime.every(PING_INTERVAL_MS, () => this.#ping());
   }
 
   /** When the latest answered ping was sent, by the monotonic clock. */
@@ -27,20 +27,16 @@ export class Pings {
   }
 
   close(): void {
-    clearInterval(this.#tick);
+    this.#lifetime.end();
   }
 
   async #ping(): Promise<void> {
-    if (this.#isWaiting) return;
-    this.#isWaiting = true;
     const sent = performance.now();
     try {
       await this.#client.flush();
       this.#answered = Math.max(sent, this.#answered);
     } catch {
       // Disconnected: see `up`.
-    } finally {
-      this.#isWaiting = false;
     }
   }
 }

@@ -4,8 +4,9 @@
 //
 // A batch that settles a message can reach JetStream after its lock has ended, as when a partition heals. So the holder first
 // stores an intent, and the batch expects exactly that record. The next holder overwrites an intent before it delivers the message.
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
+import { sleep } from "@amqp/jetstream/util";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { type NewMessage, replacing, type Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";

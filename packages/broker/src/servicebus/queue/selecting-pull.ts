@@ -1,10 +1,11 @@
 // Pulls only the messages of a queue that match a JMS selector. It finds them by reading the stream, which disturbs no other
 // receiver. Only the queue's JetStream consumer can lock a message, so it then pulls past the messages ahead of the matches, and
 // returns those uncounted and in order.
-import { setTimeout as sleep } from "node:timers/promises";
+
 import type { Message } from "@amqp/codec10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { Fetch, MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
+import { Lifetime, sleep } from "@amqp/jetstream/util";
 import { readMessage } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import { MAX_TRANSIT_MS, type Queue } from "./queue.ts";
@@ -40,7 +41,7 @@ export class SelectingPull {
   #run: number;
   #requested = 0;
   #waits: boolean = false;
-  #pause: AbortController | undefined;
+  #pause: Lifetime | undefined;
   #serving: Promise<void> = Promise.resolve();
 
   constructor(
@@ -65,7 +66,7 @@ export class SelectingPull {
   /** Ends the requests after one more look at the queue. The pull can then be used again. */
   finish(): Promise<void> {
     this.#waits = false;
-    this.#pause?.abort();
+    this.#pause?.end();
     return this.#serving;
   }
 
@@ -80,8 +81,8 @@ export class SelectingPull {
       });
       if (result === "delivered") pauseMs = MIN_POLL_INTERVAL_MS;
       else if (result === "empty" && this.#waits) {
-        this.#pause = new AbortController();
-        await sleep(pauseMs, undefined, { ref: false, signal: this.#pause.signal }).catch(() => undefined);
+        this.#pause = new Lifetime();
+        await this.#pause.sleep(pauseMs);
         pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS);
       }
       if (result === "lost" || result === "gone" || (isLast && !this.#waits)) {

@@ -5,9 +5,9 @@
 // Session ids are case-insensitive, and subjects have them in lower case. Earlier releases kept the capitals, so a session also
 // includes the messages and the state that are stored under the spelling by which it is accepted.
 import { randomBytes } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
+import { sleep } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { readMessage } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";

@@ -2,10 +2,9 @@
 // A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
 // replica that is killed in between neither loses nor duplicates the message.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { Delivery } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, sleep } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
