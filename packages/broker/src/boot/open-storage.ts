@@ -8,6 +8,7 @@ import { JetStreamListeners } from "../core/host/health.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
+import { HeaderScan } from "../core/storage/header-scan.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
 import { withSharedWatch } from "../core/storage/shared-watch.ts";
 import type { Log } from "../logger.ts";
@@ -127,6 +128,7 @@ export async function openStorage(
     replies: replies(),
     names: options.names,
     profile: options.profile,
+    headerScan: new HeaderScan(jetstream),
     replicatesClassicQueues: options.replicatesClassicQueues,
     visits,
     tracer: options.tracer,

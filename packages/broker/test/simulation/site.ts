@@ -8,6 +8,7 @@ import {
   type VirtualHostOptions,
 } from "../../src/boot/open-virtual-host.ts";
 import { newBudgets } from "../../src/core/host/replica.ts";
+import { HeaderScan } from "../../src/core/storage/header-scan.ts";
 import { type Namespace, toNamespace } from "../../src/core/storage/namespace.ts";
 import { jetstreamOf } from "./nats/jetstream.ts";
 import { Link, NATS_TIMEOUT_MS } from "./nats/link.ts";
@@ -81,6 +82,7 @@ export class Gateway {
       rpc: rpcOf(nats, link),
       replies,
       budgets: newBudgets(),
+      headerScan: new HeaderScan(jetstream),
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
       log: { debug: line, info: line, warn: line, error: line },
       lost: (error) => violate(`the topology is lost: ${error.message}`),

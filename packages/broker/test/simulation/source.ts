@@ -21,6 +21,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },
   "storage/stream-search.ts": { SCAN_BATCH_MESSAGES: [3] },
+  "storage/header-scan.ts": { MAX_SEARCHED_SUBJECTS: [0], BATCH_MESSAGES: [5, 20], MAX_MATCHES: [1, 3] },
   "retention/trim.ts": { FILTERED_PURGE_MIN_CONSUMERS: [1] },
   "retention/trim-pace.ts": { MIN_GROWTH_MESSAGES: [1], MIN_TRIM_PAUSE_MS: [100] },
   "retention/compaction.ts": { MIN_GROWTH_MESSAGES: [5], MAX_EXAMINED_SUBJECTS: [3], MAX_PURGES: [1] },

@@ -219,9 +219,11 @@ export class Consumers {
     const { name } = await this.#createTemporary(LIST_PREFIX, filters, above);
     const messages = await this.#requests.pull(this.#verb("MSG.NEXT", name), count);
     this.discard(name);
-    return messages.flatMap(({ subject, reply, headers }) => {
+    return messages.flatMap(({ subject, reply, headers }, index) => {
       const facts = parseAckSubject(reply);
-      return facts === undefined ? [] : { subject, sequence: facts.sequence, headers, time: facts.time };
+      // The list ends before a message that was lost on its way.
+      if (facts?.deliverySequence !== index + 1) return [];
+      return { subject, sequence: facts.sequence, headers, time: facts.time };
     });
   }
 

@@ -52,6 +52,7 @@ import { PurgeFence } from "../retention/purge-fence.ts";
 import type { TrimOptions } from "../retention/trim.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { startSweeps } from "../storage/bucket-sweeps.ts";
+import { HeaderScan } from "../storage/header-scan.ts";
 import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
 import { retryLater } from "../streams/retry.ts";
@@ -69,6 +70,8 @@ export interface ReplicaOptions {
   readonly jetstream: JetStream;
   /** Set on the one virtual host that trims the stream: the one without a namespace. */
   readonly trim?: TrimOptions | undefined;
+  /** Shared by the virtual hosts on the stream. */
+  readonly headerScan?: HeaderScan;
   readonly witness?: StorageWitness | undefined;
   /** Messages up to this sequence are flagged as redelivered. */
   readonly flaggedUpTo?: number;
@@ -270,7 +273,7 @@ export class Replica {
     const lifetime = new Lifetime();
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
-    const { names = "strict", profile = "hip", codec } = options;
+    const { names = "strict", profile = "hip", codec, headerScan = new HeaderScan(jetstream) } = options;
     if (serves(profile, "routed-bindings")) for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
     this.#routingOptions = {
       topology,
@@ -314,6 +317,7 @@ export class Replica {
     const queueContext = { jetstream, topology, peers, log, codec, tracer: options.tracer, deadLetters, profile };
     const localQueues: LocalQueues = new LocalQueues({
       ...queueContext,
+      headerScan,
       clock: SYSTEM_CLOCK,
       ...(options.budgets ?? PROCESS_BUDGETS),
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
@@ -330,6 +334,7 @@ export class Replica {
       topology,
       replicas,
       mutex: new KeyedMutex(),
+      headerScan,
       lifetime,
       replicatedQueues: options.replicatedQueues,
       keyPrefix: options.keyPrefix,

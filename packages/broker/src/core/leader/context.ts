@@ -17,11 +17,13 @@ import type { LocalQueues } from "../queue/local-queues.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { Replicas } from "../replicas/replicas.ts";
 import type { PurgeFence } from "../retention/purge-fence.ts";
+import type { HeaderScan } from "../storage/header-scan.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
 
 export interface LeaderContext {
   readonly jetstream: JetStream;
+  readonly headerScan: HeaderScan;
   readonly topology: Topology;
   readonly replicas: Replicas;
   readonly mutex: KeyedMutex;

@@ -7,6 +7,7 @@ import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
 import type { Grant, Ownership, RefusedCheckpoint } from "../replicas/rpc.ts";
+import type { HeaderScan } from "../storage/header-scan.ts";
 import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
@@ -14,6 +15,7 @@ import type { RecoveryBudget } from "./recovery-budget.ts";
 
 export interface QueueContext {
   readonly jetstream: JetStream;
+  readonly headerScan: HeaderScan;
   readonly topology: Topology;
   readonly peers: Peers;
   readonly clock: Clock;

@@ -9,6 +9,7 @@ import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";
+import { HeaderScan } from "../storage/header-scan.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { isCheaperSingly } from "./purges.ts";
@@ -104,7 +105,9 @@ export class Compaction {
       this.#afterLastRun = undefined;
       this.#purged = new Map();
     }
-    const wants = await this.#wants(read, wanted);
+    const scannedFrom = performance.now();
+    const wants = await this.#wants(view.stream, wanted);
+    const scanMs = HeaderScan.reads(read) ? performance.now() - scannedFrom : 0;
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
     const subjects = await this.#subjects(read);
     const checkpoints = await this.#checkpointFilters();
@@ -130,7 +133,7 @@ export class Compaction {
       const superseded = await removeSuperseded(this.#stream, view, checkpoints);
       if (superseded > 0) removed.set("checkpoints", superseded);
     } finally {
-      this.#scheduleNext((purgedAt ?? performance.now()) - began, removed.size > 0);
+      this.#scheduleNext((purgedAt ?? performance.now()) - began - scanMs, removed.size > 0);
     }
     const left = await this.#stream.streamState();
     this.#context.log.debug({ removed: Object.fromEntries(removed), left: left.messages }, "compacted the stream");
@@ -139,18 +142,17 @@ export class Compaction {
   }
 
   /** For each interval, its first stored message. */
-  async #wants({ lastSequence }: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
+  async #wants(stream: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
     const [outside, wants]: [FirstWanted[], FirstWanted[]] = [[], []];
-    await forEachConcurrently(
-      wanted,
-      SEARCH_CONCURRENCY,
-      async ({ filter, above, until = lastSequence, by, isOutside }) => {
-        const first = await this.#stream.nextAbove(filter, above);
-        if (first === undefined || first > Math.min(until, lastSequence)) return;
-        if (isOutside === true) outside.push({ filter, first, by: undefined });
-        else wants.push({ filter, first, by: by.queue });
-      },
-    );
+    const { headerScan, lifetime } = this.#context;
+    const find = async ({ filter, above, until = stream.lastSequence, by, isOutside }: WantedBy): Promise<void> => {
+      const first = await headerScan.next(stream, filter, above, () => (lifetime.hasEnded ? 0 : until));
+      if (first === undefined || first > Math.min(until, stream.lastSequence)) return;
+      if (isOutside === true) outside.push({ filter, first, by: undefined });
+      else wants.push({ filter, first, by: by.queue });
+    };
+    await Promise.all(wanted.map(find));
+    lifetime.signal.throwIfAborted();
     return [...outside, ...wants];
   }
 

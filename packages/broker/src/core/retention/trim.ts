@@ -3,10 +3,11 @@
  *
  * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
-import { forEachConcurrently, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
+import { HeaderScan } from "../storage/header-scan.ts";
 import { markerFilters } from "../storage/transaction.ts";
 import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
@@ -28,7 +29,7 @@ const LEGACY_KEEPER_CONSUMER = "$keeper";
 const FILTERED_PURGE_MIN_CONSUMERS = 100;
 /** How long each purge of some subjects may read, milliseconds. */
 const MAX_PURGE_STALL_MS = 10;
-const SEARCH_CONCURRENCY = 16;
+
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
 const REPAIR_PAUSE_MS = 10_000;
@@ -114,7 +115,7 @@ export class Trim {
           ? CHECK_INTERVAL_MS
           : Math.min(Math.max(pause, CHECK_INTERVAL_MS) * 2, MAX_CHECK_INTERVAL_MS);
     } catch (error) {
-      this.#status.failed(error);
+      if (!this.#context.lifetime.hasEnded) this.#status.failed(error);
     }
     return this.#pace.isFull || this.#scattered.isBehind ? FULL_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
   }
@@ -149,13 +150,16 @@ export class Trim {
     if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;
+    let readAt: number | undefined;
     try {
       view = await this.#readView(stream);
+      // The scan reads each message once, however long it pauses.
+      if (HeaderScan.reads(stream)) readAt = performance.now();
       floor = await this.#findFloor(view);
       // Without any queue, a late commit reaches nobody.
       if (view.consumers.length > 0) floor = await this.#belowMarkers(floor, recentAbove);
     } finally {
-      this.#pace.wasRead(performance.now(), performance.now() - began);
+      this.#pace.wasRead(performance.now(), (readAt ?? performance.now()) - began);
     }
     if (began < this.#pausedUntil) return false;
     const last = Math.min(floor.sequence, limit);
@@ -230,7 +234,7 @@ export class Trim {
 
   /**
    * Finds the sequence up to which no consumer needs a message. A consumer's own numbers may lag behind the stream, so the
-   * stream's leader is asked for the first message of each filter, from the position of the consumer that is furthest behind.
+   * stream is searched for the first message of each filter, from the position of the consumer that is furthest behind.
    */
   async #findFloor(view: RetentionView): Promise<Floor> {
     const { stream } = view;
@@ -250,17 +254,22 @@ export class Trim {
       left = left.filter(({ filter }) => present.has(filter));
     }
     let floor: Floor = { sequence: stream.lastSequence, holder: undefined, wanted: left };
-    await forEachConcurrently(left, SEARCH_CONCURRENCY, async (wanted) => {
-      const { filter, above, until = stream.lastSequence, by } = wanted;
-      // Consumers that are further ahead need nothing before the floor either.
-      if (above >= floor.sequence || wanted.isOutside === true) return;
-      const first = await this.#stream.nextAbove(filter, above);
+    const { headerScan, lifetime } = this.#context;
+    const lower = async ({ filter, above, until = stream.lastSequence, by }: WantedBy): Promise<void> => {
+      const end = (): number => (lifetime.hasEnded ? 0 : Math.min(until, floor.sequence));
+      const first = await headerScan.next(stream, filter, above, end);
+      if (first !== undefined && first <= end()) floor = { ...floor, sequence: first - 1, holder: by };
       // The server also answers "no message found" when it cannot read a block.
-      if (first === undefined && areListed && above < stream.firstSequence)
+      if (
+        first === undefined &&
+        areListed &&
+        !HeaderScan.reads(stream, filter) &&
+        above < Math.min(stream.firstSequence, end())
+      )
         throw new IncompleteView(`JetStream lists messages on ${filter} but cannot read them`);
-      if (first !== undefined && first <= Math.min(until, floor.sequence))
-        floor = { ...floor, sequence: first - 1, holder: by };
-    });
+    };
+    await Promise.all(left.filter(({ isOutside }) => isOutside !== true).map(lower));
+    lifetime.signal.throwIfAborted();
     return floor;
   }
 

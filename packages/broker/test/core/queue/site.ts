@@ -16,6 +16,7 @@ import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
+import { HeaderScan } from "../../../src/core/storage/header-scan.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
 import { silentCodec } from "../codec.ts";
 
@@ -245,6 +246,7 @@ export class Cursor {
       topology: site.topology,
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
+      headerScan: new HeaderScan(jetstream),
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       checkpoints: new CheckpointPace(SYSTEM_CLOCK),
       log: QUIET,

@@ -37,8 +37,7 @@ export class Nats {
   isFull = false;
   /** How long a route holds back a call between gateways. */
   delayOf: (question: string) => number = () => 0;
-  /** How often each operation of the port was used. */
-  readonly requests: Record<string, number> = {};
+
   readonly #matched = new Map<string, Map<string, boolean>>();
 
   constructor(size: number) {

@@ -5,13 +5,18 @@
 
 import { isInQueue, lastSettled } from "../../ports/checkpoint.ts";
 import { isRejection } from "../../ports/jetstream.ts";
-import { holdsAny, scan } from "../../storage/stream-search.ts";
+import { HeaderScan } from "../../storage/header-scan.ts";
+import { holdsAny, intervalsOf, isWidened, scan } from "../../storage/stream-search.ts";
+import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
 import type { Entry, Level } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
 
 /** How long the end of a closing binding is awaited before the topology is read again. */
 const RETRY_DELAY_MS = 1_000;
+
+/** A scan that takes longer goes on, and answers a later check. */
+const ROUTINE_WAIT_MS = 1_000;
 
 export class Membership {
   /** A sync with the bucket is under way, which may show that arrived messages are not in the queue. */
@@ -85,6 +90,25 @@ export class Membership {
     if (version === this.#version && !this.#parts.jetstream.isClustered)
       this.#emptyUpTo = Math.max(this.#emptyUpTo, end);
     return false;
+  }
+
+  /** As {@link hasUnread}, for the check for stalls, which must not make NATS search many subjects. It may miss a message. */
+  async seemsUnread(end: number): Promise<boolean> {
+    const { jetstream, topology, headerScan, clock } = this.#parts;
+    const { name, position } = this.#level;
+    const [stream, queue] = [await jetstream.streamState(ROUTINE_WAIT_MS), topology.queue(name)];
+    if (queue === undefined || !HeaderScan.reads(stream) || isWidened(topology, queue))
+      return await this.hasUnread(end);
+    let isFound = false;
+    const searches = intervalsOf(topology, queue).flatMap(({ filters, from, until = end }) =>
+      filters.map(async (filter) => {
+        const limit = (): number => (isFound || this.#parts.hasEnded() ? 0 : until);
+        const first = await headerScan.next(stream, filter, Math.max(from, position), limit);
+        isFound ||= first !== undefined && first <= until;
+      }),
+    );
+    await within(clock, ROUTINE_WAIT_MS, Promise.all(searches));
+    return isFound;
   }
 
   async #decideAll(): Promise<void> {

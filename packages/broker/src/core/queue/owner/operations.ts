@@ -148,7 +148,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const end = await new StreamEnd(parts).read();
       const found = parts
         .readers()
-        .map(async ({ level, membership }) => level.ready.length > 0 || (await membership.hasUnread(end)));
+        .map(async ({ level, membership }) => level.ready.length > 0 || (await membership.seemsUnread(end)));
       return (await Promise.all(found)).includes(true) ? progress : null;
     },
   };

@@ -10,6 +10,7 @@ import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
 import { checkpointSubject, decodeCheckpoint } from "../../../../src/core/storage/checkpoints.ts";
+import { HeaderScan } from "../../../../src/core/storage/header-scan.ts";
 import { silentCodec } from "../../codec.ts";
 import { Pipe, VirtualTime } from "./clock.ts";
 import { ModelConsumer, ModelStream } from "./jetstream.ts";
@@ -186,6 +187,7 @@ export class Gateway {
       topology: this.#topology(),
       peers: this.#peers(),
       clock,
+      headerScan: new HeaderScan(this.#jetstream()),
       recoveries: new RecoveryBudget(clock),
       checkpoints: new CheckpointPace(clock),
       log: { debug() {}, info() {}, warn() {}, error: failed },
