@@ -166,6 +166,14 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     await rejects(client.count("work"), /may have gone to other clients/);
   },
 
+  "former-claim: a claim that outlasts its lease is made again under the new one": async () => {
+    const { site, follower, client } = await prepare();
+    const delays = [8_000];
+    site.nats.delayOf = (question) => (question === "lead.own" && delays.pop()) || 0;
+    void sleep(100).then(() => follower.freeze(5_000));
+    deepStrictEqual(await Promise.race([client.count("work"), sleep(16_000)]), 0);
+  },
+
   "conversion-behind: a queue keeps its checkpoints until the new consumer has passed them": async () => {
     for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`owner/takeover.ts ${limit}`, 1);
     const { site, handle, restartAll, remaining } = await prepare();

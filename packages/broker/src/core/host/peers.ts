@@ -73,8 +73,11 @@ export class ReplicaPeers implements Peers {
     if (visits) await topology.sync();
     if (replicas.older.length > 0) throw new JetStreamUnavailable("gateways of an earlier release are running");
     if (visits && replicas.serving.length === 0 && topology.leader() === undefined) return await this.#contest(claim);
-    const shouldRetry = (): boolean => this.holdsLease && (!visits || replicas.serving.length > 0);
-    return await this.#options.leader().call("own", { replica: this.self, claim }, { shouldRetry });
+    const replica = this.self;
+    // No leader grants a claim under a former lease, or to a deleted queue.
+    const isCurrent = (): boolean => replica === this.self && topology.queue(claim.queue)?.id === claim.queueId;
+    const shouldRetry = (): boolean => this.holdsLease && isCurrent() && (!visits || replicas.serving.length > 0);
+    return await this.#options.leader().call("own", { replica, claim }, { shouldRetry });
   }
 
   async handOver(claim: Ownership, to: string): Promise<void> {
