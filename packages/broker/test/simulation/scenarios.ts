@@ -123,8 +123,8 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
 
   "settled-counts: settled messages that a takeover has not reached are in no count, list or limit": async () => {
     for (const limit of [
-      "owner/takeover.ts MAX_FORGOTTEN_ENTRIES",
-      "owner/takeover.ts FETCH_MESSAGES",
+      "consumer/takeover.ts MAX_FORGOTTEN_ENTRIES",
+      "consumer/takeover.ts FETCH_MESSAGES",
       "state/queue-state.ts MAX_SMALL_QUEUE_MESSAGES",
     ])
       setLimit(limit, 1);
@@ -175,7 +175,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   },
 
   "conversion-behind: a queue keeps its checkpoints until the new consumer has passed them": async () => {
-    for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`owner/takeover.ts ${limit}`, 1);
+    for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`consumer/takeover.ts ${limit}`, 1);
     const { site, handle, restartAll, remaining } = await prepare();
     await handle("hhhhhhhhhhaa");
     site.settings = { replicatesClassicQueues: true };

@@ -6,10 +6,10 @@ export type Patch = readonly [file: string, text: string, replacement: string];
 
 /** The values that a seed may draw instead of the real one. A variable without any is only reset between runs. */
 const LIMITS: Record<string, Record<string, readonly number[]>> = {
-  "owner/takeover.ts": { FETCH_MESSAGES: [1, 3], NAK_BATCH: [2], MAX_FORGOTTEN_ENTRIES: [1, 2] },
+  "consumer/takeover.ts": { FETCH_MESSAGES: [1, 3], NAK_BATCH: [2], MAX_FORGOTTEN_ENTRIES: [1, 2] },
   "owner/backlog-reader.ts": { BATCH_MESSAGES: [1, 3] },
-  "owner/operations.ts": { SKIP_MIN_MESSAGES: [3] },
-  "owner/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
+  "consumer/consumer-storage.ts": { SKIP_MIN_MESSAGES: [3] },
+  "consumer/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
   "owner/gateways.ts": { WINDOW_BYTES: [40] },
   "state/ledger.ts": { MAX_CACHED_BYTES: [1, 2_000] },
   "state/pull-policy.ts": { MAX_CREDIT: [2, 5], REMOVAL_BATCH: [1, 3] },

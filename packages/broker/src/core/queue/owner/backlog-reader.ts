@@ -3,7 +3,7 @@
 import { Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import type { OwnerParts } from "./parts.ts";
-import type { Reader } from "./reader.ts";
+import type { LevelStorage } from "./storage.ts";
 
 const BATCH_MESSAGES = 500;
 /** The cursor is closed when it has not been needed for so many ticks. */
@@ -12,18 +12,18 @@ const SEARCH_INTERVAL_MS = 100;
 
 export class BacklogReader {
   readonly #parts: OwnerParts;
-  readonly #reader: Reader;
+  readonly #storage: LevelStorage;
   #readTo = 0;
   #idleTicks = 0;
   #reading: { failure?: unknown } | undefined;
 
-  constructor(parts: OwnerParts, reader: Reader) {
+  constructor(parts: OwnerParts, storage: LevelStorage) {
     this.#parts = parts;
-    this.#reader = reader;
+    this.#storage = storage;
   }
 
   get #position(): number {
-    return Math.max(this.#readTo, this.#reader.level.position, this.#reader.level.purgeUpTo);
+    return Math.max(this.#readTo, this.#storage.level.position, this.#storage.level.purgeUpTo);
   }
 
   follow(): void {
@@ -35,7 +35,7 @@ export class BacklogReader {
       .catch((error: unknown) => {
         reading.failure = error;
         this.#parts.log.debug(
-          { err: error, queue: shownName(this.#reader.level.name) },
+          { err: error, queue: shownName(this.#storage.level.name) },
           "the length limit was not checked",
         );
       })
@@ -58,20 +58,20 @@ export class BacklogReader {
     const { conditions, clock, jetstream } = this.#parts;
     for (let deadline = clock.elapsed() + jetstream.outageTimeoutMs; ; ) {
       const before = this.#position;
-      if (before >= end || !(await this.#reader.membership.hasAbove(before, end))) return;
+      if (before >= end || !(await this.#storage.membership.hasAbove(before, end))) return;
       this.follow();
       const reading = this.#reading;
       await conditions.until(() => this.#position > before || this.#reading !== reading, SEARCH_INTERVAL_MS);
       if (reading?.failure !== undefined) throw reading.failure;
       if (this.#position > before) deadline = clock.elapsed() + jetstream.outageTimeoutMs;
       else if (clock.elapsed() > deadline || this.#parts.hasEnded())
-        throw new JetStreamUnavailable(`queue '${shownName(this.#reader.level.name)}' cannot be measured`);
+        throw new JetStreamUnavailable(`queue '${shownName(this.#storage.level.name)}' cannot be measured`);
     }
   }
 
   async #read(reading: object): Promise<void> {
     const { jetstream, topology } = this.#parts;
-    const cursor = await jetstream.openCursor(topology.filters(this.#reader.level.name), this.#position);
+    const cursor = await jetstream.openCursor(topology.filters(this.#storage.level.name), this.#position);
     const fetch = new Fetch<PulledMessage>(
       (sink) => cursor.openPull(sink),
       () => undefined,
@@ -79,7 +79,7 @@ export class BacklogReader {
     try {
       for (let isEmpty = false; this.#reading === reading; ) {
         const { messages, reason } = await fetch.request(isEmpty ? 1 : BATCH_MESSAGES, isEmpty);
-        if (!messages.every((message) => this.#reader.membership.holds(message))) await topology.sync();
+        if (!messages.every((message) => this.#storage.membership.holds(message))) await topology.sync();
         if (this.#reading !== reading) return;
         for (const message of messages) this.#add(message);
         this.#parts.changed();
@@ -95,7 +95,7 @@ export class BacklogReader {
   #add(message: PulledMessage): void {
     if (message.sequence <= this.#position) return;
     this.#readTo = message.sequence;
-    if (this.#reader.membership.has(message))
-      this.#parts.state.foundInBacklog(this.#reader.level, message.sequence, message.body.length);
+    if (this.#storage.membership.has(message))
+      this.#parts.state.foundInBacklog(this.#storage.level, message.sequence, message.body.length);
   }
 }

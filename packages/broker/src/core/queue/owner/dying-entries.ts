@@ -8,7 +8,7 @@ import { shownName } from "../../ports/shown-name.ts";
 import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
 import type { Entry } from "../state/view.ts";
-import type { QueueParts } from "./reader.ts";
+import type { QueueParts } from "./storage.ts";
 
 const RETRY_DELAY_MS = 1_000;
 
@@ -47,7 +47,7 @@ export class DyingEntries {
     if (!isHeld()) return;
     if (message === undefined)
       return this.#parts
-        .readers()
+        .storages()
         .find(({ level }) => level === entry.level)
         ?.unreadable(entry);
     const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);

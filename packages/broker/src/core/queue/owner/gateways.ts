@@ -105,7 +105,7 @@ export class Gateways {
     return gateway;
   }
 
-  /** See `ReaderSteps.census`. */
+  /** See `OwnerSteps.census`. */
   async census(isRequeueing: boolean): Promise<void> {
     if (!this.#isShared) return;
     const { peers } = this.#parts;

@@ -9,8 +9,9 @@ import { pause } from "../clock.ts";
 import { type Size, UNLIMITED } from "../protocol.ts";
 import type { Gateway } from "../state/view.ts";
 import { BacklogReader } from "./backlog-reader.ts";
-import type { QueueParts, Reader } from "./reader.ts";
-import { type Reads, StreamEnd } from "./reads.ts";
+import type { Reads } from "./reads.ts";
+import type { LevelStorage, QueueParts } from "./storage.ts";
+import { StreamEnd } from "./stream-end.ts";
 
 /** Within this much of a limit, sizes are exact: the stream is read, and one gateway at a time publishes. */
 const MARGIN: Size = { messages: 1_000, bytes: 1024 * 1024 };
@@ -27,7 +28,7 @@ interface Reservation {
 export class Limits {
   readonly #parts: QueueParts;
   readonly #reads: Reads;
-  readonly #tails: Map<Reader, BacklogReader> = new Map();
+  readonly #tails: Map<LevelStorage, BacklogReader> = new Map();
   readonly #reservations: Map<Gateway, Reservation> = new Map();
   #reserving: Promise<unknown> = Promise.resolve();
   #isChecking: boolean = false;
@@ -59,11 +60,11 @@ export class Limits {
   async enforce(end: StreamEnd): Promise<void> {
     const { state, log } = this.#parts;
     if (dropHeadLimit(state.policy) === undefined) return;
-    const readAll = (isEnough: (reader: Reader) => boolean): Promise<unknown> =>
+    const readAll = (isEnough: (storage: LevelStorage) => boolean): Promise<unknown> =>
       Promise.all(
         this.#parts
-          .readers()
-          .map((reader) => this.#reads.readAll(reader, end, () => state.isCongested || isEnough(reader))),
+          .storages()
+          .map((storage) => this.#reads.readAll(storage, end, () => state.isCongested || isEnough(storage))),
       );
     await readAll(() => state.needsBacklog || state.hasCredit);
     if (!state.needsBacklog || state.hasCredit || !(await this.#isNearLimit())) return;
@@ -147,19 +148,16 @@ export class Limits {
   }
 
   async #isNearLimit(): Promise<boolean> {
-    const { state, jetstream } = this.#parts;
-    const limit = dropHeadLimit(state.policy);
+    const limit = dropHeadLimit(this.#parts.state.policy);
     if (limit === undefined || Number.isFinite(limit.bytes)) return limit !== undefined;
-    const counts = state.levels.map(
-      async ({ name, ready }) => ((await jetstream.consumerState(name))?.pending ?? 0) + ready.length,
-    );
+    const counts = this.#parts.storages().map((storage) => storage.estimate());
     return (await Promise.all(counts)).reduce((sum, each) => sum + each, MARGIN.messages) > limit.messages;
   }
 
   #allTails(): BacklogReader[] {
-    return this.#parts.readers().map((reader) => {
-      const tail = this.#tails.get(reader) ?? new BacklogReader(this.#parts, reader);
-      this.#tails.set(reader, tail);
+    return this.#parts.storages().map((storage) => {
+      const tail = this.#tails.get(storage) ?? new BacklogReader(this.#parts, storage);
+      this.#tails.set(storage, tail);
       return tail;
     });
   }

@@ -69,6 +69,12 @@ export class Membership {
     this.#emptyUpTo = 0;
   }
 
+  /** Resolves in a step of the queue after the running sync. */
+  async decided(): Promise<void> {
+    await this.#parts.conditions.until(() => !this.isDeciding, this.#parts.jetstream.outageTimeoutMs);
+    await this.#parts.serving();
+  }
+
   decide(entry: Entry, subject: string): void {
     this.#undecided.push({ entry, subject });
     if (!this.#isRunning) void this.#decideAll();

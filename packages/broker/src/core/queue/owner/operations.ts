@@ -7,13 +7,12 @@ import type { Entry, Gateway } from "../state/view.ts";
 import type { DyingEntries } from "./dying-entries.ts";
 import type { Session } from "./gateways.ts";
 import type { Limits } from "./limits.ts";
-import type { QueueParts, Reader } from "./reader.ts";
-import { type Reads, StreamEnd } from "./reads.ts";
+import type { Reads } from "./reads.ts";
+import type { LevelStorage, QueueParts } from "./storage.ts";
+import { StreamEnd } from "./stream-end.ts";
 
 /** A dead letter that cannot be stored must not block the queue's readers. */
 const DEAD_LETTER_WAIT_MS = 1_000;
-/** Fewer messages are pulled faster than the leader moves a consumer. */
-const SKIP_MIN_MESSAGES = 10_000;
 
 /** A skip also takes the messages that were published since the purge began, whose client may have left during an outage. */
 const MAX_SKIP_DELAY_MS = 3_000;
@@ -22,8 +21,6 @@ export interface OperationParts extends QueueParts {
   readonly reads: Reads;
   readonly limits: Limits;
   readonly letters: DyingEntries;
-  /** Runs the task while nothing is pulled or delivered. */
-  whilePaused<T>(task: () => Promise<T>): Promise<T>;
 }
 
 export function toOperations(parts: OperationParts, session: Session, gateway: Gateway): OwnerOperations {
@@ -34,23 +31,23 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     await limits.enforce(end);
     return end;
   };
-  const readerOf = async (name: string): Promise<Reader> => {
+  const storageOf = async (name: string): Promise<LevelStorage> => {
     await parts.serving();
-    const reader = parts.readers().find(({ level }) => level.name === name);
-    if (reader === undefined) throw new JetStreamUnavailable(`the owner does not know the priority level ${name} yet`);
-    return reader;
+    const storage = parts.storages().find(({ level }) => level.name === name);
+    if (storage === undefined) throw new JetStreamUnavailable(`the owner does not know the priority level ${name} yet`);
+    return storage;
   };
-  const verified = async (name: string): Promise<Reader> => {
-    const reader = await readerOf(name);
-    reader.resync();
+  const verified = async (name: string): Promise<LevelStorage> => {
+    const storage = await storageOf(name);
+    storage.resync();
     await parts.serving();
-    if (!reader.level.isSynced || reader.level.undeliverable > 0)
+    if (!storage.level.isSynced || storage.level.undeliverable > 0)
       throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
-    return reader;
+    return storage;
   };
   /** Resolves to whether the settlements until now survive a restart. */
   const settled = async (): Promise<boolean> => {
-    const proofs = parts.readers().flatMap((reader) => [reader.settled(), reader.checkpoints.secure()]);
+    const proofs = parts.storages().flatMap((storage) => [storage.settled(), storage.checkpoints.secure()]);
     return !(await Promise.all(proofs)).includes(false);
   };
   return {
@@ -82,14 +79,14 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       await withinLimit();
       const end = new StreamEnd(parts, upTo);
       const survey = { ready: 0, held: [] as number[] };
-      const add = async (reader: Reader): Promise<void> => {
+      const add = async (storage: LevelStorage): Promise<void> => {
         // In the tick of the count, so that a message which is requeued meanwhile is in one of the two.
-        const ready = await reads.countLevel(reader, end);
+        const ready = await reads.countLevel(storage, end);
         survey.ready += ready;
-        for (const { isReady, sequence } of state.ledger.entriesOf(reader.level))
+        for (const { isReady, sequence } of state.ledger.entriesOf(storage.level))
           if (!isReady && sequence <= upTo) survey.held.push(sequence);
       };
-      await Promise.all(parts.readers().map(add));
+      await Promise.all(parts.storages().map(add));
       return survey;
     },
     purge: async ({ upTo, held }) => {
@@ -98,10 +95,10 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const returned = held.filter((sequence) => state.ledger.entries.get(sequence)?.isReady !== false).length;
       const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
       let count = -purged();
-      for (const reader of parts.readers()) count += await skipBacklog(parts, reader, upTo, skipBy);
+      for (const storage of parts.storages()) count += await storage.skip(upTo, skipBy);
       state.purge(upTo, parts.clock.now());
       const end = new StreamEnd(parts, upTo);
-      await Promise.all(parts.readers().map((reader) => reads.readAll(reader, end)));
+      await Promise.all(parts.storages().map((storage) => reads.readAll(storage, end)));
       state.purgeUndecided(parts.clock.now());
       if (!(await settled()))
         throw new JetStreamUnavailable("NATS has no room to store the purge, which a restart may undo");
@@ -115,7 +112,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return limits.reserve(gateway, load, { id, reclaim, isWanted });
     },
     view: async ({ level: name, above, upTo }) => {
-      const { ready, position, repeats } = (await readerOf(name)).level;
+      const { ready, position, repeats } = (await storageOf(name)).level;
       const settled = repeats.filter((each) => each > above && each <= upTo).map((each): Range => [each - 1, each]);
       const reports: ReadyReport[] = [];
       for (let index = ready.countUpTo(above), end = ready.countUpTo(upTo); index < end; index++) {
@@ -130,14 +127,14 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
     },
     checkpoint: async ({ level: name }) => {
-      const reader = await verified(name);
-      const { level } = reader;
-      await reader.settled();
-      if (level.progress.epoch === undefined || !(await reader.checkpoints.write(true)))
+      const storage = await verified(name);
+      const { level } = storage;
+      await storage.settled();
+      if (level.progress.epoch === undefined || !(await storage.checkpoints.write(true)))
         throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(name)} was not stored`);
       const { checkpoint } = level.progress;
       const { position } = level;
-      const isCaughtUp = !(await reader.membership.hasAbove(position, lastSettled(checkpoint)));
+      const isCaughtUp = !(await storage.membership.hasAbove(position, lastSettled(checkpoint)));
       return { seenUpTo: checkpoint.seenUpTo, isCaughtUp };
     },
     progress: async () => {
@@ -147,34 +144,9 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       if (state.isCongested || !state.hasCredit) return null;
       const end = await new StreamEnd(parts).read();
       const found = parts
-        .readers()
+        .storages()
         .map(async ({ level, membership }) => level.ready.length > 0 || (await membership.seemsUnread(end)));
       return (await Promise.all(found)).includes(true) ? progress : null;
     },
   };
-}
-
-/** Has the leader purge a long backlog without pulling it. Resolves to the number of skipped messages. */
-async function skipBacklog(parts: OperationParts, reader: Reader, upTo: number, deadline: number): Promise<number> {
-  const { jetstream, state, peers } = parts;
-  const { level } = reader;
-  if (upTo - level.position < SKIP_MIN_MESSAGES) return 0;
-  const [consumer, stream] = await Promise.all([jetstream.consumerState(level.name), jetstream.streamState()]);
-  const { pending = 0 } = consumer ?? {};
-  // The skip is tested only with servers that also purge exactly.
-  if (!stream.canPurge || pending < SKIP_MIN_MESSAGES) return 0;
-  return await parts.whilePaused(async () => {
-    await reader.endPull();
-    state.purgeArrived(level, upTo, parts.clock.now());
-    try {
-      await jetstream.settled(level.name);
-      if (parts.clock.elapsed() > deadline) return 0;
-      const repeats = level.repeatsAbove(level.position);
-      const skipped = await peers.skip(level.name, level.position, upTo);
-      if (skipped > 0) state.skipped(level, upTo);
-      return Math.max(0, skipped - repeats);
-    } finally {
-      reader.resync();
-    }
-  });
 }

@@ -23,13 +23,14 @@ import { Progress } from "../state/progress.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import type { Consumer, Entry, Gateway, Level, StateView } from "../state/view.ts";
+import { ConsumerStorage } from "./consumer/consumer-storage.ts";
 import { DyingEntries } from "./dying-entries.ts";
 import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
 import { Limits } from "./limits.ts";
 import { type OperationParts, toOperations } from "./operations.ts";
-import { type QueueParts, Reader } from "./reader.ts";
 import { Reads } from "./reads.ts";
+import type { LevelStorage, QueueParts } from "./storage.ts";
 
 /** Each entry is reported as in progress once in so many ticks, well within JetStream's ack wait of five minutes. */
 const PROGRESS_TICKS = 120;
@@ -60,8 +61,8 @@ export class Owner {
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
   readonly #gateways: Gateways;
-  readonly #readers: Map<Level, Reader> = new Map();
-  #ordered: readonly Reader[] = [];
+  readonly #storages: Map<Level, LevelStorage> = new Map();
+  #ordered: readonly LevelStorage[] = [];
   #isScheduled: boolean = false;
   #pauses = 0;
   #hasEnded: boolean = false;
@@ -87,16 +88,17 @@ export class Owner {
       state: this.state,
       acks: inheritance.acks,
       conditions: new Conditions(clock),
-      readers: () => this.#ordered,
+      storages: () => this.#ordered,
       isActive: () => !this.#hasEnded && jetstream.isConnected && peers.holdsLease,
       hasEnded: () => this.#hasEnded,
       changed: () => this.#changed(),
       serving: () => this.#serving(),
+      whilePaused: (task) => this.#whilePaused(task),
     };
     const reads = new Reads(parts);
     const limits = new Limits(parts, reads);
     const letters = new DyingEntries(parts, queue.type);
-    this.#parts = { ...parts, reads, limits, letters, whilePaused: (task) => this.#whilePaused(task) };
+    this.#parts = { ...parts, reads, limits, letters };
     this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway, held) => {
       limits.release(gateway);
       // A transaction may have acknowledged some of them.
@@ -124,7 +126,7 @@ export class Owner {
     if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
     if (!level.progress.holdsFor(record)) {
-      this.#readers.get(level)?.resync();
+      this.#storages.get(level)?.resync();
       level.progress.begin(record, isVolatile(record));
     }
     level.suspect(record.suspect ?? 0);
@@ -135,17 +137,15 @@ export class Owner {
   }
 
   bindingChanged(name: string): void {
-    const reader = this.#ordered.find(({ level }) => level.name === name);
-    reader?.pendingCount.forget();
-    reader?.membership.forget();
+    this.#ordered.find(({ level }) => level.name === name)?.bindingChanged();
     this.#parts.limits.stop();
     this.#changed();
   }
 
   /** JetStream may have lost deliveries or acknowledgements, of one level or of all. */
   resync(mayBeDamaged: boolean = false, name?: string): void {
-    for (const reader of this.#ordered)
-      if ((name ?? reader.level.name) === reader.level.name) reader.resync(mayBeDamaged);
+    for (const storage of this.#ordered)
+      if ((name ?? storage.level.name) === storage.level.name) storage.resync(mayBeDamaged);
   }
 
   replicaExpired(): void {
@@ -163,7 +163,7 @@ export class Owner {
   tick(): void {
     this.#gateways.evictDead();
     if (!this.#parts.isActive()) return;
-    for (const reader of this.#ordered) reader.tick();
+    for (const storage of this.#ordered) storage.tick();
     this.#parts.limits.tick();
     const round = (this.#ticks++ * PROGRESS_PARTS) / PROGRESS_TICKS;
     if (!Number.isInteger(round) || round === 0) return;
@@ -174,23 +174,19 @@ export class Owner {
 
   /** Stops delivering, completes what is under way, and ends. Undefined if the previous handover still holds. */
   async stop(): Promise<Handover | undefined> {
-    const { letters, jetstream, clock, conditions } = this.#parts;
+    const { letters, clock, conditions } = this.#parts;
     this.#pauses++;
     const stoppedAt = new Map<Level, number | undefined>();
     const cutOff = new Set<Level>();
-    const finish = async (reader: Reader): Promise<void> => {
-      const { level } = reader;
-      const wasPulling = await reader.endPull();
+    const finish = async (storage: LevelStorage): Promise<void> => {
+      const { level } = storage;
+      const wasReading = await storage.pause();
       const isOver = (): boolean => level.isSynced || !this.#parts.isActive();
       await Promise.all([letters.sent(STOP_TIMEOUT_MS), conditions.until(isOver, STOP_TIMEOUT_MS)]);
       if (!this.#parts.isActive() || !level.isSynced) return;
-      const [state, isPrompt] = await Promise.all([
-        // No client has seen a message that the end of the pull has cut off.
-        wasPulling ? jetstream.consumerState(level.name) : undefined,
-        !reader.hasUnproved || jetstream.settled(level.name),
-      ]);
-      if (isPrompt) stoppedAt.set(level, state?.deliveredSequence ?? reader.deliverySequence);
-      if (state !== undefined && state.deliveredSequence !== reader.deliverySequence) cutOff.add(level);
+      const last = await storage.finalMark(wasReading);
+      if (last !== undefined) stoppedAt.set(level, last.mark);
+      if (last?.isCutOff === true) cutOff.add(level);
     };
     await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(this.#ordered.map(finish)));
     // Another gateway's client may have rejected a message meanwhile.
@@ -219,7 +215,7 @@ export class Owner {
   abort(): Handover | undefined {
     this.#end();
     if (!this.#hasInherited) return undefined;
-    const stoppedAt = new Map(this.#ordered.map(({ level, deliverySequence }) => [level, deliverySequence]));
+    const stoppedAt = new Map(this.#ordered.map(({ level, mark }) => [level, mark]));
     return toHandover(this.#queue, this.state, stoppedAt, false);
   }
 
@@ -229,7 +225,7 @@ export class Owner {
     this.#expiry?.cancel();
     this.#parts.limits.stop();
     for (const session of this.#gateways.sessions.values()) session.isOpen = false;
-    for (const reader of this.#ordered) void reader.endPull();
+    for (const storage of this.#ordered) void storage.pause();
     this.#parts.conditions.changed();
   }
 
@@ -239,15 +235,15 @@ export class Owner {
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.suspect(flaggedUpTo);
-    const reader = new Reader(this.#parts, level, {
+    const storage = new ConsumerStorage(this.#parts, level, {
       // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
       census: (isRequeueing) =>
         this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile),
       inherit: (own, state) => inherit(own, state, handovers),
     });
-    this.#readers.set(level, reader);
-    this.#ordered = this.state.levels.map((each) => this.#readers.get(each) as Reader);
-    reader.resync(mayBeDamaged);
+    this.#storages.set(level, storage);
+    this.#ordered = this.state.levels.map((each) => this.#storages.get(each) as LevelStorage);
+    storage.resync(mayBeDamaged);
     return level;
   }
 
@@ -317,7 +313,7 @@ export class Owner {
   #effects(): Effects {
     const sessionOf = (gateway: Gateway): Session => this.#gateways.sessions.get(gateway) as Session;
     return {
-      settle: (entry, how) => this.#readers.get(entry.level)?.settle(entry, how),
+      settle: (entry, how) => this.#storages.get(entry.level)?.settle(entry, how),
       deadLetter: (entry, reason) => this.#parts.letters.send(entry, reason),
       activated: ({ gateway, spec }, isActive) =>
         sessionOf(gateway).add({ type: "active", consumer: spec.id, isActive }),
@@ -381,7 +377,7 @@ export class Owner {
     if (this.#isServing) this.#advance();
     this.#isScheduled = false;
     for (const session of this.#gateways.sessions.values()) session.flush();
-    for (const reader of this.#ordered) reader.checkpoints.changed();
+    for (const storage of this.#ordered) storage.checkpoints.changed();
     this.#parts.conditions.changed();
   }
 
@@ -391,11 +387,11 @@ export class Owner {
     const now = clock.now();
     const before = state.delivered + state.ledger.removed + state.ledger.dying;
     state.advance(now);
-    for (const reader of this.#ordered) reader.request(now);
+    for (const storage of this.#ordered) storage.request(now);
     if (state.awaited !== undefined && state.consumers.turns.wanted(1) > 0)
-      for (const reader of this.#ordered.slice(0, -1))
-        if (reader.level === state.awaited || (reader.level.hasMore && reader.level.ready.length === 0))
-          reads.probe(reader);
+      for (const storage of this.#ordered.slice(0, -1))
+        if (storage.level === state.awaited || (storage.level.hasMore && storage.level.ready.length === 0))
+          reads.probe(storage);
     if (state.delivered + state.ledger.removed + state.ledger.dying !== before) this.#changed();
     const at = state.nextExpiry;
     if (at >= (this.#expiry?.at ?? Number.POSITIVE_INFINITY)) return;

@@ -1,4 +1,4 @@
-/** Decides the steps of a takeover (`owner/takeover.ts`) from what each round has observed. */
+/** Decides the steps of a takeover (`owner/consumer/takeover.ts`) from what each round has observed. */
 
 const MAX_FAILED_ROUNDS = 12;
 /** After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to its files. */

@@ -3,9 +3,9 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { Claim } from "../../../../src/core/queue/claim.ts";
 import { Link } from "../../../../src/core/queue/link.ts";
 import { CheckpointWriter } from "../../../../src/core/queue/owner/checkpoint-writer.ts";
+import { ConsumerStorage } from "../../../../src/core/queue/owner/consumer/consumer-storage.ts";
 import { Gateways } from "../../../../src/core/queue/owner/gateways.ts";
 import { Owner } from "../../../../src/core/queue/owner/owner.ts";
-import { Reader } from "../../../../src/core/queue/owner/reader.ts";
 import { Progress } from "../../../../src/core/queue/state/progress.ts";
 import { RecentAcks } from "../../../../src/core/queue/state/recent-acks.ts";
 import { simulate } from "./run.ts";
@@ -88,8 +88,11 @@ it.for([
     "a lost delivery that goes unnoticed",
     /stalled|lost|overtaken/,
     () => {
-      const { resync } = Reader.prototype;
-      return vi.spyOn(Reader.prototype, "resync").mockImplementation(function (this: Reader, mayBeDamaged) {
+      const { resync } = ConsumerStorage.prototype;
+      return vi.spyOn(ConsumerStorage.prototype, "resync").mockImplementation(function (
+        this: ConsumerStorage,
+        mayBeDamaged,
+      ) {
         if (!this.level.isSynced || mayBeDamaged !== undefined) resync.call(this, mayBeDamaged);
       });
     },

@@ -7,8 +7,8 @@
  */
 import { isClosing, type Queue, type Topology } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
-import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../../ports/jetstream.ts";
-import { countByConsumers } from "../../storage/stream-count.ts";
+import { type ConsumerState, isRejection, type JetStream, type PulledMessage } from "../../../ports/jetstream.ts";
+import { countByConsumers } from "../../../storage/stream-count.ts";
 import {
   anyAbove,
   countByScan,
@@ -18,7 +18,7 @@ import {
   isWidened,
   type Segment,
   segmentsAbove,
-} from "../../storage/stream-search.ts";
+} from "../../../storage/stream-search.ts";
 
 /** Below these limits, finding the messages one by one is cheaper than a temporary consumer. */
 const SEARCH_MAX_MESSAGES = 5;

@@ -1,14 +1,14 @@
-import { lastSettled } from "../../ports/checkpoint.ts";
-import { type ConsumerState, Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
-import { ConsumerMissing, readConsumerState } from "../../storage/consumer-state.ts";
-import { anyAbove } from "../../storage/stream-search.ts";
-import { readCommitted } from "../../storage/transaction.ts";
-import { pause } from "../clock.ts";
-import type { Recovered } from "../state/queue-state.ts";
-import { NO_PROGRESS, nextStep, type Observed, type Step } from "../state/takeover-steps.ts";
-import type { Entry, Level } from "../state/view.ts";
-import type { OwnerParts } from "./parts.ts";
+import { lastSettled } from "../../../ports/checkpoint.ts";
+import { type ConsumerState, Fetch, JetStreamUnavailable, type PulledMessage } from "../../../ports/jetstream.ts";
+import { shownName } from "../../../ports/shown-name.ts";
+import { ConsumerMissing, readConsumerState } from "../../../storage/consumer-state.ts";
+import { anyAbove } from "../../../storage/stream-search.ts";
+import { readCommitted } from "../../../storage/transaction.ts";
+import { pause } from "../../clock.ts";
+import type { Recovered } from "../../state/queue-state.ts";
+import { NO_PROGRESS, nextStep, type Observed, type Step } from "../../state/takeover-steps.ts";
+import type { Entry, Level } from "../../state/view.ts";
+import type { OwnerParts } from "../parts.ts";
 
 const FETCH_MESSAGES = 1_000;
 /** Naks after which JetStream's answer is awaited. */

@@ -10,14 +10,16 @@ import {
   type Pull,
   type PulledMessage,
   type Settlement,
-} from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
-import { ConsumerMissing } from "../../storage/consumer-state.ts";
-import { pause } from "../clock.ts";
-import type { Entry, Level } from "../state/view.ts";
-import { CheckpointWriter } from "./checkpoint-writer.ts";
-import { Membership } from "./membership.ts";
-import type { OwnerParts } from "./parts.ts";
+} from "../../../ports/jetstream.ts";
+import { shownName } from "../../../ports/shown-name.ts";
+import { ConsumerMissing } from "../../../storage/consumer-state.ts";
+import { pause } from "../../clock.ts";
+import type { Entry, Level } from "../../state/view.ts";
+import { CheckpointWriter } from "../checkpoint-writer.ts";
+import { Membership } from "../membership.ts";
+import type { LevelStorage, QueueParts } from "../storage.ts";
+import type { StreamEnd } from "../stream-end.ts";
+import { ConsumerCount } from "./consumer-count.ts";
 import { PendingCount } from "./pending-count.ts";
 import { Replay } from "./replay.ts";
 import { sendDeferred, Takeover } from "./takeover.ts";
@@ -30,26 +32,23 @@ const FIRST_AUDIT_TICKS = 3;
 const AUDIT_INTERVAL_TICKS = 30;
 const LOAD_BATCH = 32;
 const COUNTED_MESSAGES = 64;
+/** Fewer messages are pulled faster than the leader moves a consumer. */
+const SKIP_MIN_MESSAGES = 10_000;
 
-export interface QueueParts extends OwnerParts {
-  /** The highest priority first. */
-  readers(): readonly Reader[];
-}
-
-export interface ReaderSteps {
+export interface OwnerSteps {
   /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
   census(isRequeueing: boolean): Promise<void>;
   /** Gets the consumer's state as the previous owner left it. */
   inherit(level: Level, state: ConsumerState): void;
 }
 
-export class Reader {
+export class ConsumerStorage implements LevelStorage {
   readonly level: Level;
   readonly pendingCount: PendingCount;
   readonly membership: Membership;
   readonly checkpoints: CheckpointWriter;
   /** The consumer sequence of the latest delivery; undefined before the first takeover. */
-  deliverySequence: number | undefined;
+  #deliverySequence: number | undefined;
   /** Rises with each reason for a takeover. */
   faults: number = 0;
   arrivals: number = 0;
@@ -59,9 +58,10 @@ export class Reader {
   pendingAt: number = Number.NEGATIVE_INFINITY;
   /** By the monotonic clock: since when the consumer is missing. */
   missingSince: number | undefined;
-  readonly #parts: OwnerParts;
-  readonly #steps: ReaderSteps;
+  readonly #parts: QueueParts;
+  readonly #steps: OwnerSteps;
   readonly #replay: Replay;
+  readonly #count: ConsumerCount;
   readonly #status: TaskStatus;
   #pull: Pull | undefined;
   #outstanding = 0;
@@ -76,7 +76,7 @@ export class Reader {
   #sent = 0;
   #proved = 0;
 
-  constructor(parts: OwnerParts, level: Level, steps: ReaderSteps) {
+  constructor(parts: QueueParts, level: Level, steps: OwnerSteps) {
     this.level = level;
     this.#parts = parts;
     this.#steps = steps;
@@ -84,6 +84,7 @@ export class Reader {
     this.membership = new Membership(parts, level);
     this.checkpoints = new CheckpointWriter(parts, level);
     this.#replay = new Replay(parts, level, this.checkpoints);
+    this.#count = new ConsumerCount(parts, this);
     const fields = { queue: shownName(level.name) };
     this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   }
@@ -134,8 +135,61 @@ export class Reader {
     this.resync();
   }
 
-  get hasUnproved(): boolean {
-    return this.#proved < this.#sent;
+  bindingChanged(): void {
+    this.pendingCount.forget();
+    this.membership.forget();
+  }
+
+  count(end: StreamEnd, isQuick: boolean): Promise<number | "expired"> {
+    return this.#count.read(end, isQuick);
+  }
+
+  knownCount(): number | undefined {
+    return this.#count.announced();
+  }
+
+  async estimate(): Promise<number> {
+    return ((await this.#parts.jetstream.consumerState(this.level.name))?.pending ?? 0) + this.level.ready.length;
+  }
+
+  /** The leader moves the consumer: see `leader/skip.ts`. */
+  async skip(upTo: number, deadline: number): Promise<number> {
+    const { jetstream, state, peers } = this.#parts;
+    const { level } = this;
+    if (upTo - level.position < SKIP_MIN_MESSAGES) return 0;
+    const [consumer, stream] = await Promise.all([jetstream.consumerState(level.name), jetstream.streamState()]);
+    const { pending = 0 } = consumer ?? {};
+    // The skip is tested only with servers that also purge exactly.
+    if (!stream.canPurge || pending < SKIP_MIN_MESSAGES) return 0;
+    return await this.#parts.whilePaused(async () => {
+      await this.pause();
+      state.purgeArrived(level, upTo, this.#parts.clock.now());
+      try {
+        await jetstream.settled(level.name);
+        if (this.#parts.clock.elapsed() > deadline) return 0;
+        const repeats = level.repeatsAbove(level.position);
+        const skipped = await peers.skip(level.name, level.position, upTo);
+        if (skipped > 0) state.skipped(level, upTo);
+        return Math.max(0, skipped - repeats);
+      } finally {
+        this.resync();
+      }
+    });
+  }
+
+  get mark(): number | undefined {
+    return this.#deliverySequence;
+  }
+
+  async finalMark(wasReading: boolean): ReturnType<LevelStorage["finalMark"]> {
+    const { jetstream } = this.#parts;
+    const [state, isPrompt] = await Promise.all([
+      // No client has seen a message that the end of the pull has cut off.
+      wasReading ? jetstream.consumerState(this.level.name) : undefined,
+      this.#proved >= this.#sent || jetstream.settled(this.level.name),
+    ]);
+    const mark = state?.deliveredSequence ?? this.mark;
+    return isPrompt ? { mark, isCutOff: mark !== this.mark } : undefined;
   }
 
   /** Resolves when JetStream has processed the settlements until now. */
@@ -150,10 +204,10 @@ export class Reader {
 
   /** Resolves to the state once every delivery that it counts has arrived. Otherwise to undefined: a takeover has begun. */
   async confirm(read: () => Promise<ConsumerState | undefined>): Promise<ConsumerState | undefined> {
-    const { faults, deliverySequence: before = 0 } = this;
+    const { faults, mark: before = 0 } = this;
     const state = await read();
     const isOver = (): boolean =>
-      faults !== this.faults || (this.deliverySequence ?? 0) >= (state?.deliveredSequence ?? 0);
+      faults !== this.faults || (this.#deliverySequence ?? 0) >= (state?.deliveredSequence ?? 0);
     // A timer alone cannot tell a lost delivery from a busy process. This answer comes behind the deliveries.
     if (!(await this.#parts.conditions.until(isOver, TRANSIT_MS))) await this.#parts.jetstream.settled(this.level.name);
     if (faults !== this.faults || !this.level.isSynced) return undefined;
@@ -191,11 +245,11 @@ export class Reader {
       });
     }
     // An unused pull holds subscriptions and a share of the pull budget.
-    if (this.#quietTicks > FIRST_AUDIT_TICKS + 1 && this.#outstanding === 0) void this.endPull();
+    if (this.#quietTicks > FIRST_AUDIT_TICKS + 1 && this.#outstanding === 0) void this.pause();
   }
 
   /** Resolves when nothing more can arrive, to whether there was a pull. */
-  async endPull(): Promise<boolean> {
+  async pause(): Promise<boolean> {
     const pull = this.#pull;
     this.#pull = undefined;
     this.#outstanding = 0;
@@ -209,12 +263,12 @@ export class Reader {
     if (this.#parts.hasEnded()) return;
     if (this.#outstanding > 0) this.#outstanding--;
     this.#quietTicks = 0;
-    if (level.isSynced && message.deliverySequence !== (this.deliverySequence ?? 0) + 1) this.resync();
+    if (level.isSynced && message.deliverySequence !== (this.#deliverySequence ?? 0) + 1) this.resync();
     if (this.#replay.defers(message)) {
       this.resync();
       return;
     }
-    if (level.isSynced) this.deliverySequence = message.deliverySequence;
+    if (level.isSynced) this.#deliverySequence = message.deliverySequence;
     this.pendingCount.arrived(message);
     this.#arrived(message);
     // Parsing the count takes time. For a single level it matters only near the end of a request.
@@ -257,7 +311,7 @@ export class Reader {
     this.#isSyncing = true;
     // Not within the arrival that revealed a gap.
     await undefined;
-    await this.endPull();
+    await this.pause();
     // A reconnect calls `resync` again.
     while (!level.isSynced && this.#parts.isActive()) {
       let { faults } = this;
@@ -311,7 +365,7 @@ export class Reader {
     check();
     // A server has restarted while this takeover waited for its turn.
     if (this.#needsRepair && level.progress.isVolatile) return;
-    const isFirst = this.deliverySequence === undefined;
+    const isFirst = this.#deliverySequence === undefined;
     if (isFirst) await this.#steps.census(false);
     const prepareReplay = this.#replay.begin(isRepaired, check);
     const takeover = new Takeover(this.#parts, level, {
@@ -335,7 +389,7 @@ export class Reader {
       );
     this.pendingCount.forget();
     this.membership.forget();
-    this.deliverySequence = state.deliveredSequence;
+    this.#deliverySequence = state.deliveredSequence;
     this.#proved = this.#sent;
     this.#parts.state.takeoverCompleted(level, state);
     this.#sent += level.deferred.length;

@@ -1,11 +1,11 @@
 /** Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have rebuilt. */
-import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../ports/checkpoint.ts";
-import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
-import { readCheckpoint } from "../../storage/checkpoints.ts";
-import { ConsumerMissing } from "../../storage/consumer-state.ts";
-import type { Level } from "../state/view.ts";
-import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import type { OwnerParts } from "./parts.ts";
+import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../../ports/checkpoint.ts";
+import type { ConsumerState, PulledMessage } from "../../../ports/jetstream.ts";
+import { readCheckpoint } from "../../../storage/checkpoints.ts";
+import { ConsumerMissing } from "../../../storage/consumer-state.ts";
+import type { Level } from "../../state/view.ts";
+import type { CheckpointWriter } from "../checkpoint-writer.ts";
+import type { OwnerParts } from "../parts.ts";
 
 export class Replay {
   readonly #parts: OwnerParts;

@@ -1,0 +1,68 @@
+/** The owner's one interface to the storage of a priority level. `consumer/` implements it on the level's JetStream consumer. */
+import type { Settlement } from "../../ports/jetstream.ts";
+import type { Entry, Level } from "../state/view.ts";
+import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import type { Membership } from "./membership.ts";
+import type { OwnerParts } from "./parts.ts";
+import type { StreamEnd } from "./stream-end.ts";
+
+export interface QueueParts extends OwnerParts {
+  /** The highest priority first. */
+  storages(): readonly LevelStorage[];
+  /** Runs the task while nothing is read or delivered. */
+  whilePaused<T>(task: () => Promise<T>): Promise<T>;
+}
+
+/** It brings the level's messages into the state, in order, and keeps their settlements. */
+export interface LevelStorage {
+  readonly level: Level;
+  readonly membership: Membership;
+  readonly checkpoints: CheckpointWriter;
+
+  // Reading and settling.
+
+  /** Counts the messages that have arrived. */
+  readonly arrivals: number;
+  /** Reads what the state demands. To be called after each step in which the queue is served. */
+  request(now: number): void;
+  settle(entry: Entry, how: Settlement): void;
+  /** Resolves when NATS has processed the settlements until now. */
+  settled(): Promise<void>;
+  /** Purges a long backlog without reading it, if that can begin before the deadline. Resolves to the number of its messages. */
+  skip(upTo: number, deadline: number): Promise<number>;
+  bindingChanged(): void;
+  /** Once a second. */
+  tick(): void;
+
+  // Counting the ready messages.
+
+  /** `expired`: the first one has expired, and has to arrive before the next attempt. `isQuick`: it may miss the last milliseconds. */
+  count(end: StreamEnd, isQuick: boolean): Promise<number | "expired">;
+  /** Undefined unless it is known without a request. */
+  knownCount(): number | undefined;
+  /** Cheaper than a count, and never a reason to drop a message. */
+  estimate(): Promise<number>;
+
+  // Recovering and stopping.
+
+  /** Rises with each reason for a takeover. */
+  readonly faults: number;
+  /** It has read what the previous owner left. */
+  readonly hasInherited: boolean;
+  /** By the monotonic clock: since when it has waited for the leader to repair it. */
+  readonly missingSince: number | undefined;
+  /** How far it has read, for `Handover.levels`. */
+  readonly mark: number | undefined;
+  /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted. */
+  resync(mayBeDamaged?: boolean): void;
+  /** Begins a takeover if a message was lost on its way. */
+  audit(): Promise<void>;
+  /** The stream did not return the entry's message. */
+  unreadable(entry: Entry): void;
+  /** Resolves when nothing more can arrive before the next request, to whether it was reading. */
+  pause(): Promise<boolean>;
+  /** Undefined if NATS may lack settlements. `isCutOff`: the pause has left messages that the next owner must recover. */
+  finalMark(
+    wasReading: boolean,
+  ): Promise<{ readonly mark: number | undefined; readonly isCutOff: boolean } | undefined>;
+}
