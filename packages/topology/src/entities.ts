@@ -116,6 +116,8 @@ export interface QueueRecord {
     /** In milliseconds since the epoch. */
     readonly at: number;
     readonly messages: number;
+    /** How many of them were published after the purge began. */
+    readonly later?: number;
     /** The purged or repaired sequences above messages that stay: each above the first number, up to the second. */
     readonly gaps?: readonly (readonly [above: number, until: number])[];
   };

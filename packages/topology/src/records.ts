@@ -127,7 +127,8 @@ function toPurged(value: unknown): Pick<QueueRecord, "purged"> {
   if (!isObject(value)) return {};
   const isGap = (gap: unknown): boolean => Array.isArray(gap) && gap.length === 2 && gap.every(Number.isSafeInteger);
   const gaps = Array.isArray(value.gaps) ? { gaps: value.gaps.filter(isGap) } : {};
-  return { purged: { at: Number(value.at), messages: Number(value.messages), ...gaps } };
+  const later = typeof value.later === "number" ? { later: value.later } : {};
+  return { purged: { at: Number(value.at), messages: Number(value.messages), ...later, ...gaps } };
 }
 
 function toLevel(value: unknown): Pick<QueueRecord, "level"> {

@@ -15,6 +15,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "repeat-displaces": [["state/entities.ts", "this.suspectUpTo = Math.max(this.suspectUpTo, upTo);", ""]],
   "checkpoint-refused": [["owner/checkpoint-writer.ts", "await this.#parts.peers.recordSettled(", "Boolean("]],
   "former-claim": [["host/peers.ts", "replica === this.self &&", ""]],
+  "skip-uncounted": [["client/local-queue.ts", " + unsurveyed", ""]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
 };

@@ -11,6 +11,8 @@ const RECOVERY_MS = 16_000;
 /** By then the lease of a dead gateway has expired, and its deliveries have returned. */
 const REQUEUE_MS = 8_000;
 const CLEANUP_MS = 90_000;
+/** A request that a close has overtaken is answered by then. */
+const IN_FLIGHT_MS = 300;
 
 const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promise<unknown>> = {
   kill: async (site, gateway) => {
@@ -113,7 +115,7 @@ export async function randomRun() {
     );
   checkLaws(site);
   for (const gateway of site.gateways)
-    for (const timer of await gateway.stop()) violate(`a closed replica has left a timer of ${timer}`);
+    for (const timer of await gateway.stop(IN_FLIGHT_MS)) violate(`a closed replica has left a timer of ${timer}`);
 }
 
 export function checkLaws({ histories }: Site) {

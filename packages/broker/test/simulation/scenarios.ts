@@ -174,6 +174,18 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(await Promise.race([client.count("work"), sleep(16_000)]), 0);
   },
 
+  "skip-uncounted: a purge whose owner dies counts the later messages that it has skipped": async () => {
+    setLimit("consumer/consumer-storage.ts SKIP_MIN_MESSAGES", 3);
+    const { site, follower, client, connect, handle, publish } = await prepare();
+    await client.count("work");
+    await handle("----");
+    const purging = connect().purge("work");
+    while (!site.nats.consumers.get("work")?.spec.filters[0]?.endsWith("$parked")) await sleep(1);
+    await publish(connect());
+    follower.kill();
+    deepStrictEqual((await purging).messages + (await connect().count("work")), 5);
+  },
+
   "conversion-behind: a queue keeps its checkpoints until the new consumer has passed them": async () => {
     for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`consumer/takeover.ts ${limit}`, 1);
     const { site, handle, restartAll, remaining } = await prepare();

@@ -112,13 +112,13 @@ export class Gateway {
     void this.#loseConnections();
   }
 
-  /** Resolves to the timers that the closed replicas have left. */
-  async stop() {
+  /** Resolves to the timers that the closed replicas have left, if the process lives on for that long. */
+  async stop(lingerMs = 0) {
     await this.#site.during("gateway-restart", this.number, async () => {
       await Promise.race([this.#loseConnections(), sleep(5_000)]);
       for (const host of [...this.hosts.values()].reverse()) await this.run(() => host.close());
     });
-    await sleep(0);
+    await sleep(lingerMs);
     this.link.end();
     return [...this.link.process.timers];
   }

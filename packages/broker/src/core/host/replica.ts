@@ -532,6 +532,7 @@ export class Replica {
       () => this.#election.close(),
       () => this.#lease.release(localQueues.lacksCheckpoints),
       last,
+      async () => this.leaderClient.close(),
       async () => this.#rpc.close(),
       () => topology.close(),
       async () => this.health.detach(),

@@ -89,7 +89,10 @@ export class BacklogSkip {
       end = Math.max(end, last);
       await retryConflicts(this.#context, async () => {
         const present = topology.queue(queue.name);
-        return present && topology.updateQueue(present, purgedUpTo(present, state, end, { at, messages }));
+        return (
+          present &&
+          topology.updateQueue(present, purgedUpTo(present, state, end, { at, messages, later: messages - counted }))
+        );
       });
     };
     await this.#pullToEnd(state);
@@ -123,7 +126,7 @@ export function purgedUpTo(
   { from, purged }: Pick<Queue, "from" | "purged">,
   { ackPending, ackFloor, delivered }: Pick<ConsumerState, "ackPending" | "ackFloor" | "delivered">,
   end: number,
-  purge: { readonly at: number; readonly messages: number },
+  purge: Omit<NonNullable<Queue["purged"]>, "gaps">,
 ): Pick<Queue, "from" | "purged"> {
   if (ackPending === 0) return { from: end, purged: purge };
   const earlier = (purged?.gaps ?? []).filter(([above, until]) => until > ackFloor && above < delivered);

@@ -4,7 +4,7 @@
  * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
  * Every operation may be repeated after an unknown outcome.
  */
-import { Deadline, Lifetime, sleep } from "@amqp/jetstream/util";
+import { Deadline, Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
 import type { CallAttempts } from "./late-calls.ts";
@@ -67,6 +67,7 @@ interface CallOptions {
 
 export class LeaderClient {
   readonly #parts: LeaderClientParts;
+  readonly #lifetime: Lifetime = new Lifetime();
   #search: Promise<boolean> | undefined;
 
   constructor(parts: LeaderClientParts) {
@@ -87,6 +88,7 @@ export class LeaderClient {
     let leaderless = new Deadline(timeoutMs);
     try {
       for (;;) {
+        if (this.#lifetime.hasEnded) throw new NoLeader("this replica has stopped");
         if (isRolledBack()) throw new NoLeader("NATS has lost data");
         signal?.throwIfAborted();
         const answered = await this.#try(operation, question, attempts, signal);
@@ -116,6 +118,11 @@ export class LeaderClient {
     }
   }
 
+  /** Ends the calls that wait for another replica. */
+  close(): void {
+    this.#lifetime.end();
+  }
+
   /** The leader may have the call, and still be waiting to begin it. The stamp also makes it refuse an attempt that comes late. */
   #cancel(attempts: CallAttempts): void {
     const { topology, replicas, rpc } = this.#parts;
@@ -128,7 +135,7 @@ export class LeaderClient {
   async #findLeader(): Promise<boolean> {
     const { topology, election, replicas, isRolledBack } = this.#parts;
     for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !isRolledBack(); ) {
-      await sleep(POLL_INTERVAL_MS);
+      if (!(await this.#lifetime.sleep(POLL_INTERVAL_MS))) break;
       await election.campaign();
       const leader = topology.leader();
       if (election.isLeader) return true;
@@ -172,7 +179,7 @@ export class LeaderClient {
     const waiting = new Lifetime();
     const deposed = new Promise<"deposed" | "nobody">((resolve) => {
       waiting.every(POLL_INTERVAL_MS, () => {
-        if (topology.leader() !== leader || isRolledBack()) resolve("deposed");
+        if (topology.leader() !== leader || isRolledBack() || this.#lifetime.hasEnded) resolve("deposed");
         else if (reconnects !== replicas.reconnects || signal?.aborted === true) resolve("nobody");
       });
     });

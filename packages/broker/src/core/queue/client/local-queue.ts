@@ -310,13 +310,16 @@ export class LocalQueue implements OwnerListener {
   async #purge(upTo: number, signal: AbortSignal | undefined): Promise<number> {
     const { owner } = this;
     const { ready, held } = await owner.request("survey", { upTo }, undefined, signal);
+    const { topology } = this.#context;
+    const skips = (): NonNullable<Queue["purged"]>[] =>
+      [topology.queue(this.record.name), ...topology.levelsOf(this.record)].flatMap((level) => level?.purged ?? []);
+    const earlier = new Set(skips().map(({ at }) => at));
     const { sessionId } = owner;
-    return await owner.request(
-      "purge",
-      { upTo, held },
-      ({ purged, returned }) => (owner.sessionId === sessionId ? purged : Math.max(purged, ready + returned)),
-      signal,
-    );
+    const { purged, returned } = await owner.request("purge", { upTo, held }, undefined, signal);
+    if (owner.sessionId === sessionId) return purged;
+    // A skip also takes messages that the survey could not know.
+    const unsurveyed = skips().reduce((sum, { at, later = 0 }) => sum + (earlier.has(at) ? 0 : later), 0);
+    return Math.max(purged, ready + returned + unsurveyed);
   }
 
   #touch(subscription: LocalSubscription): void {
