@@ -6,7 +6,7 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import { isAuthorizationError, PeerWatch, permissionViolationIn } from "@amqp/jetstream/internal";
-import { atMostUntil } from "@amqp/jetstream/util";
+import { atMostUntil, Lifetime } from "@amqp/jetstream/util";
 import { createInbox, type NatsConnection } from "@nats-io/nats-core";
 import type { Health } from "../core/host/health.ts";
 import type { JetStreamFailure } from "../core/ports/jetstream.ts";
@@ -219,11 +219,10 @@ async function isInAfterMove(inside: NatsConnection, { publishing, delivering }:
 async function isIn(inside: NatsConnection, connection: NatsConnection): Promise<boolean> {
   const inbox = createInbox();
   const secret = randomBytes(16).toString("base64url");
-  let late: NodeJS.Timeout | undefined;
-  let again: NodeJS.Timeout | undefined;
+  const attempt = new Lifetime();
   try {
     return await new Promise<boolean>((resolve, reject) => {
-      late = setTimeout(() => resolve(false), REQUEST_TIMEOUT_MS);
+      attempt.after(REQUEST_TIMEOUT_MS, () => resolve(false));
       connection.subscribe(inbox, {
         max: 1,
         callback: (error, message) => {
@@ -240,12 +239,11 @@ async function isIn(inside: NatsConnection, connection: NatsConnection): Promise
       };
       connection.flush().then(() => {
         publish();
-        again = setInterval(publish, PROOF_RETRY_INTERVAL_MS);
+        attempt.every(PROOF_RETRY_INTERVAL_MS, publish);
       }, reject);
     });
   } finally {
-    clearTimeout(late);
-    clearInterval(again);
+    attempt.end();
   }
 }
 

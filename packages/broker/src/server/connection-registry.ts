@@ -6,6 +6,7 @@
  * The statistics have no port of their own (HIP §7): they are logged, and the program that runs the broker can read them.
  */
 
+import { Lifetime } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
 import { Traffic, type TrafficCounts } from "../traffic.ts";
@@ -162,19 +163,18 @@ const LOG_INTERVAL_MS = 60_000;
 export class StatisticsLog {
   readonly #registry: ConnectionRegistry;
   readonly #log: Log;
-  readonly #timer: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   #logged: string;
 
   constructor(registry: ConnectionRegistry, log: Log) {
     this.#registry = registry;
     this.#log = log;
     this.#logged = this.#refused();
-    this.#timer = setInterval(() => this.#check(), LOG_INTERVAL_MS);
-    this.#timer.unref();
+    this.#lifetime.every(LOG_INTERVAL_MS, () => this.#check());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#lifetime.end();
     const statistics = this.#registry.statistics();
     const refused = this.#refused();
     const text = `connections since the start: ${statistics.accepted}${refused && `; refused: ${refused}`}`;

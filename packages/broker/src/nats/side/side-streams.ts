@@ -16,7 +16,7 @@ import {
   streamNames,
   unless,
 } from "@amqp/jetstream/internal";
-import { untilDone } from "@amqp/jetstream/util";
+import { Lifetime, untilDone } from "@amqp/jetstream/util";
 import type { LeaseCheck, Queue } from "@amqp/topology";
 import { nuid } from "@nats-io/nats-core";
 import type {
@@ -68,7 +68,7 @@ export class NatsSideStreams implements SideStreams {
   readonly #used: Map<string, { readonly stream: Stream; users: number }> = new Map();
   /** The streams whose `max_bytes` is a queue's retention. */
   readonly #retained: Set<string> = new Set();
-  #timer: NodeJS.Timeout | undefined;
+  #stopSweeps: (() => void) | undefined;
   #isClosed: boolean = false;
 
   constructor(options: SideStreamsOptions) {
@@ -185,7 +185,7 @@ export class NatsSideStreams implements SideStreams {
 
   close(): void {
     this.#isClosed = true;
-    clearInterval(this.#timer);
+    this.#stopSweeps?.();
     for (const writer of this.#writers.values()) writer.close();
     this.#writers.clear();
     for (const { stream } of this.#used.values()) stream.close();
@@ -247,9 +247,9 @@ export class NatsSideStreams implements SideStreams {
   #openWriter(side: Side, options: WriterOptions): SideWriter {
     const writer = new SideWriter(this.#use(side), options);
     this.#writers.set(side.name, writer);
-    this.#timer ??= setInterval(() => {
+    this.#stopSweeps ??= new Lifetime().every(IDLE_WRITER_MS, () => {
       for (const [each, open] of this.#writers) if (open.wasIdle() && this.#writers.delete(each)) open.close();
-    }, IDLE_WRITER_MS).unref();
+    });
     return writer;
   }
 
