@@ -192,7 +192,8 @@ export class Compaction {
     this.#purged = purged;
     const worth = plan
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
-      .sort((a, b) => b.messages - a.messages)
+      // Among thousands of subjects with one message each, the purges would otherwise go to those that are needed.
+      .sort((a, b) => b.messages - a.messages || b.below - a.below)
       .slice(0, MAX_PURGES);
     const atHead = view.consumers.filter(
       ({ ackFloor, pending, ackPending }) => ackFloor < head && pending + ackPending > 0,
