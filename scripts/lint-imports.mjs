@@ -48,6 +48,7 @@ const sockets = forbid(
   "node:tls",
   "tls",
 );
+const timers = forbid("Wait with a Lifetime, or with the functions of @amqp/jetstream/util.", "node:timers/promises");
 const boot = forbid("boot/ composes the broker: only the package's entry points import it.", folders("boot"));
 const corePackages = forbid(
   "core/ and nats/ import codec, jetstream, topology and translator, and no other package.",
@@ -151,6 +152,7 @@ const broker = zone(
     natsClient,
     jetStreamClient,
     sockets,
+    timers,
     boot,
   ],
   exempt("{index,internal,deprecated}.ts", boot, natsClient),

@@ -31,6 +31,7 @@ const cases: readonly (readonly [file: string, from: string, message?: string])[
   ["packages/engine10/src/session.ts", "@amqp/codec", "imports codec10 and nothing else"],
   ["packages/engine10/src/session.ts", "node:timers", "imports codec10 and nothing else"],
   ["packages/engine10/src/session.ts", "../../codec10/src/frames.ts", "reaches into another"],
+  ["packages/broker/src/core/leader/skip.ts", "node:timers/promises", "Wait with a Lifetime"],
   ["packages/translator/src/names.ts", "./fault.ts"],
   ["packages/translator/src/names.ts", "@amqp/codec", "depend on nothing"],
   ["packages/jetstream/src/stream/stream.ts", "@nats-io/nats-core"],
