@@ -2,7 +2,8 @@
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
 
-import type { StoredMessage } from "@amqp/jetstream";
+import { JetStreamError, type StoredMessage } from "@amqp/jetstream";
+import { atMost } from "@amqp/jetstream/util";
 import { compileSelector } from "@amqp/selector";
 import type { Subscription } from "../../amqp10/nodes.ts";
 import { isUnanswered } from "../../core/ports/jetstream.ts";
@@ -40,6 +41,9 @@ export interface EntityRecord extends EntityDescription {
   /** It is being deleted: nobody finds it any more, and its messages are on their way out. */
   readonly isEnding?: true;
 }
+
+/** A failure is reported after this time, although its write may still arrive. */
+const FENCE_TIMEOUT_MS = 2_500;
 
 interface CachedRecord {
   readonly record: EntityRecord;
@@ -283,9 +287,11 @@ export class EntityRecords implements Described {
     signal: AbortSignal | undefined,
   ): Promise<number | undefined> {
     const counted = records.filter(({ kind }) => kind !== "topic").map(({ path }) => this.#subjectOf(pathOf(path)));
+    const replaced = records.flatMap(({ path }) => this.#byPath.get(pathOf(path)) ?? []);
     // The write is conditional and relies on no lock, so it may wait for NATS.
     const append = (): Promise<number | undefined> =>
-      this.#store.append(messages, { mayWait: true, signal }).catch((error: unknown) => {
+      this.#store.append(messages, { mayWait: true, signal }).catch(async (error: unknown) => {
+        if (error instanceof JetStreamError && error.timeout) await atMost(FENCE_TIMEOUT_MS, this.#fence(replaced));
         if (isUnanswered(error)) this.#failures++;
         throw error;
       });
@@ -293,6 +299,12 @@ export class EntityRecords implements Described {
       throw new TooManyEntities(`the limit ${limit} is reached: raise it, or delete some`);
     };
     return this.#replicated?.admit(counted, append, refuse) ?? append();
+  }
+
+  /** Stores one of the records again, so that NATS refuses an unanswered batch that replaces them, should it still arrive. */
+  async #fence([kept]: readonly CachedRecord[]): Promise<void> {
+    if (kept === undefined) return;
+    await this.#store.append([toMessage(this.#subject, kept.record, kept.sequence)], { mayWait: true });
   }
 
   #keep(kept: CachedRecord): void {
