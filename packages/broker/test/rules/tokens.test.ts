@@ -60,6 +60,11 @@ it.each<[string, string[], string[]]>([
   ["read:*/{vhost}-{sub}", ["read a a-ada", "read b b-ada"], ["read b a-ada", "read a a-bob"]],
   ["read:*/{star}", ["read / *"], ["read / q"]],
   ["write:*/x/eu.* read:*/x/us.*", ["write / x", "write / x eu.1"], ["write / x us.1", "write / y eu.1"]],
+  [
+    "write:*/x/a write:*/x/ab*z write:*/*/*.log",
+    ["write / x a", "write / x abz", "write / x ab.log"],
+    ["write / x ab"],
+  ],
   ["write:*/*", ["write / x"], ["write / x key"]],
   ["read:* manage:*/* read:*/*/*/*", [], ["read / q"]],
 ])("the scopes %s permit %j, but not %j", (text, permitted, refused) => {

@@ -9,7 +9,11 @@ export interface Scopes {
   permit(right: string, vhost: string, name: string, key?: string): boolean;
 }
 
-type Pattern = (text: string) => boolean;
+interface Pattern {
+  /** The literal text before its first `*`. */
+  readonly start: string;
+  matches(text: string): boolean;
+}
 
 interface Grant {
   readonly right: string;
@@ -42,7 +46,7 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
   };
   const inVhost = cached((vhost) => {
     const all = grants
-      .filter((grant) => compile(grant.vhost, vhost)(vhost))
+      .filter((grant) => compile(grant.vhost, vhost).matches(vhost))
       .map(
         ({ right, name, key }): Grant => ({
           right,
@@ -50,15 +54,28 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
           key: key === undefined ? undefined : compile(key, vhost),
         }),
       );
-    return { isAdmitted: all.length > 0, on: cached((name) => all.filter((grant) => grant.name(name))) };
+    return {
+      isAdmitted: all.length > 0,
+      on: cached((name) => toCheck(all.filter((grant) => grant.name.matches(name)))),
+    };
   });
   return {
     admit: (vhost) => inVhost(vhost).isAdmitted,
-    permit: (right, vhost, name, key) =>
-      inVhost(vhost)
-        .on(name)
-        .some((grant) => grant.right === right && (key === undefined || grant.key?.(key) === true)),
+    permit: (right, vhost, name, key) => inVhost(vhost).on(name)(right, key),
   };
+}
+
+/** Checks the grants of one queue or exchange. They are found by the start of a key, so that a publish does not try each. */
+function toCheck(grants: readonly Grant[]): (right: string, key: string | undefined) => boolean {
+  const rights = new Set(grants.map(({ right }) => right));
+  const byStart = Map.groupBy(grants, ({ key }) => key?.start ?? "");
+  const lengths = [...new Set([...byStart.keys()].map(({ length }) => length))];
+  return (right, key) =>
+    key === undefined
+      ? rights.has(right)
+      : lengths.some((length) =>
+          byStart.get(key.slice(0, length))?.some((grant) => grant.right === right && grant.key?.matches(key)),
+        );
 }
 
 function cached<T>(compute: (key: string) => T): (key: string) => T {
@@ -76,8 +93,8 @@ function cached<T>(compute: (key: string) => T): (key: string) => T {
 /** Matches a text that consists of these parts, with anything between them. */
 function toPattern([first = "", ...others]: readonly string[]): Pattern {
   const last = others.pop();
-  if (last === undefined) return (text) => text === first;
-  return (text) => {
+  if (last === undefined) return { start: first, matches: (text) => text === first };
+  const matches = (text: string): boolean => {
     if (!text.startsWith(first) || !text.endsWith(last)) return false;
     let at = first.length;
     for (const part of others) {
@@ -87,4 +104,5 @@ function toPattern([first = "", ...others]: readonly string[]): Pattern {
     }
     return at <= text.length - last.length;
   };
+  return { start: first, matches };
 }
