@@ -211,6 +211,8 @@ const broker = zone(
     "auth",
     [forbid("auth/ knows neither server/ nor a front end.", folders(...FRONT_ENDS, "server"))],
     ...natsAdapters,
+    // An HTTPS client of token issuers, which checks their certificates.
+    exempt("issuer-request.ts", sockets),
   ),
   {
     ...exempt("nats", natsClient),

@@ -144,7 +144,7 @@ export { RABBITMQ_VERSION } from "./server/identity.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort } from "./server/server.ts";
-export { clientCertificateFault, toSecureContext } from "./server/tls.ts";
+export { clientCertificateFault, isKnownCipher, toSecureContext } from "./server/tls.ts";
 export { CLOSE_LINGER_MS, CLOSE_LINGER_MS as LINGER, type Transport } from "./server/transport.ts";
 export {
   type AdministeredEntity,

@@ -1,6 +1,6 @@
 /** Reads the further options of a port with TLS, which are named as the `ssl_options` of rabbitmq.conf. */
-import { getCiphers } from "node:tls";
 import type { TlsOptions } from "@amqp/broker";
+import { isKnownCipher } from "@amqp/broker/internal";
 import type { Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { type Conf, fromJson, take, takeList } from "./rabbitmq/conf.ts";
@@ -40,9 +40,7 @@ function readSuites(conf: Conf): Pick<TlsOptions, "versions" | "ciphers"> {
   const [named, listed] = [takeList(conf, "versions."), takeList(conf, "ciphers.")];
   const first = listed[0] ?? named[0];
   if (first === undefined) return {};
-  const ciphers = listed
-    .map(({ text }) => text.toUpperCase())
-    .filter((name) => getCiphers().includes(name.toLowerCase()));
+  const ciphers = listed.map(({ text }) => text.toUpperCase()).filter(isKnownCipher);
   const versions = (["TLSv1.2", "TLSv1.3"] as const)
     .filter((version) => named.length === 0 || named.some(({ text }) => text === version.toLowerCase()))
     .filter(

@@ -1,6 +1,5 @@
 /** Where the client of an HTTP request is, for every port, route and WebSocket. */
 import type { IncomingHttpHeaders } from "node:http";
-import { isIP } from "node:net";
 import { isLocal } from "@amqp/broker/internal";
 
 /**
@@ -23,5 +22,5 @@ export function clientAddress(peer: string, headers: IncomingHttpHeaders): strin
 function addressOf(node: string): string {
   const address = node.replace(/^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/, "$1$2");
   if (address === "localhost" || /^(0+:){7}0*1$/.test(address)) return "::1";
-  return isIP(address) === 0 ? "unknown" : address;
+  return /^\d{1,3}(\.\d{1,3}){3}$|^[\da-f]*:[\da-f:.]+$/i.test(address) ? address : "unknown";
 }

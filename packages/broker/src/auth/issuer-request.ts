@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
-import { checkServerIdentity, type DetailedPeerCertificate, getCACertificates } from "node:tls";
+import { checkServerIdentity, getCACertificates } from "node:tls";
 import { isWithinDepth } from "../util/chain-depth.ts";
 
 const MAX_DOCUMENT_BYTES = 1024 * 1024;
@@ -27,7 +27,7 @@ export async function requestJson(url: URL, { caFile, depth }: IssuerTrust, sign
     // A shared agent would resume a session whose chain was not counted.
     options.agent = false;
     options.checkServerIdentity = (host, peer) =>
-      isWithinDepth(peer as DetailedPeerCertificate, depth, ca ?? getCACertificates().join())
+      isWithinDepth(peer, depth, ca ?? getCACertificates().join())
         ? checkServerIdentity(host, peer)
         : new Error(`its chain has more than ${depth} intermediate certificates`);
   }

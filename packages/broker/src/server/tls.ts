@@ -7,7 +7,7 @@
  */
 import { constants, randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
-import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
+import { createServer, getCiphers, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
 import { isWithinDepth } from "../util/chain-depth.ts";
 
 /** The certificate of a TLS port, and what it requires of clients. */
@@ -125,6 +125,11 @@ export class Tls {
 }
 
 const HANDSHAKE_TIMEOUT_MS = 3_600_000;
+
+/** Whether Node.js has a cipher suite of this name. */
+export function isKnownCipher(name: string): boolean {
+  return getCiphers().includes(name.toLowerCase());
+}
 
 /** Node's options for a port with TLS. */
 export function toSecureContext(options: TlsOptions): SecureContextOptions {
