@@ -21,7 +21,6 @@ const LOOPS: readonly string[] = [
   "health/watch",
   "reports/sampler",
   "disk/synced-store",
-
   "provision/guard",
   "stream/overdue",
   "local-queues",
@@ -33,12 +32,8 @@ const NOT_HERE: Readonly<Record<string, string>> = {
   "cli/output": "a command's progress",
   "management/listener": "lasts for one request",
   "shovels/pump": "lasts for one stop",
-  "auth/nats": "lasts for one login",
   "util/wait": "lasts for one wait",
-
   "stream/space": "lasts while the storage is full",
-
-  "connection-registry": "lasts while connections are refused",
 };
 
 function intervalFiles(): readonly string[] {
