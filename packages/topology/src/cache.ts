@@ -229,8 +229,9 @@ export class TopologyCache {
   /** {@link Topology.routes}. */
   routes(exchange: string, routingKey: string, subject: string): boolean {
     // The default exchange reaches the queue of that name and nothing else (HIP §2); it cannot be bound.
-    if (exchange === "") return this.#queues.get(toWord("queue", routingKey))?.state === "ready";
-    return this.#routes.matches(exchange, subject);
+    if (exchange !== "") return this.#routes.matches(exchange, subject);
+    const queue = this.#queues.get(toWord("queue", routingKey));
+    return queue?.state === "ready" && queue.level === undefined;
   }
 
   /** {@link Topology.queuesOf}. */

@@ -23,6 +23,11 @@ export function levelName({ id }: Queue, priority: number): string {
   return `priority-${priority}=09${id}`;
 }
 
+/** Whether this routing key would address a level through the default exchange, past its queue's limits and permissions. */
+export function isLevelKey(key: string): boolean {
+  return /^priority-\d+\t/.test(key);
+}
+
 /** The settings that apply to single messages. The queue itself enforces the others for all its levels. */
 export function levelPolicy(queue: Queue): QueuePolicy {
   const { expires, isSingleActive, maxLength, maxBytes, maxPriority, ...policy } = queue.policy ?? {};

@@ -12,6 +12,7 @@ import { natsNow, sleep, TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { isLevelKey } from "../policies/priorities.ts";
 import { serves } from "../ports/behaviours.ts";
 import type { CommitOutcome } from "../ports/commit.ts";
 import type {
@@ -101,6 +102,11 @@ interface Plan {
 export const ORIGIN_RESERVE_BYTES = 1_100;
 
 const ROOM_POLL_INTERVAL_MS = 10;
+const RESERVED_KEY: Fault = {
+  kind: "fault",
+  code: 406,
+  text: "this routing key is reserved for the priorities of a queue; use the queue's name",
+};
 const NONE: readonly never[] = [];
 const NOT_DUE: Partial<NonNullable<Message["due"]>> = {};
 const UNREACHED: Reach = { queues: NONE, subject: undefined, delays: undefined, readsProperties: false };
@@ -167,6 +173,7 @@ export class Routing {
 
   /** `exchange` is the subject token of an existing exchange, or empty. */
   toRoute(exchange: string, routingKey: string): Route | Fault {
+    if (exchange === "" && isLevelKey(routingKey)) return RESERVED_KEY;
     const subject = toSubject(toName(exchange), routingKey, this.#topology.root);
     if (isFault(subject)) return subject;
     const { kind = "direct", alternate, arguments: args = "" } = this.#topology.exchange(exchange) ?? {};
