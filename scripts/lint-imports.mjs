@@ -272,7 +272,7 @@ const repository = zone(
     [
       forbid(
         "topology imports the translator, jetstream and no other package.",
-        packagesExcept("translator", "jetstream"),
+        packagesExcept("translator", "jetstream", "jetstream/util"),
       ),
       natsClient,
       jetStreamClient,
@@ -283,6 +283,8 @@ const repository = zone(
   broker,
   exempt("apps/console/{api,keys}.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
+  exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),
+  exempt("e2e/faults/environments/aging.mjs", deepImport),
   zone("apps/*/src", [natsClient, jetStreamClient, sockets], ...natsAdapters, ...gatewayFolders),
 );
 
@@ -295,7 +297,7 @@ const repository = zone(
  */
 function toOverrides({ path, rules, zones, exempt }, prefix = "", inherited = []) {
   const patterns = [...rules, ...inherited.filter((rule) => !exempt.includes(rule))];
-  const includes = [prefix + (/(\.ts|\*\*)$/.test(path) ? path : `${path}/**`)];
+  const includes = [prefix + (/(\.ts|\.mjs|\*\*)$/.test(path) ? path : `${path}/**`)];
   const linter = { rules: { style: { noRestrictedImports: { level: "error", options: { patterns } } } } };
   return [{ includes, linter }, ...zones.flatMap((inner) => toOverrides(inner, `${prefix}${path}/`, patterns))];
 }

@@ -69,7 +69,7 @@ describe("all or nothing", () => {
     };
     expect(wrong(change(["nats-kill", "gateway-kill"]))).toEqual([]);
     expect(wrong(change(["nats-kill"]))).toContain(law);
-    expect(wrong(change(["gateway-kill"]))).toEqual([law]);
+    expect(wrong(change(["gateway-kill"])).sort()).toEqual([law, "settled is not delivered again"]);
   });
 
   it("is broken by two that acknowledge the same message, also where NATS was killed", () => {
