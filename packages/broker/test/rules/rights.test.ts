@@ -30,7 +30,7 @@ function guardOf(rights: Rights, existing?: string) {
   };
   const host = new Proxy(fixed, {
     get: (known, name: keyof typeof fixed) =>
-      name in known ? known[name] : () => calls.push(name) && { done: 1, cancel() {}, close() {} },
+      name in known ? known[name] : () => calls.push(name) && { done: 1, async cancel() {}, close() {} },
   }) as never;
   return { calls, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: any }, rights) };
 }
@@ -183,14 +183,30 @@ describe("a change of rights", () => {
     for (let round = 0; round < 2; round++) expect(guard.checkRoute(same)).toMatchObject({ code: 403 });
   });
 
-  it.for(["consuming", "browsing", "watching an exchange"] as const)("ends %s while that lasts", async (name) => {
+  const READERS = {
+    consuming: (guard, ended) =>
+      guard.subscribe(any, "q", { ...subscriber, withdrawn: ({ text }) => ended(text) }, any),
+    browsing: async (guard, ended) => {
+      const browser = await guard.browse(any, "q");
+      if ("withdrawn" in browser) void browser.withdrawn?.then(({ text }) => ended(text));
+      return browser;
+    },
+    "watching an exchange": (guard, ended) =>
+      guard.watch("x", "k", { failed: ({ message }: Error) => ended(message) } as never),
+  } satisfies Record<string, (guard: GuardedVirtualHost, ended: (text: string) => void) => Promise<unknown>>;
+
+  it.for(Object.entries(READERS))("ends %s while that lasts", async ([, open]) => {
     const { guard } = guardOf(rightsOf(ALL));
-    const reader = (await operationOf(name)(guard)) as { cancel?(): void; close(): void };
-    expect(guard.update(rightsOf(["read q", "read x"]))).toBeUndefined();
-    expect(guard.update(rightsOf([]))).toMatchObject({ code: 403 });
-    (reader.cancel ?? reader.close)();
-    await operationOf(name)(guard);
-    expect(guard.update(rightsOf([]))).toBeUndefined();
+    const ends: string[] = [];
+    const closed = (await open(guard, () => ends.push("closed before"))) as { cancel?(): void; close(): void };
+    (closed.cancel ?? closed.close)();
+    await open(guard, (text) => ends.push(text));
+    guard.update(rightsOf(["read q", "read x"]));
+    await sleep(0);
+    expect(ends).toEqual([]);
+    for (let round = 0; round < 2; round++) guard.update(rightsOf([]));
+    await sleep(0);
+    expect(ends).toEqual([expect.stringContaining("read access")]);
   });
 });
 
@@ -216,7 +232,6 @@ describe("without a lease", () => {
         return lease.isHeld;
       },
       leaseRestored: () => restored.promise,
-
       deleteExchange: () => undefined,
     } as never;
     return { lease, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: any }, rightsOf(ALL)) };
