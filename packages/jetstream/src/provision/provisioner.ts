@@ -45,7 +45,7 @@ export class Provisioner {
   /** Changes nothing. */
   async survey(spec: StreamSpec): Promise<StreamSurvey> {
     const account = await this.#api<AccountLimits>("INFO");
-    const present = await this.#read(spec.name);
+    const present = await this.read(spec.name);
     if (present !== undefined) return { ...planStream(spec, present, account), present };
     const refusal = await this.#overlap(spec);
     return { ...(refusal !== undefined && { refusal }), changes: [], warnings: [], hazards: [], present };
@@ -53,7 +53,7 @@ export class Provisioner {
 
   /** Creates the stream unless it exists. {@link update} tells whether it is usable. */
   async create(spec: StreamSpec): Promise<void> {
-    if ((await this.#read(spec.name)) !== undefined) return;
+    if ((await this.read(spec.name)) !== undefined) return;
     try {
       await this.#api(`STREAM.CREATE.${spec.name}`, initialSettings(spec, await this.#api("INFO")));
       this.#report("info", `created the ${spec.label}`);
@@ -100,7 +100,7 @@ export class Provisioner {
     const { streams } = await this.#api<{ streams: readonly string[] | null }>("STREAM.NAMES", { subject });
     const other = streams?.find((each) => each !== name);
     if (other === undefined) return undefined;
-    const owner = ownerOf((await this.#read(other))?.config ?? {});
+    const owner = ownerOf((await this.read(other))?.config ?? {});
     if (owner !== undefined) return foreignOwner(`stream ${other}, which takes ${subject},`, owner);
     return (
       `another stream already takes part of ${subject} (${other}): if a gateway created it, use that gateway's ` +
@@ -108,7 +108,7 @@ export class Provisioner {
     );
   }
 
-  async #read(name: string): Promise<StreamSnapshot | undefined> {
+  async read(name: string): Promise<StreamSnapshot | undefined> {
     return await unless(this.#api<StreamSnapshot>(`STREAM.INFO.${name}`), Code.streamNotFound);
   }
 }

@@ -179,7 +179,7 @@ async function survey(requests: Requests, options: DeploymentOptions): Promise<r
 async function create(requests: Requests, spec: StreamSpec, log: Log): Promise<void> {
   const provisioner = toProvisioner(requests, log);
   const replicated = { ...spec, replicas: CLUSTER_REPLICAS };
-  if (spec.replicas === undefined && (await mayReplicate(requests, replicated))) {
+  if (spec.replicas === undefined && (await mayReplicate(requests, provisioner, replicated))) {
     try {
       return await provisioner.create(replicated);
     } catch (error) {
@@ -193,10 +193,12 @@ async function create(requests: Requests, spec: StreamSpec, log: Log): Promise<v
 }
 
 /** A creation waits for servers that may yet join. Only the message stream finds out in that way, and the others follow it. */
-async function mayReplicate(requests: Requests, spec: StreamSpec): Promise<boolean> {
+async function mayReplicate(requests: Requests, provisioner: Provisioner, spec: StreamSpec): Promise<boolean> {
   if (!requests.isClustered || creationRefusal(spec, await requests.account(), []) !== undefined) return false;
   const { stream = spec.name } = spec.owner ?? {};
-  return stream === spec.name || isReplicated((await requests.read<StreamSnapshot>(`STREAM.INFO.${stream}`)).config);
+  if (stream === spec.name) return true;
+  const followed = await provisioner.read(stream);
+  return followed !== undefined && isReplicated(followed.config);
 }
 
 function toProvisioner(requests: Requests, log: Log): Provisioner {
