@@ -177,6 +177,12 @@ it.each<[string, string, Env?]>([
   ["auth_backends = ldap", "restricts access"],
   ["auth_mechanism.1 = EXTERNAL", "restricts access"],
   ["default_password = secret", "restricts access"],
+  ["default_user = boss\ndefault_pas = secret", "write default_pass"],
+  [`${TLS}ssl_option.verify = verify_peer`, "write ssl_options"],
+  ["management.disable_basic_auht = true", "write management.disable_basic_auth"],
+  ["managment.tcp.ip = 127.0.0.1", "write management.tcp.ip"],
+  ["loopbak_users.app = true", "write loopback_users"],
+  ["conection_max = 5", "write connection_max"],
   ["default_permissions.wirte = ^$", "restricts access"],
   [
     "management.restrictions.quorum_queue_replica_operations.disabled = true\nmanagement.restrictions.new = true",

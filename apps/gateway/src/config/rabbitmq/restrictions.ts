@@ -1,4 +1,5 @@
 /** Stops the start where rabbitmq.conf restricts access in a way that the gateway cannot enforce. Other unknown keys only warn. */
+import leven from "leven";
 import type { Gathered, Given } from "../gather.ts";
 import { bad, isLoopback, required } from "../values.ts";
 import type { Conf } from "./conf.ts";
@@ -112,6 +113,43 @@ const RESTRICTIONS: readonly Restriction[] = [
   ...tlsRestrictions("management\\.(ssl|listener\\.ssl_opts)", "managementTlsPort", "managementTlsCa"),
 ];
 
+/** A typing error in one of these keys, or beginnings of keys, would leave access open. */
+const GUARDED_KEYS: readonly string[] = [
+  "anonymous_login_user",
+  "auth_backends",
+  "auth_mechanisms",
+  "auth_oauth2",
+  "connection_max",
+  "credential_validator",
+  "default_pass",
+  "default_permissions",
+  "default_user",
+  "default_user_tags",
+  "default_users",
+  "definitions",
+  "listeners",
+  "load_definitions",
+  "loopback_users",
+  "management.disable_basic_auth",
+  "management.load_definitions",
+  "management.restrictions",
+  "management.ssl.fail_if_no_peer_cert",
+  "management.ssl.ip",
+  "management.ssl.verify",
+  "management.tcp.ip",
+  "prometheus.authentication",
+  "prometheus.tcp.ip",
+  "proxy_protocol",
+  "ssl_options",
+];
+const MAX_TYPING_ERRORS = 2;
+
+function misspelledKey(key: string): string | undefined {
+  const distances = GUARDED_KEYS.map((known) => leven(known, key.split(".", known.split(".").length).join(".")));
+  const least = Math.min(...distances);
+  return least > 0 && least <= MAX_TYPING_ERRORS ? GUARDED_KEYS[distances.indexOf(least)] : undefined;
+}
+
 /** `conf` holds the keys that were not applied. @throws BadSetting */
 export function checkRestrictions(given: Gathered, conf: Conf): void {
   for (const { keys, holds, instead } of RESTRICTIONS) {
@@ -119,6 +157,10 @@ export function checkRestrictions(given: Gathered, conf: Conf): void {
     const values = found.map(({ text }) => text);
     const last = found.at(-1);
     if (last !== undefined && !holds(values, given)) throw unenforced(last, instead);
+  }
+  for (const [key, value] of conf) {
+    const meant = misspelledKey(key);
+    if (meant !== undefined) throw unenforced(value, `it is not a known key; write ${meant}, or remove it`);
   }
 }
 
