@@ -140,7 +140,7 @@ it.skipIf(withoutTools)(
     for (let count = 0; count < 96; count++) flooding.sendToQueue("orphan", Buffer.alloc(MIB / 16));
     await page.getByRole("link", { name: "Connections" }).click();
     await expectReported([gateway, second], nats.url, page, [["storage-full", "stream AMQP", "AmqpStorageFull"]]);
-    await expect.poll(texts).toMatch(/client importer [^"]* storage is full; queue \w+ in vhost \/ holds/);
+    await expect.poll(texts).toMatch(/client importer [^"]* storage is full"/);
     await page.getByRole("row", { name: /importer.* blocked / }).waitFor();
     await page.getByRole("link", { name: /^\d+ critical, \d+ warnings$/ }).waitFor();
     await screenshot(page, "incident-blocked");

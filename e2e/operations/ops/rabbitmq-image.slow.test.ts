@@ -88,16 +88,17 @@ test("a restricted default user with a password from a file is what the file say
 });
 
 test.each([
-  ["rabbitmq.conf", "auth_backends.1 = oauth2"],
-  ["advanced.config", "[{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}]."],
-  ["rabbitmq.config", '[{rabbit, [{loopback_users, [<<"guest">>]}]}].'],
-])("%s with %s stops the start", async (name, text) => {
+  ["rabbitmq.conf", "auth_backends.1 = oauth2", "is incomplete"],
+  ["rabbitmq.conf", "auth_backends.1 = ldap", "restricts access"],
+  ["advanced.config", "[{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}].", "restricts access"],
+  ["rabbitmq.config", '[{rabbit, [{loopback_users, [<<"guest">>]}]}].', "restricts access"],
+])("%s with %s stops the start", async (name, text, cause) => {
   const etc = temporaryFolder("etc-rabbitmq");
   writeFileSync(join(etc, name), text);
   const env = { AMQP_PROFILE: "rabbitmq", ETC_RABBITMQ: etc };
   const { code, lines } = await failToStart({ program: ["sh", join(docker, "entrypoint.sh")], env });
   expect(code).not.toBe(0);
-  expect(lines.map(({ msg }) => msg).join()).toContain("restricts access");
+  expect(lines.map(({ msg }) => msg).join()).toContain(cause);
 });
 
 test("guest logs in by default, and the health checks follow readiness", async () => {
