@@ -746,7 +746,7 @@ export const SETTINGS = {
       value: "COUNT",
       fallback: `${DEFAULT_LIMITS.channelMax}`,
       type: integer(1, 65_535),
-      about: "channels of one connection (channel-max)",
+      about: "open channels of one connection (channel-max)",
     },
     maxConsumers: {
       env: "AMQP_MAX_CONSUMERS",
