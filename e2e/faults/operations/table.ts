@@ -641,6 +641,11 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   "the deletion of an entity by an administration client": removal("DELETE", "q", "missing"),
   "DELETE of $messages": removal("DELETE", "$messages", ""),
   "DELETE of $entities": removal("DELETE", "$entities", "missing"),
+  "the first entity of a namespace": {
+    ...removal("DELETE", "q", ""),
+    create: async () => undefined,
+    run: (each) => each.namespace("PUT", "q", QUEUE_XML),
+  },
   "POST of $reset": { ...removal("POST", "$reset", "missing"), between: "" },
   complete: { ...entity("a b"), run: locked((receiver, message) => receiver.completeMessage(message)), done: "b|" },
   "dead-letter": { ...entity("a b"), run: locked((to, message) => to.deadLetterMessage(message)), done: "b|a" },
