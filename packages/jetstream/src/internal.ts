@@ -35,6 +35,7 @@ export { LEADERLESS_TIMEOUT_MS, toFilters } from "./consume/consumers.ts";
 export { Delivery, IN_PROGRESS, probeSubject, toAckSubject } from "./consume/delivery.ts";
 export { Fetch } from "./consume/fetch.ts";
 export { type BriefPull, type Cursor, type DeliverySink, type Pull, Pulls } from "./consume/pull.ts";
+export { Reader, type ReaderSink, type ReaderSource } from "./consume/reader.ts";
 export * from "./index.ts";
 export { LATENCY_BOUNDS, Latencies, type LatencyCounts } from "./latency.ts";
 export type { Log, LogLine } from "./log.ts";

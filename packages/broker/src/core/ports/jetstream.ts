@@ -28,6 +28,7 @@ export {
   isRejection,
   isUnanswered,
   isUnavailable,
+  Reader,
   STALE_LEADER_MS,
   StreamRefused,
 } from "@amqp/jetstream/internal";
