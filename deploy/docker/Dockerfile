@@ -2,6 +2,7 @@
 # The gateway with a nats-server, which it runs itself unless NATS_URL names others. Build it at the root of the repository:
 #
 #     docker build -f deploy/docker/Dockerfile -t amqp-gateway .
+#     docker build -f deploy/docker/Dockerfile -t amqp-gateway:rabbitmq --target rabbitmq .
 
 FROM nats:2.15.4 AS nats
 
@@ -10,9 +11,10 @@ WORKDIR /opt/amqp
 COPY . .
 RUN npm install --global "$(node -p 'require("./package.json").packageManager')" && sh deploy/docker/build.sh
 
-FROM node:24-bookworm-slim
+FROM node:24-bookworm-slim AS gateway
 COPY --from=nats /nats-server /usr/local/bin/nats-server
 COPY --from=build /opt/amqp /opt/amqp
+COPY deploy/docker/docker-entrypoint.sh /usr/local/bin/
 # A new volume gets the owner of its folder in the image. The gateway also uses a volume that was meant for RabbitMQ.
 RUN install --directory --owner=node --group=node /data /var/lib/rabbitmq /var/lib/rabbitmq/mnesia
 # The ports are open to other containers. docs/users/testing.md says which settings admit whom.
@@ -27,3 +29,14 @@ EXPOSE 5672 5671 5300 15672 15692
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["node", "/opt/amqp/deploy/docker/healthcheck.mjs"]
 ENTRYPOINT ["sh", "/opt/amqp/deploy/docker/entrypoint.sh"]
+
+# Like RabbitMQ's image, this one admits guest:guest, and starts as root to take over its data folder.
+FROM gateway AS rabbitmq
+USER 0:0
+RUN echo 'rabbitmq:x:1000:1000::/var/lib/rabbitmq:/bin/sh' >>/etc/passwd && echo 'rabbitmq:x:1000:' >>/etc/group \
+  && install --directory --owner=node --group=node /etc/rabbitmq /etc/rabbitmq/conf.d
+ENV AMQP_PROFILE=rabbitmq GATEWAY_UID=1000
+CMD ["rabbitmq-server"]
+
+# The last stage is the default.
+FROM gateway

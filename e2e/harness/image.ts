@@ -13,7 +13,7 @@ export const IMAGE = "docker.io/library/amqp-gateway";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const DOCKERFILE = join(root, "deploy/docker/Dockerfile");
 /** Debian's slim image has all of these. */
-const PROGRAMS = ["sh", "env", "dirname", "sed", "grep", "install", "rm", "uname", "id", "cat", "readlink", "flock"];
+const PROGRAMS = "sh env dirname sed grep install rm uname id cat readlink flock find chown setpriv".split(" ");
 
 const stdoutOf = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd: root, encoding: "utf8", stdio: "pipe" }).trim();
@@ -82,4 +82,14 @@ export async function buildImage(podman: Podman): Promise<void> {
     ...files,
     context,
   );
+}
+
+/** Builds the Dockerfile's stage `rabbitmq` on {@link IMAGE}, which `--target` would build a second time. Returns its name. */
+export async function buildRabbitMqTag(podman: Podman): Promise<string> {
+  const [, stage] = /^FROM gateway AS rabbitmq$(.*?)^FROM/ms.exec(readFileSync(DOCKERFILE, "utf8")) ?? [];
+  const [context, tag] = [temporaryFolder("context"), `${IMAGE}:rabbitmq`];
+  writeFileSync(join(context, "Dockerfile"), `FROM ${IMAGE}${stage}`);
+  const flags = ["--isolation=chroot", "--pull-never", "--format=docker", `--tag=${tag}`];
+  await podman.command(["buildah", "build", ...flags, context]);
+  return tag;
 }

@@ -27,7 +27,7 @@ const RABBITMQ = { RABBITMQ_DEFAULT_USER: "app", RABBITMQ_DEFAULT_PASS: "secret"
 const ANONYMOUS = { AMQP_ALLOW_ANONYMOUS: "1" };
 const OWN_USER = { AMQP_USER: "app:secret" };
 const PAGE = { AMQP_MANAGEMENT_PORT: "0" };
-/** A free port instead of the default one. Unlike the variable, the flag does not publish the page. */
+/** A free port instead of the default one. */
 const FREE_PAGE = ["--management-port", "0"];
 const DEV = ["dev", ...FREE_PAGE];
 const DEV_WITH_TLS = [...DEV, "--tls-port", "0"];
@@ -36,7 +36,7 @@ const DEV_WITH_TLS = [...DEV, "--tls-port", "0"];
 const ANY_LOGIN = "guest app anybody";
 const STARTS: readonly (readonly [name: string, start: Start, outside: string, inside: string])[] = [
   ["its own user", { env: { ...OWN_USER, ...PAGE } }, "app page", "app page"],
-  ["its own user as a flag", { env: PAGE, args: ["--user", "app:secret"] }, "app", "app page"],
+  ["its own user as a flag", { env: PAGE, args: ["--user", "app:secret"] }, "app page", "app page"],
   ["its own user and the emulator's variables", { env: { ...OWN_USER, ...EMULATOR }, mounts: MOUNTED }, "app", "app"],
   [
     "anonymous access and Service Bus",

@@ -21,7 +21,7 @@ import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { needs } from "../../../e2e/harness/platform.ts";
 import { aptSources } from "../src/nats/install/debian.ts";
-import { type Fetcher, type FindOptions, findNatsServer } from "../src/nats/install/nats-server.ts";
+import { FETCHERS, type Fetcher, type FindOptions, findNatsServer } from "../src/nats/install/nats-server.ts";
 import { fetchRelease, RELEASE } from "../src/nats/install/release.ts";
 import { compareVersions, newEnough } from "../src/nats/install/version.ts";
 
@@ -100,8 +100,19 @@ describe("the order", () => {
     server("cache/2.9.10/nats-server", "2.9.10");
     const newest = server("cache/2.15.1/nats-server", "2.15.1");
     server("cache/2.14.0/nats-server", "2.14.0");
-    const found = await find({ env: { PATH: "" }, fetchers: [gives("apt", "2.16.0")] });
+    const found = await find({ env: { PATH: "" }, fetchers: [fails("archive"), gives("apt", "2.16.0")] });
     expect(found).toEqual({ path: newest, version: "2.15.1", from: "an earlier fetch" });
+  });
+
+  it("the tested release comes first, and gets one attempt to replace an older download", async () => {
+    expect(FETCHERS[0]?.name).toBe("release archive");
+    const [env, fetchers] = [{ PATH: "" }, [gives("archive", RELEASE.version)]];
+    server("cache/2.15.1/nats-server", "2.15.1");
+    await find({ env, fetchers: [fails("archive")] });
+    expect(await find({ env, fetchers })).toMatchObject({ version: "2.15.1" });
+    expect(versionRisks("2.15.1").join()).toMatch(/download it from https:.*NATS_SERVER_BIN/);
+    server("cache/2.15.2/nats-server", "2.15.2");
+    expect(await find({ env, fetchers })).toMatchObject({ version: RELEASE.version });
   });
 
   it("a server older than the tested one is replaced if a source has that, and never used", async () => {

@@ -259,9 +259,26 @@ it("beside Config.json, flags close as much as their variables", () => {
   expect(config(["--servicebus-emulator"], besideEntities("")).auth).toMatchObject({ isLocalOnly: true });
 });
 
+it.each<Env>([
+  { AMQP_PROFILE: "rabbitmq" },
+  { AMQP_PROFILE: "rabbitmq", AMQP_USER: "app:secret" },
+  { AMQP_USER: "app:secret", AMQP_MANAGEMENT_PORT: "15672" },
+  { AMQP_ALLOW_ANONYMOUS: "1", AMQP_MANAGEMENT_PORT: "15672" },
+  { AMQP_SERVICEBUS_CONFIG: "other.json" },
+])("in the image, %j means the same as flags", (variables) => {
+  const flags = Object.entries(variables).map(
+    ([name, text]) => `-${name.slice(4).toLowerCase().replaceAll("_", "-")}=${text}`,
+  );
+  const access = (args: readonly string[], env: Env): unknown => {
+    const { auth, management, host } = config(args, besideEntities("", env));
+    return { auth: auth.kind, management, host };
+  };
+  expect(access(flags, {})).toEqual(access([], variables));
+});
+
 it("applies a mounted restriction beside the gateway's own login, or stops the start", () => {
   const env = besideEntities("loopback_users.app = true", { AMQP_USER: "app:secret" });
-  expect(config(["--profile=rabbitmq"], env)).toMatchObject({ loopbackUsers: ["app"], management: undefined });
+  expect(config(["--profile=rabbitmq"], env)).toMatchObject({ loopbackUsers: ["app", "guest"] });
   expect(error([], env)).toContain("set AMQP_PROFILE=rabbitmq");
   expect(error(["--profile=hip"], besideEntities("default_pass = secret"))).toContain("set AMQP_PROFILE=rabbitmq");
   expect(error([], besideEntities("auth_backends.1 = ldap"))).toContain("restricts access");

@@ -1,4 +1,5 @@
 // `amqp-gateway dev`, used through the addresses of its banner.
+import { readFileSync } from "node:fs";
 import { ServiceBusClient } from "@azure/service-bus";
 import { connect } from "amqplib";
 import { expect, onTestFinished, test } from "vitest";
@@ -15,7 +16,8 @@ async function serve(...args: string[]): Promise<{ readonly text: string; stop()
     [args[0] === "dev" ? "AMQP_PORT" : "CLOUD_AMQP_PORT"]: "0",
   });
   const stop = (): Promise<number | null> => {
-    program.signal("SIGINT");
+    // As when the terminal closes.
+    program.signal("SIGHUP");
     return program.ended;
   };
   onTestFinished(async () => void (await stop()));
@@ -28,12 +30,16 @@ test("dev serves everything without a warning, and the data folder remembers the
   const dev = await serve("dev", data, "--management-port=0", "--servicebus-config", entityFile([{ Name: "jobs" }]));
   // Debian's nats-server has a known fault, of which the gateway warns.
   const banner = dev.text.replace(/^.*nats-server 2\.15\.[1-3] can bring back .*\n/m, "");
-  expect(banner).toMatch(/^amqp-gateway \S+ is ready\. Ctrl-C stops it\.\n\n( {2}.*\n){6}\n?$/);
+  expect(banner).toMatch(/^amqp-gateway \S+ is ready\. Ctrl-C stops it\.\n\n( {2}.*\n){7}\n?$/);
   const address = (start: string): string => dev.text.split(/\s/).find((word) => word.startsWith(start)) ?? "";
   expect(address("amqp://")).not.toMatch(/:5672$/);
   const connection = await connect(address("amqp://"));
   await (await connection.createChannel()).assertQueue("orders.created", { maxPriority: 3 });
   await connection.close();
+  const ca = readFileSync(/CA certificate +(.*)/.exec(dev.text)?.[1] ?? "", "utf8");
+  expect(await (await fetch(`${address("amqp://").replace("amqp", "http")}/ca.pem`)).text()).toBe(ca);
+  for (const url of [address("amqps://"), address("amqp://").replace("amqp", "amqps")])
+    await (await connect(url, { ca })).close();
   const client = new ServiceBusClient(address("Endpoint="));
   await client.createSender("jobs").sendMessages({ body: "job" });
   await client.close();
@@ -58,7 +64,7 @@ test("--profile hip makes the folder forget the profile", async () => {
   const data = `--data-dir=${temporaryFolder("dev")}`;
   const config = async (): Promise<string> => (await start(["config", data]).end).out;
   await (await serve(data, "--profile=rabbitmq")).stop();
-  expect(await config()).toMatch(/^profile = "rabbitmq" +# .*rabbitmq\.profile$/m);
+  expect(await config()).toMatch(/^profile = "rabbitmq" +# the data in /m);
   await (await serve(data, "--profile=hip")).stop();
   expect(await config()).toMatch(/^profile = "hip" +# default$/m);
 });

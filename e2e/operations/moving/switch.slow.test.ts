@@ -14,7 +14,7 @@ async function start(env: Record<string, string>, vhost = "/") {
 }
 
 it("opens existing data, and can be turned off only when no gateway and no record needs it", async () => {
-  const hip = { NATS_URL: (await startNats()).url, AMQP_VHOSTS: "shop" };
+  const hip = { NATS_URL: (await startNats()).url, AMQP_VHOSTS: "shop", AMQP_PROFILE: "hip" };
   const rabbitmq = { ...hip, AMQP_PROFILE: "rabbitmq" };
   const refusal = async (env: typeof hip) => (await failToStart({ env })).lines.at(-1)?.msg;
   const before = await start(hip, "shop");

@@ -1,6 +1,6 @@
 // The image on podman, as the tools of test suites start it: with their variables, files and readiness checks, on random ports,
 // and with clients outside the container. One file has all of these tests, because the build is expensive.
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
@@ -9,7 +9,7 @@ import { connect as connectAmqp } from "amqplib";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { GO_BUILD_TIMEOUT_MS } from "../../clients/go/go.ts";
 import { folderWith, missingRecipeLibraries, RECIPES } from "../../clients/recipes/recipes.ts";
-import { buildImage, IMAGE } from "../../harness/image.ts";
+import { buildImage, buildRabbitMqTag, IMAGE } from "../../harness/image.ts";
 import { endTest, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { type Container, type ContainerOptions, Podman, whyNoPodman } from "../../harness/podman.ts";
@@ -100,6 +100,37 @@ describe.skipIf(whyNoPodman())("the image", () => {
       await expect(container.exec("rabbitmq-plugins", "enable", "rabbitmq_mqtt")).rejects.toThrow("no counterpart");
       await podman.command(["podman", "healthcheck", "run", await podman.command(["podman", "ps", "--quiet"])]);
     });
+
+    it(
+      "has a tag that needs no variable, takes over root's folder, and runs under docker-entrypoint.sh",
+      async () => {
+        await expect((await run({})).logged(RABBITMQ_READY)).rejects.toThrow("use the image's tag rabbitmq");
+        const [tag, folder] = [await buildRabbitMqTag(podman), temporaryFolder("volume")];
+        writeFileSync(join(folder, ".erlang.cookie"), "");
+        const script =
+          "chown rabbitmq:rabbitmq /etc/rabbitmq && exec /usr/local/bin/docker-entrypoint.sh rabbitmq-server";
+        for (const [stored, command] of [[], ["sh", "-c", script]].entries()) {
+          const volumes = [`${folder}:${RABBITMQ_VOLUME}`];
+          const container = await podman.run(tag, { command, volumes, ports: [5672, 15672] });
+          await container.logged(RABBITMQ_READY);
+          const port = await container.reach(5672);
+          expect(await probe.amqp091(at(port), { user: "guest", password: "wrong" })).toBe(false);
+          const connection = await connectAmqp(`amqp://guest:guest@127.0.0.1:${port}`);
+          const channel = await connection.createConfirmChannel();
+          expect(await channel.assertQueue("orders.created")).toMatchObject({ messageCount: stored });
+          channel.sendToQueue("orders.created", Buffer.from("kept"), { persistent: true });
+          await channel.waitForConfirms();
+          await connection.close();
+          expect((await probe.http(at(await container.reach(15672)), "GET /")).status).toBe(200);
+          expect(await container.exec("sh", "-c", "grep Uid /proc/1/status && rabbitmqctl -s list_users")).toMatch(
+            /^Uid:(\t1000){4}\nguest/,
+          );
+          expect(await container.remove()).toBe(0);
+        }
+        expect(statSync(join(folder, ".erlang.cookie")).uid).toBe(0);
+      },
+      3 * PATIENCE,
+    );
 
     it("chooses the volume that will keep the data, or says why there is none", async () => {
       const folder = (mode: number, ...content: string[]): string => {

@@ -42,6 +42,7 @@ describe.skipIf(missing("shellcheck", ["shellcheck", "--version"]))("shellcheck"
       "deploy/docker/build.sh",
       "deploy/helm/generate.sh",
       "deploy/docker/entrypoint.sh",
+      "deploy/docker/docker-entrypoint.sh",
       "deploy/docker/bin/rabbitmq-server",
       "e2e/operations/ops/install.sh",
       "deploy/production/create-secrets.sh",

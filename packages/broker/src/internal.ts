@@ -138,7 +138,7 @@ export type { JsonObject } from "./message/json.ts";
 export { type ReadableBody, toReadable } from "./message/readable-body.ts";
 export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
 export { deploymentStreams, listDeploymentStreams } from "./nats/provision/deployment-streams.ts";
-export { requiredSizeOf } from "./nats/provision/specs.ts";
+export { requiredSizeOf, serviceBusStream } from "./nats/provision/specs.ts";
 export { isRefusal, type Refusal, textIn } from "./refusals.ts";
 export { RABBITMQ_VERSION } from "./server/identity.ts";
 export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";

@@ -4,7 +4,7 @@
  */
 
 import cluster from "node:cluster";
-import { type BrokerOptions, openAccounts, openBroker, type RunningBroker } from "@amqp/broker";
+import { type BrokerOptions, openAccounts, openBroker, type Profile, type RunningBroker } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
 import { loadDefinitions } from "../admin/definitions/load.ts";
 import { HealthWatch } from "../admin/health/watch.ts";
@@ -12,7 +12,6 @@ import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/auth/accounts.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { readExpectedGateways } from "../config/expected-gateways.ts";
-import { rememberProfile } from "../config/presets.ts";
 import { readServiceBus } from "../config/servicebus/service-bus.ts";
 import { readTenantStreams } from "../config/tenant-streams.ts";
 import { type LegacyConfig, upgradeConfig } from "../deprecated.ts";
@@ -30,6 +29,7 @@ import { startTracing } from "../telemetry/tracing.ts";
 import { readCertificate } from "../tls/certificate.ts";
 import { ensureCertificate } from "../tls/development-ca.ts";
 import { announceIdentity, openIdentity } from "./development-identity.ts";
+import { storeFeatures, withFeaturesOfAccounts, withStoredFeatures } from "./features.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
 import { startShovels, storeDefaultQueueType } from "./profile.ts";
 import { serveReopening } from "./reopen.ts";
@@ -48,6 +48,8 @@ export interface Gateway extends Ports {
   readonly opsPort: number | undefined;
   /** At the start, clients had to log in as one of the stored users, also if the settings define none. */
   readonly hasUsers?: boolean | undefined;
+  /** The profile in force, which may be the stored one. `hip` if absent. */
+  readonly profile?: Profile | undefined;
   /** How many processes serve the port. */
   readonly workers: number;
   /**
@@ -93,14 +95,9 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const nats = await startNats(config, log, steps);
     const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
     steps.done();
-    try {
-      if (config.nats.kind === "embedded") rememberProfile(config.nats.dataDir, config.profile);
-    } catch (error) {
-      warn(`the data folder cannot remember its profile (${String(error)}): set AMQP_PROFILE at the next start`);
-    }
     for (const warning of warnings) log.warn(warning);
     if (identity !== undefined) announceIdentity(identity, config, served, log);
-    ops?.serving(served.reporting);
+    ops?.serving(served.reporting, serves(served.profile, "rabbitmq-metrics"));
     const stop = (): Promise<void> => {
       ops?.stopping();
       return steps.undo();
@@ -128,20 +125,25 @@ async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promi
   );
 }
 
-async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
+async function openAndListen(chosen: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
   const { log } = told;
   const connect = (nats: NatsAddress): Promise<NatsConnections> =>
     steps.takeLong(
-      () => connectNats(nats, log, config.natsTimeout),
+      () => connectNats(nats, log, chosen.natsTimeout),
       (opened) => opened.close(),
     );
-  const open = await (config.auth.kind === "nats"
-    ? openWithAccountLogins(config, told)
-    : openWithOneLogin(config, told, connect));
+  const prepare = chosen.auth.kind === "nats" ? openWithAccountLogins : openWithOneLogin;
+  const { config, open, accounts } = await steps.takeLong(
+    () => prepare(chosen, told, connect),
+    async () => undefined,
+  );
   const broker = await steps.takeLong(
     () => open().catch(explained(config)),
     (opened) => opened.close(),
   );
+  const hasUsers = broker.users !== undefined;
+  for (const { publishing } of accounts.values())
+    await steps.take(() => storeFeatures({ ...config, serviceBus: chosen.serviceBus }, hasUsers, publishing, log));
   const health = await steps.take(
     async () => new HealthWatch(broker, config),
     async (watch) => watch.close(),
@@ -155,7 +157,7 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   if (config.defaultQueueType !== undefined) await steps.take(() => storeDefaultQueueType(config, broker));
   if (definitions !== undefined && !told.afterRollback)
     await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
-  const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers: broker.users !== undefined };
+  const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers, profile: config.profile };
   if (serves(config.profile, "shovels") && hasShovels) await startShovels(config, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
     const { ManagementListener } = await import("../http/management/listener.ts");
@@ -169,15 +171,26 @@ async function openAndListen(config: ConfigOnNats, told: Told, steps: Steps): Pr
   return { ...ports, lost: broker.lost, reporting };
 }
 
-type Open = () => Promise<RunningBroker>;
+interface Opening {
+  /** With the stored features. */
+  readonly config: ConfigOnNats;
+  open(): Promise<RunningBroker>;
+  /** The connections to each NATS account, once the broker is open. */
+  readonly accounts: ReadonlyMap<string, NatsConnections>;
+}
+
 type Connect = (nats: NatsAddress) => Promise<NatsConnections>;
 /** The broker's options that are not settings. */
 type Told = Pick<BrokerOptions, "tracer" | "afterRollback"> & { readonly log: Logger };
 
 /** Opens the broker with one NATS login. The gateway authenticates clients itself. */
-async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: Told, connect: Connect): Promise<Open> {
+async function openWithOneLogin(chosen: ConfigOnNats, told: Told, connect: Connect): Promise<Opening> {
+  const { auth, nats } = chosen;
   if (auth.kind === "nats") throw new Error("in mode nats the gateway has no login of its own");
   const connections = await connect(nats);
+  const accounts = new Map([["/", connections]]);
+  const config =
+    (await withStoredFeatures(chosen, connections.publishing, told.log).catch(explained(chosen))) ?? chosen;
   logCommands(connections, config.bucket, told.log);
   const { publishing, delivering } = connections;
   const { issuerSeed } = nats;
@@ -187,7 +200,7 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
     connect: () => connectNats(nats, told.log, config.natsTimeout),
   };
   const options = {
-    ...brokerOptions({ ...config, auth, nats }, told.log),
+    ...brokerOptions(config, told.log),
     ...tenants,
     publishing,
     delivering,
@@ -196,7 +209,7 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
     oauth: config.oauth,
     ...told,
   };
-  if (config.serviceBus === undefined) return () => openBroker(options);
+  if (config.serviceBus === undefined) return { config, accounts, open: () => openBroker(options) };
   const files = await readServiceBus(config.serviceBus);
   const own = await connect(nats);
   const messageSize = Math.min(...[config.limits, config.serviceBus].flatMap((each) => each.messageSize ?? []));
@@ -208,15 +221,17 @@ async function openWithOneLogin({ auth, nats, ...config }: ConfigOnNats, told: T
     delivering: own.delivering,
     messageSize,
     tier: config.serviceBus.tier,
+    refusesEntityKeys: config.serviceBus.refusesEntityKeys,
   };
-  return () => openBroker({ ...options, serviceBus });
+  return { config, accounts, open: () => openBroker({ ...options, serviceBus }) };
 }
 
 /** Opens the broker with a NATS login for each account. NATS authenticates clients. */
-async function openWithAccountLogins(config: ConfigOnNats, { log, tracer }: Told): Promise<Open> {
-  const { auth, nats, natsTimeout } = config;
+async function openWithAccountLogins(chosen: ConfigOnNats, { log, tracer }: Told): Promise<Opening> {
+  const { auth, nats, natsTimeout } = chosen;
   if (auth.kind !== "nats") throw new Error("accounts exist only in mode nats");
   const { accountsFile } = auth;
+  const connected = new Map<string, NatsConnections>();
   let checked: Promise<void> | undefined;
   const connect = async (account: string): Promise<NatsConnections> => {
     // Read each time: it may have been corrected.
@@ -230,12 +245,15 @@ async function openWithAccountLogins(config: ConfigOnNats, { log, tracer }: Told
       await connections.close();
       throw error;
     });
-    logCommands(connections, config.bucket, log);
+    logCommands(connections, chosen.bucket, log);
+    connected.set(account, connections);
     return connections;
   };
   const names = [...(await readAccounts(accountsFile)).keys()];
   const accounts = new Map(names.map((name) => [name, () => connect(name)]));
-  return () => openAccounts({ ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer });
+  const config = await withFeaturesOfAccounts(chosen, accounts.values(), log);
+  const options = { ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer };
+  return { config, accounts: connected, open: () => openAccounts(options) };
 }
 
 /** Returns the configured NATS servers, or starts the embedded one. */

@@ -2,7 +2,7 @@
  * Opens the AMQP ports (plain, TLS or both) as the last step of boot. A port that cannot be opened becomes an error with a
  * remedy.
  */
-import type { Listening, ListenOptions, RunningBroker, TlsOptions } from "@amqp/broker";
+import type { Listening, ListenOptions, Profile, RunningBroker, TlsOptions } from "@amqp/broker";
 import { findFreePort, serves } from "@amqp/broker/internal";
 import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
@@ -37,6 +37,7 @@ export interface Served extends Ports {
   readonly lost: Promise<Error>;
   /** Clients must log in as one of the stored users. */
   readonly hasUsers?: boolean | undefined;
+  readonly profile?: Profile | undefined;
   /** For health checks and metrics. */
   readonly reporting: Reporting;
 }

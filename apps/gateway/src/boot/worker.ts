@@ -48,7 +48,7 @@ async function run(log: Logger): Promise<number> {
     return 1;
   }
   log.info({ pid: process.pid }, `worker ${name} serves`);
-  await say({ kind: "serving", hasUsers: gateway.hasUsers });
+  await say({ kind: "serving", inForce: { hasUsers: gateway.hasUsers, profile: gateway.profile } });
   const lost = gateway.lost.then((error) => {
     log.fatal(`this worker stopped serving: ${error.message}`);
     return 1;

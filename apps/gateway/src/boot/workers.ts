@@ -22,9 +22,12 @@ import type { Steps } from "./steps.ts";
 /** A worker's messages to its parent. */
 export type FromWorker =
   | { readonly kind: "ready" }
-  | { readonly kind: "serving"; readonly hasUsers: boolean | undefined }
+  | { readonly kind: "serving"; readonly inForce: InForce }
   | { readonly kind: "report"; readonly id: number; readonly report: Report | undefined }
   | { readonly kind: "refused"; readonly text: string };
+
+/** The settings that the stored data can change. */
+type InForce = Pick<Served, "hasUsers" | "profile">;
 
 /** The parent's messages to a worker. */
 export type ToWorker =
@@ -80,7 +83,7 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
     managementPort: management?.isTlsOnly ? undefined : management?.port,
     managementTlsPort: management?.tls?.port,
     reload,
-    hasUsers: first?.hasUsers,
+    ...first?.inForce,
     lost: new Promise(() => {}),
     reporting: { reports: (detail) => gather(workers, detail), isSeparate: true },
   };
@@ -101,8 +104,7 @@ async function gather(workers: readonly WorkerSupervisor[], detail: Detail): Ret
 
 /** Supervises one worker: its current process, and each replacement. */
 class WorkerSupervisor {
-  /** See {@link Served.hasUsers}. */
-  hasUsers: boolean | undefined;
+  inForce: InForce = {};
   readonly name: string;
   #config: ConfigOnNats;
   readonly #log: Logger;
@@ -206,7 +208,7 @@ class WorkerSupervisor {
           worker.send({ kind: "serve", config: this.#config, name: this.name } satisfies ToWorker);
         } else if (message.kind === "report") this.#pendingReports.get(message.id)?.(message.report);
         else if (message.kind === "serving") {
-          this.hasUsers = message.hasUsers;
+          this.inForce = message.inForce;
           resolve(undefined);
         } else resolve(new BootError(message.text));
       });

@@ -12,7 +12,7 @@ import { BootError } from "../boot-error.ts";
 import type { Machine } from "../config/folders.ts";
 import { gatherSettings } from "../config/gather.ts";
 import { addSettings, settingFlags } from "../config/options.ts";
-import { rememberedProfile, rememberProfile } from "../config/presets.ts";
+import { profileInFolder } from "../config/stored-features.ts";
 import { read } from "../config/values.ts";
 import { hasRunningGateway, isLockedElsewhere } from "../nats/embedded/claim.ts";
 import { flushTree } from "../nats/embedded/disk/flush.ts";
@@ -45,7 +45,7 @@ export function addBackup(line: Command, machine: Machine, examples: (...lines: 
     )
     .action((folder: string, _, command: Command) => {
       const streamReplicas = read(gatherSettings(settingFlags(command), machine.env), "streamReplicas");
-      return runRestore(readDeployment(command, machine), folder, streamReplicas, readProfile(command, machine));
+      return runRestore(readDeployment(command, machine), folder, streamReplicas);
     });
 }
 
@@ -67,7 +67,7 @@ async function runBackup(place: Place, folder: string, configured: Profile | und
       `${place.dataDir} has no data`,
       "set --data-dir (AMQP_DATA_DIR) or NATS_URL as for the gateway",
     );
-  const profile = place.dataDir === undefined ? configured : rememberedProfile(place.dataDir);
+  const profile = place.dataDir === undefined ? configured : profileInFolder(place.dataDir, place.bucket);
   const manifest = await runJob("backup", place, folder, (job) => backUp(job, profile));
   await flushTree(folder);
   printStreams(manifest);
@@ -76,12 +76,7 @@ async function runBackup(place: Place, folder: string, configured: Profile | und
   if (reason !== undefined) warn(`${reason}: upgrade NATS, or stop the gateways and back up again`);
 }
 
-async function runRestore(
-  place: Place,
-  folder: string,
-  wantedReplicas: number | undefined,
-  configured: Profile | undefined,
-): Promise<void> {
+async function runRestore(place: Place, folder: string, wantedReplicas: number | undefined): Promise<void> {
   const manifest = await withProgress("verifying the backup", () => verifyArchive(folder));
   if (manifest.stream !== place.stream || manifest.bucket !== place.bucket) {
     const remedy = `set AMQP_STREAM=${manifest.stream} and AMQP_BUCKET=${manifest.bucket}, also for the gateways`;
@@ -95,15 +90,12 @@ async function runRestore(
       throw new BootError(`a single NATS server cannot store ${count} replicas`, "set NATS_URL to a cluster");
     await checkTarget(job, manifest);
     await restore(job, manifest, mayBeCluster ? wantedReplicas : 1);
-    if (place.dataDir !== undefined) rememberProfile(place.dataDir, manifest.profile);
     return count;
   });
   // nats-server does not sync the files that it restores.
   if (place.dataDir !== undefined) await flushTree(place.dataDir);
   printStreams(manifest);
   print(`restored the backup of ${manifest.created} with ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
-  if (manifest.profile === "rabbitmq" && configured === undefined && place.dataDir === undefined)
-    warn("the backup is from a broker with the RabbitMQ profile: start the gateways with AMQP_PROFILE=rabbitmq");
   if (manifest.hasUsers && place.dataDir === undefined)
     warn(
       `the bucket ${place.bucket} now holds the users' password hashes: let only the gateways read and write it (docs/operators/security.md)`,

@@ -1,5 +1,6 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and which requirements fail. */
 
+import { serves } from "@amqp/broker/internal";
 import { distinct, noteHealth, noteRisks } from "../admin/check.ts";
 import { readHealth } from "../admin/health/deployment.ts";
 import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
@@ -7,13 +8,16 @@ import { readConfig } from "../config/config.ts";
 import type { Machine } from "../config/folders.ts";
 import type { Gathered } from "../config/gather.ts";
 import { withImageDefaults } from "../config/image/image.ts";
+import { isChosen } from "../config/presets.ts";
 import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
+import { featuresIn } from "../config/stored-features.ts";
 import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
-import { profileHas, read } from "../config/values.ts";
+import { read } from "../config/values.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
+import { SnapshotApi } from "../nats/snapshots.ts";
 import { printJson, render } from "./output.ts";
-import { type Place, placesOf, visit, withNats } from "./visit.ts";
+import { COMMAND_TIMEOUT_MS, type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
 export async function check(place: Place, own: Gathered, machine: Machine, isJson: boolean): Promise<boolean> {
@@ -24,8 +28,6 @@ export async function check(place: Place, own: Gathered, machine: Machine, isJso
     maxBytes,
     storeDir: place.dataDir,
     isSynced: given.sync?.text === "always",
-    hasServiceBus: hasServiceBus(given),
-    hasSideStreams: profileHas(given, "stream-queues"),
     hasTenantStreams: readTenantStreamsConfig(given) !== undefined,
   };
   const findings: Finding[] = [];
@@ -35,8 +37,16 @@ export async function check(place: Place, own: Gathered, machine: Machine, isJso
     };
     const first = findings.length;
     try {
-      const checked = { ...each, ...wanted };
-      const isThere = await withNats(each, ({ publishing }) => checkNats(publishing, checked, note));
+      const isThere = await withNats(each, async ({ publishing }) => {
+        const bucket = new SnapshotApi(publishing, each.nats.domain, COMMAND_TIMEOUT_MS).stream(`KV_${each.bucket}`);
+        // The check itself reports a bucket that cannot be read.
+        const stored = featuresIn((await bucket.find().catch(() => undefined))?.config.metadata);
+        const features = {
+          hasServiceBus: hasServiceBus(given) || (!given.serviceBus && (stored.serviceBus ?? "off") !== "off"),
+          hasSideStreams: serves(isChosen(given.profile) ? read(given, "profile") : stored.profile, "stream-queues"),
+        };
+        return await checkNats(publishing, { ...each, ...wanted, ...features }, note);
+      });
       if (account !== "") await checkLogins(each.nats);
       if (isThere && !findings.slice(first).some(({ state }) => state === "failed")) {
         noteHealth(await visit(each, readHealth), note);

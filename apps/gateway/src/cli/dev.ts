@@ -25,7 +25,7 @@ function printBanner(gateway: Gateway, config: Config): void {
     "Management page": isImage && isLoopback(management?.host ?? "") ? undefined : managementUrl,
     "AMQP 0-9-1, 1.0": [...new Set([url, tlsUrl ?? url])].join(" and "),
     "Service Bus": describeServiceBus(gateway, config, connectionString),
-    "CA certificate": hasCaRoute ? `${url.replace("amqp", "http")}${CA_PATH}` : undefined,
+    "CA certificate": hasCaRoute ? `${url.replace("amqp", "http")}${CA_PATH}` : tls?.development?.ca,
     NATS: isImage && nats.kind === "embedded" ? undefined : natsUrl,
     Login: describeLogin(gateway, config),
     Data: nats.kind === "embedded" ? nats.dataDir : undefined,

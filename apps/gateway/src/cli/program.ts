@@ -77,7 +77,7 @@ export function program(): Command {
     .addHelpText("after", examples("source <(amqp-gateway completion bash)"));
   line.addHelpText(
     "after",
-    examples("amqp-gateway dev", "NATS_URL=nats://nats:4222 amqp-gateway --names escaped", "amqp-gateway check"),
+    examples("amqp-gateway dev", "NATS_URL=nats://nats:4222 amqp-gateway --profile rabbitmq", "amqp-gateway check"),
   );
   return line.addHelpText("after", () => `\n${ABOUT_SETTINGS}\n\n${server.helpInformation()}`);
 }
@@ -91,7 +91,7 @@ function addServe(line: Command): Command {
   addAllSettings(line.command("dev"))
     .summary("serve every protocol and the management page on this machine")
     .description(
-      "Serves with the defaults --profile rabbitmq --servicebus --management-port 15672 --log-level warn, and prints the addresses.",
+      "Serves with the defaults --profile rabbitmq --servicebus --management-port 15672 --tls-development 1 --log-level warn, and prints the addresses.",
     )
     .addHelpText("after", examples("amqp-gateway dev", "amqp-gateway dev --servicebus-config Config.json"))
     .action(async (_, command: Command) => {

@@ -9,6 +9,7 @@ import { boot, type Gateway } from "../boot/boot.ts";
 import { tuneHeap } from "../boot/heap.ts";
 import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
+import { DEV } from "../config/presets.ts";
 import { createLog, type Logger } from "../telemetry/log.ts";
 
 /** A longer stop is abandoned, because orchestrators kill the process at 30 s. */
@@ -18,6 +19,7 @@ const STOP_TIMEOUT_MS = 25_000;
 export async function serve(config: Config, onReady?: (gateway: Gateway) => void): Promise<number> {
   const log = createLog(config.logLevel);
   for (const warning of config.warnings) log.warn(warning);
+  const hasOwnCertificate = [config.tls, config.management?.tls].some((tls) => tls && tls.cert.from !== DEV);
   const stopping = new AbortController();
   let gateway: Gateway | undefined;
   const asked = new Promise<number>((resolve) => {
@@ -25,7 +27,7 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.on(signal, () => {
         // With a certificate, SIGHUP asks for a reload, as for any daemon. Without one it means that the terminal has closed.
-        if (signal === "SIGHUP" && (config.tls ?? config.management?.tls) !== undefined) {
+        if (signal === "SIGHUP" && hasOwnCertificate) {
           log.info(`${signal}: reading the certificate again`);
           void gateway?.reload();
           return;
@@ -54,7 +56,7 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
   }
   // Testcontainers waits for these words, so the image logs them at every level.
   const readiness = config.isImage ? log.child({}, { level: "info" }) : log;
-  if (serves(config.profile, "rabbitmq-configuration"))
+  if (serves(gateway.profile, "rabbitmq-configuration"))
     readiness.info("Server startup complete; the RabbitMQ profile is on");
   if (config.serviceBus !== undefined) readiness.info("Emulator Service is Successfully Up!");
   announce(gateway, log);

@@ -63,13 +63,13 @@ const CONNECTION_SETTINGS: readonly SettingName[] = [
 ];
 
 /** How long NATS and the gateways may take to answer. */
-const COMMAND_TIMEOUT_MS = 5_000;
+export const COMMAND_TIMEOUT_MS = 5_000;
 
 /** Adds the options by which a command finds the broker, at the end of its help. */
 export function addPlace(command: Command): Command {
   return addSettings(command, CONNECTION_SETTINGS).option(
     "--vhost <NAME>",
-    "virtual host, organization, tenant or NATS account",
+    "virtual host, organization or NATS account",
     "/",
   );
 }

@@ -28,12 +28,12 @@ import {
 import { type ManagementConfig, readManagement } from "./management.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { type NatsConfig, readNatsConfig } from "./nats-config.ts";
-import { withRememberedProfile } from "./presets.ts";
+import { hasStrictNames, isChosen, withDevTls, withRememberedProfile } from "./presets.ts";
 import { readProfileSettings } from "./profile-settings.ts";
 import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
-import { readServiceBusFiles, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
+import { readServiceBusFiles, readStoredServiceBus, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
 import type { LOG_LEVELS } from "./settings.ts";
 import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
@@ -84,8 +84,10 @@ export interface Config {
   readonly signOn?: SignOn;
   /** The tokens that are accepted beside the users. */
   readonly oauth?: OAuthOptions;
-  /** Undefined: no clients of Azure Service Bus are served. */
+  /** Undefined: Azure Service Bus is served only if the stored data has used it. */
   readonly serviceBus: ServiceBusConfig | undefined;
+  /** Without `serviceBus`: `off` ends that use, and `remote` admits the emulator's key from every address unless there are logins. */
+  readonly storedServiceBus?: "off" | "remote";
   /** Undefined: not served. */
   readonly webSocket: WebSocketConfig | undefined;
   readonly stream: string;
@@ -94,7 +96,7 @@ export interface Config {
   readonly definitions?: NamedFile | undefined;
   /** Which names and routing keys clients may use. */
   readonly names: NameRule;
-  /** `hip` if absent. */
+  /** If absent, the stored profile, or else `hip`. */
   readonly profile?: Profile;
   /** AMQP 1.0 clients create queues and topics by using their names. */
   readonly autoCreate?: boolean;
@@ -158,7 +160,10 @@ export function resolveSettings(
   const image = withImageDefaults(gathered, machine.env, isDev);
   const rabbitMq = withRabbitMqSettings(withRememberedProfile(image.given, machine), image.env, image.replacesRabbitMq);
   const { given, warnings } = withEmulatorSettings(withDevelopmentIdentity(rabbitMq.given), machine.env);
-  return { given, warnings: [...unknownVariables(machine.env), ...image.warnings, ...rabbitMq.warnings, ...warnings] };
+  return {
+    given: isDev ? withDevTls(given, image.env) : given,
+    warnings: [...unknownVariables(machine.env), ...image.warnings, ...rabbitMq.warnings, ...warnings],
+  };
 }
 
 /** @throws BadSetting */
@@ -194,13 +199,14 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     nats,
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),
-    ...(!read(given, "anonymousAsGuest") && { refusesAnonymousGuest: true }),
+    ...(isChosen(given.anonymousAsGuest) && { refusesAnonymousGuest: !read(given, "anonymousAsGuest") }),
     ...readLoopbackUsers(given, auth),
     ...readCertificateLogin(given, auth, tls),
     ...readMechanisms(given),
     ...tokens,
     ...readSignOn(given, tokens.oauth, settingWarnings),
     serviceBus: readServiceBusFiles(given, auth.kind, readIdentityFolder(given, machine)),
+    ...readStoredServiceBus(given),
     webSocket: readWebSocket(given),
     stream: read(given, "stream"),
     bucket: read(given, "bucket"),
@@ -231,8 +237,10 @@ function readProfile(given: Gathered): Pick<Config, "profile" | "names" | "repli
   const classicQueues = read(given, "classicQueues");
   if (classicQueues === "checkpoints" && !profileHas(given, "durable-checkpoints"))
     throw bad(required(given, "classicQueues"), "needs AMQP_PROFILE=rabbitmq", { instead: "set that, or unset this" });
-  if (profile === "hip") return { names };
+  const replication = classicQueues === "replicated" && { replicatesClassicQueues: true };
+  if (profile === "hip")
+    return isChosen(given.profile) || hasStrictNames(given) ? { profile, names } : { names, ...replication };
   if (names === "strict" && given.names?.isDefault !== true)
     throw bad(required(given, "names"), "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
-  return { profile, names: "escaped", ...(classicQueues === "replicated" && { replicatesClassicQueues: true }) };
+  return { profile, names: "escaped", ...replication };
 }

@@ -86,7 +86,7 @@ function remedy(given: Gathered, address: Given): string {
   if (address === given.host && hasServiceBus(given) && given.serviceBus?.from !== DEV)
     return "for tests set AMQP_SERVICEBUS_EMULATOR=1, and otherwise AMQP_SERVICEBUS_KEYS or AMQP_USER";
   if (address === given.host && read(given, "imageDefaults") && given.allowAnonymous?.isDefault)
-    return "for tests run the command dev, and otherwise set AMQP_USER, or AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it";
+    return "to replace RabbitMQ use the image's tag rabbitmq or set AMQP_PROFILE=rabbitmq, for tests run the command dev, and otherwise set AMQP_USER, or AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it";
   return "keep a loopback address, set AMQP_USER or AMQP_AUTH, or set AMQP_ALLOW_ANONYMOUS=1 if only trusted clients can reach it";
 }
 

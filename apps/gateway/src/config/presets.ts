@@ -1,15 +1,11 @@
 /** Defaults that replace those of the settings table: the ones of `dev` and the test broker, and the profile that a data folder remembers. */
 
-import { existsSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import type { Profile } from "@amqp/broker";
 import { hasTenants } from "./auth/tenants.ts";
 import { dataFolder, type Machine } from "./folders.ts";
 import { type Flags, type Gathered, type Given, isSet } from "./gather.ts";
 import type { SettingName } from "./settings.ts";
-
-/** This empty file marks a data folder whose last gateway had the RabbitMQ profile. */
-const PROFILE_FILE = "rabbitmq.profile";
+import { profileInFolder } from "./stored-features.ts";
+import { read } from "./values.ts";
 
 /** The origin of the defaults of `dev`. */
 export const DEV = "dev";
@@ -30,6 +26,16 @@ export function withDevDefaults(given: Gathered, { platform, env }: Machine): Ga
   });
 }
 
+/** Most Service Bus SDKs administer only over TLS. RabbitMQ's files have their own rules for listeners. */
+export function withDevTls(given: Gathered, env: Machine["env"]): Gathered {
+  if (given.tlsCert || given.tlsKey || given.tlsDevelopment || env.RABBITMQ_CONFIG_FILE || env.RABBITMQ_CONFIG_FILES)
+    return given;
+  // Several brokers on one machine need not each choose a TLS port too.
+  const port = read(given, "port");
+  const isBesideOthers = port === 0 || (port !== 5672 && port !== "none" && !read(given, "imageDefaults"));
+  return withDefaults(given, DEV, { tlsDevelopment: "1", ...(isBesideOthers && { tlsPort: "0" }) });
+}
+
 /** The profile and the rule for names are left to the test: they change results, such as delivery limits and generated names. */
 export function withTestDefaults(given: Gathered): Gathered {
   return withDefaults(given, "startTestBroker", {
@@ -40,18 +46,9 @@ export function withTestDefaults(given: Gathered): Gathered {
 
 export function withRememberedProfile(given: Gathered, machine: Machine): Gathered {
   if (given.natsUrl !== undefined || hasStrictNames(given)) return given;
-  const file = join(given.dataDir?.text ?? dataFolder(machine), PROFILE_FILE);
-  return existsSync(file) ? withDefaults(given, file, { profile: "rabbitmq" }) : given;
-}
-
-export function rememberedProfile(dataDir: string): Profile | undefined {
-  return existsSync(join(dataDir, PROFILE_FILE)) ? "rabbitmq" : undefined;
-}
-
-export function rememberProfile(dataDir: string, profile: Profile | undefined): void {
-  const file = join(dataDir, PROFILE_FILE);
-  if (profile === "rabbitmq") writeFileSync(file, "");
-  else rmSync(file, { force: true });
+  const folder = given.dataDir?.text ?? dataFolder(machine);
+  const profile = profileInFolder(folder, read(given, "bucket"));
+  return profile === "rabbitmq" ? withDefaults(given, `the data in ${folder}`, { profile }) : given;
 }
 
 export function withDefaults(given: Gathered, from: string, defaults: Flags): Gathered {
@@ -64,6 +61,6 @@ export function isChosen(setting: Given | undefined): boolean {
 }
 
 /** Strict names exclude the RabbitMQ profile. */
-function hasStrictNames({ names }: Gathered): boolean {
+export function hasStrictNames({ names }: Gathered): boolean {
   return isChosen(names) && names?.text === "strict";
 }

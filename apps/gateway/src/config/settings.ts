@@ -425,7 +425,8 @@ export const SETTINGS = {
       flag: "--servicebus",
       type: SWITCH,
       isBasic: true,
-      about: "1 serves Azure Service Bus clients; implied by AMQP_SERVICEBUS_CONFIG",
+      about:
+        "1 serves Azure Service Bus clients; implied by AMQP_SERVICEBUS_CONFIG; stored with the data until it is 0",
     },
     serviceBusConfig: {
       env: "AMQP_SERVICEBUS_CONFIG",
@@ -672,7 +673,7 @@ export const SETTINGS = {
       type: choice("hip", "rabbitmq"),
       isBasic: true,
       about:
-        "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); must be the same on all gateways; a data folder remembers it",
+        "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); the same on all gateways; stored with the data as their default",
     },
     names: {
       env: "AMQP_NAMES",
@@ -785,7 +786,7 @@ export const SETTINGS = {
       value: "COUNT",
       fallback: `${DEFAULT_LIMITS.namespaceQueues}`,
       type: COUNT,
-      about: "queues of one tenant",
+      about: "queues of one virtual host",
     },
     maxNamespaceBindings: {
       env: "AMQP_MAX_NAMESPACE_BINDINGS",
@@ -793,7 +794,7 @@ export const SETTINGS = {
       value: "COUNT",
       fallback: `${DEFAULT_LIMITS.namespaceBindings}`,
       type: COUNT,
-      about: "bindings of one tenant",
+      about: "bindings of one virtual host",
     },
     maxMessageSize: {
       env: "AMQP_MAX_MESSAGE_SIZE",

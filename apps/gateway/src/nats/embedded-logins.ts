@@ -28,12 +28,15 @@ export async function hasStoredUsers(server: NatsAddress, bucket: string, log: L
   const connections = await connectNats(server, log, CONNECT_TIMEOUT_MS);
   try {
     const api = new SnapshotApi(connections.publishing, undefined);
-    if ((await api.stream(`KV_${bucket}`).find()) === undefined) return false;
-    for await (const { value } of api.entries(bucket, "u.*", 0)) if (value.length > 0) return true;
-    return false;
+    return (await api.stream(`KV_${bucket}`).find()) !== undefined && (await holdsUsers(api, bucket));
   } finally {
     await connections.close();
   }
+}
+
+export async function holdsUsers(api: SnapshotApi, bucket: string): Promise<boolean> {
+  for await (const { value } of api.entries(bucket, "u.*", 0)) if (value.length > 0) return true;
+  return false;
 }
 
 /** Lines of the server's configuration. Creates the gateway's key at the first start. @throws BootError */

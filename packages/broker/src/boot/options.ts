@@ -130,6 +130,8 @@ export interface ServiceBusSettings {
   readonly emulatorKey?: "local" | "remote" | "always";
   /** Without logins and `keys`, any key named RootManageSharedAccessKey counts as the emulator's key. */
   readonly acceptsAnyKey?: boolean;
+  /** The keys that entities have of their own admit nobody. */
+  readonly refusesEntityKeys?: boolean | undefined;
   /** The exchanges that the topics of their names may read. By default all (`*`) with the auth kind `none`, and none otherwise. */
   readonly exchanges?: readonly string[] | "*";
   /** An issuer whose tokens are also accepted, such as Microsoft Entra; none by default. */

@@ -67,6 +67,7 @@ export interface ServiceBusOptions extends StoreOptions {
   /** The keys by which clients sign their tokens; undefined: the emulator's, as far as `emulatorKey` allows. */
   readonly keys: readonly SharedAccessKey[] | undefined;
   readonly emulatorKey?: "local" | "remote" | "always" | undefined;
+  readonly refusesEntityKeys?: boolean | undefined;
   readonly acceptsAnyKey?: boolean | undefined;
   /** The exchanges that topics may read. By default all without logins, and none with them. */
   readonly exchanges?: readonly string[] | "*" | undefined;
@@ -112,6 +113,7 @@ export class ServiceBus implements Nodes {
     const emulatorKeys = options.acceptsAnyKey === true && !hasLogins ? UNCHECKED_EMULATOR_KEYS : EMULATOR_KEYS;
     const keys = options.keys ?? (isEverywhere ? emulatorKeys : hasLogins ? [] : undefined);
     const entityKeys = new EntityKeys();
+    const accepted = options.refusesEntityKeys === true ? new EntityKeys() : entityKeys;
     const first = await EntityStream.open({ ...options, entityKeys });
     const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys });
     try {
@@ -137,7 +139,7 @@ export class ServiceBus implements Nodes {
         // The type that clients give says less: Python's calls all of its tokens jwt.
         if (JWT.test(token)) return (await options.identify?.(token)) ?? NO_IDENTITIES;
         const authorization = authorizeSigned(token, keysFor(remote), Date.now(), {
-          entityKeys: entityKeys.of(path),
+          entityKeys: accepted.of(path),
           exists,
         });
         if (authorization === INVALID_SIGNATURE && options.keys === undefined)
@@ -146,7 +148,7 @@ export class ServiceBus implements Nodes {
         return authorization;
       };
       const logIn: Shared["logIn"] = async (user, password, remote, grant) => {
-        const find = (): readonly Authorization[] => authorizePassword(user, password, keysFor(remote), entityKeys.all);
+        const find = (): readonly Authorization[] => authorizePassword(user, password, keysFor(remote), accepted.all);
         const [first] = find();
         if (first === undefined) return undefined;
         await open(first.namespace);

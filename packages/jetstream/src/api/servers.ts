@@ -48,6 +48,8 @@ const MIN_VERSION = [2, 12, 5] as const;
 const EXACT_PURGE_VERSION = [2, 15, 1] as const;
 /** The first version without any of the {@link KNOWN_FAULTS}. */
 const RECOMMENDED_VERSION = [2, 15, 4] as const;
+const HOW_TO_UPGRADE =
+  "download it from https://github.com/nats-io/nats-server/releases; NATS_SERVER_BIN names the program of an embedded server";
 
 interface Fault {
   readonly fixedIn: readonly number[];
@@ -130,7 +132,8 @@ export function versionRisks(version: string): readonly string[] {
     isAtLeast(version, fixedIn) ||
     (backport !== undefined && version.startsWith(`${backport[0]}.${backport[1]}.`) && isAtLeast(version, backport));
   return KNOWN_FAULTS.filter((fault) => !isFixed(fault)).map(
-    ({ risk }) => `nats-server ${version} ${risk}. Upgrade to ${RECOMMENDED_VERSION.join(".")} or newer`,
+    ({ risk }) =>
+      `nats-server ${version} ${risk}. Upgrade to ${RECOMMENDED_VERSION.join(".")} or newer: ${HOW_TO_UPGRADE}`,
   );
 }
 

@@ -50,11 +50,11 @@ export class Snapshots {
   readonly requests: Requests;
   readonly #connection: NatsConnection;
 
-  constructor(connection: NatsConnection, domain: string | undefined) {
+  constructor(connection: NatsConnection, domain: string | undefined, timeoutMs: number = REQUEST_TIMEOUT_MS) {
     if (connection.info === undefined) throw new Error("the connection to NATS is closed");
     this.server = connection.info;
     this.#connection = connection;
-    this.requests = clientRequests(connection, { domain, timeout: REQUEST_TIMEOUT_MS });
+    this.requests = clientRequests(connection, { domain, timeout: timeoutMs });
   }
 
   stream(name: string): StreamRequests {

@@ -4,6 +4,7 @@ import { requiredSizeOf } from "@amqp/broker/internal";
 import type { StreamConfig } from "@amqp/jetstream";
 import { fitToAccount, type StreamLeadership, streamNames } from "@amqp/jetstream";
 import { BootError } from "../../boot-error.ts";
+import { featuresIn, type Metadata, withFeatures } from "../../config/stored-features.ts";
 import { type ArchivedStream, type Manifest, readSnapshot, whyUnreadable } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
 
@@ -38,6 +39,10 @@ export async function checkTarget(job: Job, manifest: Manifest): Promise<void> {
 /** Resolves when every replica has all messages and consumers. Without `replicas` each stream keeps its number. */
 export async function restore(job: Job, manifest: Manifest, replicas: number | undefined): Promise<void> {
   const { api, folder } = job;
+  const { profile } = manifest;
+  // The bucket of an earlier release does not name its profile.
+  const metadataOf = ({ name, metadata }: StreamConfig): Metadata | undefined =>
+    profile && name === `KV_${job.bucket}` ? withFeatures(metadata, { profile, ...featuresIn(metadata) }) : metadata;
   const configure = (config: StreamConfig, owner: string): StreamConfig => ({
     ...config,
     num_replicas: replicas ?? config.num_replicas,
@@ -47,7 +52,7 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
     sealed: false,
     deny_delete: false,
     deny_purge: false,
-    metadata: { ...config.metadata, [OWNER_STREAM]: job.stream, [OWNER_BUCKET]: owner },
+    metadata: { ...metadataOf(config), [OWNER_STREAM]: job.stream, [OWNER_BUCKET]: owner },
   });
   const created: StreamConfig[] = [];
   try {

@@ -42,7 +42,7 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   const sign = findRabbitMqSign(env);
   const { login, restriction } = findRabbitMqRules(env);
   const rule = restriction ?? login;
-  const rabbitMq = findRabbitMqCause(given, env, sign, rule);
+  const rabbitMq = findRabbitMqCause(given, sign, rule);
   if (rabbitMq !== undefined) {
     given = withDefaults(given, rabbitMq, { profile: "rabbitmq" });
     env = withRabbitMqFiles(env, warnings);
@@ -59,10 +59,7 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   }
   if (read(given, "allowAnonymous"))
     given = withDefaults(given, given.allowAnonymous?.from ?? "", { serviceBusEmulatorKey: "remote" });
-  if (publishesPage(given, env, isDev)) given = withDefaults(given, "the image", { managementHost: EVERY_ADDRESS });
-  // Most SDKs administer only over TLS. RabbitMQ's files may name a certificate.
-  if (isDev && sign === undefined && (given.tlsCert ?? given.tlsKey) === undefined)
-    given = withDefaults(given, DEV, { tlsDevelopment: "1" });
+  if (publishesPage(given, isDev)) given = withDefaults(given, "the image", { managementHost: EVERY_ADDRESS });
   return { given, env, replacesRabbitMq: rabbitMq !== undefined, warnings };
 }
 
@@ -71,11 +68,11 @@ function withEmulatorSigns(own: Gathered, env: Env, warnings: string[]): Gathere
   const hasVariables = /^y$/i.test(env.ACCEPT_EULA ?? "") && Boolean(env.SQL_SERVER);
   const given = hasVariables ? withDefaults(own, "ACCEPT_EULA", { serviceBusEmulator: "1" }) : own;
   const { serviceBusConfig: named, serviceBusKeys: keys } = given;
-  const path = env.AMQP_SERVICEBUS_CONFIG ? undefined : findEmulatorConfig(env, warnings);
+  const path = isFlagOrVariable(named) ? undefined : findEmulatorConfig(env, warnings);
   if (path === undefined) return given;
   const isOpen = keys === undefined ? !read(given, "serviceBusEmulator") : hasEmulatorKey(keys);
   const from = "the mounted Config.json";
-  const serviceBusConfig = named?.from.startsWith("--") ? named : { text: path, from };
+  const serviceBusConfig = { text: path, from };
   const defaults = { serviceBusEmulatorKey: "remote", ...(isOpen && { allowAnonymous: "1" }) };
   return withDefaults({ ...given, serviceBusConfig }, from, defaults);
 }
@@ -108,15 +105,10 @@ function hasEmulatorKey(keys: Given): boolean {
 }
 
 /** The variable or file because of which the gateway takes the place of RabbitMQ's image. */
-function findRabbitMqCause(
-  given: Gathered,
-  env: Env,
-  sign: string | undefined,
-  rule: string | undefined,
-): string | undefined {
+function findRabbitMqCause(given: Gathered, sign: string | undefined, rule: string | undefined): string | undefined {
   const { profile, names } = given;
   const hasProfile = profile?.text === "rabbitmq";
-  if (hasProfile && env.AMQP_PROFILE === "rabbitmq") return profile.from;
+  if (hasProfile && isFlagOrVariable(profile)) return profile.from;
   if (!hasProfile && (isChosen(profile) || (isChosen(names) && names?.text === "strict"))) return undefined;
   if (hasOwnLogins(given) || isLoopback(read(given, "host"))) return undefined;
   if (!given.serviceBusKeys && !read(given, "allowAnonymous") && !read(given, "serviceBusEmulator")) return sign;
@@ -138,26 +130,23 @@ function withOpenAccess(given: Gathered, isDev: boolean): Gathered {
 }
 
 /**
- * A published port does not reach the container's loopback, so the page is as open as the AMQP port. Outside `dev` this needs
- * variables alone: flags, a settings file and a proxy's address keep the page on loopback.
+ * A published port does not reach the container's loopback, so the page is as open as the AMQP port. A proxy's address
+ * keeps the page on loopback, and outside `dev` so does a settings file.
  */
-function publishesPage(given: Gathered, env: Env, isDev: boolean): boolean {
+function publishesPage(given: Gathered, isDev: boolean): boolean {
   const { host, user, users, auth, allowAnonymous } = given;
   const logins = [user, users, /^(users|jwt|nats)$/.test(auth?.text ?? "") ? auth : undefined];
   const access = [...logins, read(given, "allowAnonymous") ? allowAnonymous : undefined].filter(isChosen);
   if (host?.text !== EVERY_ADDRESS || given.managementUrl !== undefined || access.length === 0) return false;
   if (isDev) return true;
-  const hasPort = Boolean(env.AMQP_MANAGEMENT_PORT || env.AMQP_MANAGEMENT_TLS_CERT);
-  const hasVariable = Boolean(env.AMQP_USER) || /^(1|true)$/.test(env.AMQP_ALLOW_ANONYMOUS ?? "");
-  const hasFlagsOnly = !hasVariable && access.every((each) => each?.from.startsWith("--"));
-  return hasPort && isVariable(host) && given.config === undefined && !hasFlagsOnly;
+  return given.config === undefined && [given.managementPort, given.managementTlsCert].some(isFlagOrVariable);
 }
 
 function hasOwnLogins({ user, users, auth, oauth, certificateLogin }: Gathered): boolean {
-  const isLogin = user !== undefined && (user.text.includes(":") || !isVariable(user));
+  const isLogin = user !== undefined && (user.text.includes(":") || user.from !== "AMQP_USER");
   return isLogin || (users ?? oauth ?? certificateLogin) !== undefined || auth?.text !== "none";
 }
 
-function isVariable(setting: Given | undefined): boolean {
-  return /^[A-Z_]+$/.test(setting?.from ?? "");
+function isFlagOrVariable(setting: Given | undefined): boolean {
+  return isChosen(setting) && /^(--[a-z-]+|AMQP_[A-Z_]+)$/.test(setting?.from ?? "");
 }

@@ -31,7 +31,7 @@ export function withRabbitMqVolume(given: Gathered, warnings: string[] = []): Ga
     accessSync(existsSync(folder) ? folder : volume, constants.W_OK);
   } catch {
     throw new BadSetting(
-      `the user ${process.getuid?.()} cannot write to ${volume}: give that user the mounted folder, or mount a named volume`,
+      `the user ${process.getuid?.()} cannot write to ${volume}: give that user the mounted folder, mount a named volume, or use the image's tag rabbitmq`,
     );
   }
   return { ...given, dataDir: { text: folder, from: `the volume at ${volume}` } };

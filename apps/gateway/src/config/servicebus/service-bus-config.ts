@@ -23,6 +23,8 @@ export interface ServiceBusConfig {
   readonly emulatorKey?: "remote" | "always";
   /** As in Microsoft's emulator, any key under the emulator's key name counts as the emulator's key. */
   readonly acceptsAnyKey?: boolean;
+  /** The keys that entities have of their own admit nobody. */
+  readonly refusesEntityKeys?: boolean;
   /** The exchanges that topics may read. If absent, all without logins, and none with them. */
   readonly exchanges?: readonly string[] | "*";
   /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
@@ -94,6 +96,13 @@ export function readServiceBusFiles(
     tokens: hasTokens ? readTokens(given, "accepting tokens for Service Bus") : undefined,
     adminPort: read(given, "serviceBusAdminPort"),
   };
+}
+
+/** @throws BadSetting */
+export function readStoredServiceBus(given: Gathered): { readonly storedServiceBus?: "off" | "remote" } {
+  if (hasServiceBus(given)) return {};
+  if (given.serviceBus !== undefined) return { storedServiceBus: "off" };
+  return read(given, "serviceBusEmulatorKey") === "local" ? {} : { storedServiceBus: "remote" };
 }
 
 function readEmulatorKey(gathered: Gathered, keys: Given | undefined): Pick<ServiceBusConfig, "emulatorKey"> {

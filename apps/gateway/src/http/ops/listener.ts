@@ -44,7 +44,7 @@ const LIMITS = { connections: 100, requestTimeout: 10_000 };
 
 export class OpsListener {
   readonly #port: HttpPort;
-  readonly #config: OpsConfig;
+  #config: OpsConfig;
   readonly #log: Logger;
   #stage: Stage = "starting";
   #reporting: Reporting | undefined;
@@ -80,7 +80,8 @@ export class OpsListener {
   }
 
   /** Clients are served. */
-  serving(reporting: Reporting): void {
+  serving(reporting: Reporting, hasRabbitMqNames: boolean = false): void {
+    if (hasRabbitMqNames) this.#config = { ...this.#config, hasRabbitMqNames };
     this.#reporting = reporting;
     if (this.#stage === "starting") this.#stage = "serving";
   }

@@ -1,9 +1,10 @@
 /**
- * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the system's own apt,
- * Homebrew, the pinned release archive, in this order. Works from the repository and from an npm install alike; the embedded
+ * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the tested release's archive,
+ * Homebrew, the system's own apt, in this order. Works from the repository and from an npm install alike; the embedded
  * server uses it, and the repository's scripts for its tests. Each failed attempt is recorded for the one final error.
  */
-import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { BootError } from "../../boot-error.ts";
@@ -12,7 +13,7 @@ import { makeFolder } from "../../make-folder.ts";
 import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
 import { fetchRelease, RELEASE } from "./release.ts";
-import { askVersion, compareVersions, OLDEST_EMBEDDED_VERSION } from "./version.ts";
+import { askVersion, compareVersions, OLDEST_EMBEDDED_VERSION, TESTED_VERSION } from "./version.ts";
 
 export { MINIMUM_VERSION } from "./version.ts";
 
@@ -32,7 +33,7 @@ export interface FindOptions {
   readonly tell?: (line: string) => void;
   /** Where fetched servers are kept. */
   readonly cache?: string;
-  /** Ways to fetch one, each into an empty folder; by default apt and the release archive. */
+  /** Ways to fetch one, each into an empty folder; by default the release archive, Homebrew and apt. The first also replaces an outdated download. */
   readonly fetchers?: readonly Fetcher[];
 }
 
@@ -43,13 +44,13 @@ export interface Fetcher {
   fetch(folder: string, tell: (line: string) => void): Promise<string>;
 }
 
-const FETCHERS: readonly Fetcher[] = [
-  { name: "apt", fetch: fetchFromApt },
-  { name: "Homebrew", fetch: findInHomebrew },
+export const FETCHERS: readonly Fetcher[] = [
   {
     name: "release archive",
     fetch: (folder, tell) => fetchRelease(RELEASE, `${process.platform}-${process.arch}`, folder, tell),
   },
+  { name: "Homebrew", fetch: findInHomebrew },
+  { name: "apt", fetch: fetchFromApt },
 ];
 
 const EXECUTABLE: string = process.platform === "win32" ? "nats-server.exe" : "nats-server";
@@ -68,7 +69,13 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   const installed = await fromPath(env.PATH ?? "", tell, tried);
   if (installed !== undefined) return installed;
   let found = await fromCache(cache, tried);
+  // The marker limits a machine without access to the release to one attempt for each tested version.
+  const markerOf = ({ version }: FoundNatsServer): string => join(cache, version, `instead-of-${TESTED_VERSION}`);
+  const isOutdated = ({ version }: FoundNatsServer): boolean => compareVersions(version, TESTED_VERSION) < 0;
+  if (found && fetchers[0] && isOutdated(found) && !existsSync(markerOf(found)))
+    found = (await fromFetch(fetchers[0], cache, tell, tried)) ?? found;
   for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
+  if (found && isOutdated(found)) await writeFile(markerOf(found), "").catch(() => undefined);
   return found ?? fail(tried);
 }
 

@@ -6,7 +6,17 @@
  * identified by their words: their names as subject tokens (`toWord` of the translator).
  */
 
-import { checkName, type Fault, isFault, type Named, type NameRule, PREDECLARED, toWord } from "@amqp/translator";
+import type { Topology } from "@amqp/topology";
+import {
+  checkName,
+  type Fault,
+  isFault,
+  type Named,
+  type NameRule,
+  PREDECLARED,
+  toName,
+  toWord,
+} from "@amqp/translator";
 import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "../ports/profile.ts";
 import { checkEscapedName } from "../storage/namespace.ts";
@@ -57,4 +67,10 @@ export class Names {
   get generatedPrefix(): string {
     return this.#rule === "strict" ? "amq-gen-" : "amq.gen-";
   }
+}
+
+/** The name of a stored queue that the strict rule refuses. */
+export function findUnreachableQueue(topology: Topology): string | undefined {
+  const strict = new Names("strict");
+  return [...topology.queues()].map(({ name }) => toName(name)).find((name) => strict.check("queue", name));
 }

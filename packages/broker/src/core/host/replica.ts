@@ -60,6 +60,7 @@ import { StreamQueues } from "../streams/stream-queues.ts";
 import type { ReplicaContext } from "./context.ts";
 import { ExclusiveQueues } from "./exclusive-queues.ts";
 import type { Health } from "./health.ts";
+import { findUnreachableQueue } from "./names.ts";
 import { ReplicaPeers } from "./peers.ts";
 
 export interface ReplicaOptions {
@@ -231,6 +232,12 @@ export class Replica {
       if (needed !== undefined)
         throw new SettingsMismatch(
           `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
+        );
+      const hidden = visits || names !== "strict" ? undefined : findUnreachableQueue(topology);
+      if (hidden !== undefined)
+        log.warn(
+          {},
+          `clients cannot use the name of queue '${hidden}': set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped`,
         );
       // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
