@@ -13,15 +13,13 @@ import { PATIENCE } from "../../harness/patience.ts";
 import { blocks, root } from "../readme/documents.ts";
 
 const OUTPUT_COMMENTS = /console\.log\(.*; \/\/ (.*)/g;
-const NEEDS_PROFILE = /^\/\/ Needs the RabbitMQ profile/;
 const programs = blocks.filter(({ language, code }) => language === "js" && code.match(OUTPUT_COMMENTS) !== null);
-let plain: BootedGateway;
 let profile: BootedGateway;
 let folder: string;
 
 beforeAll(async () => {
-  plain = await bootGateway({ args: ["--servicebus"], env: { AMQP_SERVICEBUS_ADMIN_PORT: "none" } });
-  profile = await bootGateway({ args: ["--profile", "rabbitmq", "--management-port", "0"] });
+  const args = ["--profile=rabbitmq", "--servicebus", "--servicebus-admin-port=none", "--management-port=0"];
+  profile = await bootGateway({ args });
   // Beneath e2e, where the clients are installed.
   folder = await mkdtemp(join(root, "e2e/.docs-"));
 });
@@ -39,8 +37,8 @@ it("finds the programs", () => {
 });
 
 it.each(programs)("$document:$line", async ({ code }) => {
-  const { port } = NEEDS_PROFILE.test(code) ? profile : plain;
-  const program = code.replaceAll(/127\.0\.0\.1(:5672)?/g, `127.0.0.1:${port}`);
+  const { port } = profile;
+  const program = code.replaceAll(/(?<=\/\/127\.0\.0\.1)(:5672)?|(?<=port): 5672/g, `:${port}`);
   const { stdout } = await run(process.execPath, ["--input-type=module", "--eval", program], { NO_COLOR: "1" });
   expect(stdout).toBe([...code.matchAll(OUTPUT_COMMENTS)].map(([, line]) => `${line}\n`).join(""));
 });

@@ -15,7 +15,7 @@ import { type Block, blocks, root } from "./documents.ts";
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
-  /^(curl|docker|npm start -- --user|amqp-gateway (user|policy)|export SERVICEBUS_CONNECTION)/.test(code);
+  /^(curl|docker|npm start -- (--user|backup)|amqp-gateway (user|policy)|export SERVICEBUS_CONNECTION)/.test(code);
 
 /** Programs by the names that the documents call them. `$NODE`, `$BIN` and `$ROOT` are set. */
 const PROGRAMS: Readonly<Record<string, string>> = {

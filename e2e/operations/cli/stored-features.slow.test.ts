@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterEach, expect, it } from "vitest";
+import { blocks } from "../../docs/readme/documents.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
@@ -10,6 +11,7 @@ import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
+import { start } from "./run.ts";
 
 afterEach(releaseAll);
 
@@ -55,7 +57,7 @@ it("serves the messages of both kinds on a second gateway and after a restart, o
   await client.close();
 });
 
-it("shows the entities to the administrator once there are passwords, and accepts none of the earlier keys", async () => {
+it("keeps the messages through the README's steps, and accepts no earlier key once there are passwords", async () => {
   const dataDir = temporaryFolder("features");
   const first = await bootGateway({ dataDir, args: FEATURES });
   await fill(first);
@@ -69,6 +71,21 @@ it("shows the entities to the administrator once there are passwords, and accept
       await expect(send(address)).rejects.toThrow("set AMQP_SERVICEBUS_KEYS");
     await gateway.stop();
   }
+
+  const [{ urls }, backup] = [await NatsCluster.start(), join(temporaryFolder("backup"), "moved")];
+  const { code = "" } = blocks.find((block) => block.code.startsWith("npm start -- backup")) ?? {};
+  for (const line of code.replace("# on a cluster, add ", "").split("\n").slice(0, 2)) {
+    const words = line
+      .replace("moved", backup)
+      .replace(/nats:\S+/, urls)
+      .split(/ +/)
+      .slice(3);
+    expect(await start(words, { AMQP_DATA_DIR: dataDir }).end).toMatchObject({ code: 0 });
+  }
+  const moved = await bootGateway({ env: { NATS_URL: urls } });
+  expect(await drain(await channelOn(moved), "orders.created")).toEqual(["kept"]);
+  expect(logOf(moved)).toContain("serving Azure Service Bus: 1 queues");
+  expect((await start(["queue", "peek", "payments", "--servicebus"], { NATS_URL: urls }).end).out).toContain("paid");
 });
 
 it("warns of entities that had keys and of names that it cannot serve, and forgets a feature that is turned off", async () => {

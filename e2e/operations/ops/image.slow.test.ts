@@ -202,7 +202,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
     it.each([
       ["Testcontainers", () => ({ AMQP_SERVICEBUS_CONFIG: readFileSync(entityFile([{ Name: "orders" }]), "utf8") })],
       ["Aspire", () => ({})],
-    ])("works with the variables of the manual's generic container for %s in C#", async (_, more) => {
+    ])("works with the variables of a generic container for %s", async (_, more) => {
       const container = await run({ env: { AMQP_SERVICEBUS_EMULATOR: "1", ...more() }, ports: [5672] });
       const port = await container.reach(5672);
       await untilHealthy(port);

@@ -85,13 +85,6 @@ export const SETTINGS = {
       about:
         "address to listen on (localhost is 127.0.0.1 and ::1); any but a loopback address requires AMQP_USER, AMQP_SERVICEBUS_KEYS, AMQP_AUTH or AMQP_ALLOW_ANONYMOUS=1",
     },
-    imageDefaults: {
-      env: "AMQP_IMAGE_DEFAULTS",
-      flag: "--image-defaults",
-      type: SWITCH,
-      about:
-        "1 follows the variables and mounts of RabbitMQ's image and the Service Bus emulator; the image's entry point sets it",
-    },
     workers: {
       env: "AMQP_WORKERS",
       flag: "--workers",
@@ -196,12 +189,6 @@ export const SETTINGS = {
       value: "COUNT",
       type: integer(1, 10_000),
       about: "number of gateways that should run; with fewer, the status and the alerts report a missing one",
-    },
-    expectedGatewaysFile: {
-      env: "AMQP_EXPECTED_GATEWAYS_FILE",
-      flag: "--expected-gateways-file",
-      value: "FILE",
-      about: "file with that number, which replaces it; the gateway reads the file again while it runs",
     },
     queueTroubleAfter: {
       env: "AMQP_QUEUE_TROUBLE_AFTER",
@@ -334,13 +321,6 @@ export const SETTINGS = {
       type: SWITCH,
       about: "1 allows listening beyond loopback without authentication",
     },
-    anonymousAsGuest: {
-      env: "AMQP_ANONYMOUS_AS_GUEST",
-      flag: "--anonymous-as-guest",
-      fallback: "1",
-      type: SWITCH,
-      about: "with users under the RabbitMQ profile, SASL ANONYMOUS is checked as guest:guest; 0 refuses it",
-    },
     loopbackUsers: {
       env: "AMQP_LOOPBACK_USERS",
       flag: "--loopback-users",
@@ -404,13 +384,6 @@ export const SETTINGS = {
       value: "NAME",
       fallback: "org",
       about: "token claim that contains the organization: 1 to 63 characters A-Z a-z 0-9 _ -",
-    },
-    jwtAlgorithms: {
-      env: "AMQP_JWT_ALGORITHMS",
-      flag: "--jwt-algorithms",
-      value: "NAME,...",
-      fallback: TOKEN_ALGORITHMS.join(","),
-      about: "accepted signature algorithms of tokens",
     },
     natsAccounts: {
       env: "AMQP_NATS_ACCOUNTS",
@@ -582,30 +555,6 @@ export const SETTINGS = {
       about:
         "when the embedded store is synced to disk: confirm (before a persistent message is confirmed; the default), always (at every write) or interval (every two minutes); with NATS_URL, choose always if that server has sync_interval: always, so that publishes share its syncs",
     },
-    plainPublishes: {
-      env: "AMQP_PLAIN_PUBLISHES",
-      flag: "--plain-publishes",
-      fallback: "0",
-      type: SWITCH,
-      about:
-        "1 stores publishes without NATS's batch headers, for streams that import or copy them; publishes in flight at a change of the stream's leader then get a nack, and may be stored all the same",
-    },
-    stream: {
-      env: "AMQP_STREAM",
-      flag: "--stream",
-      value: "NAME",
-      fallback: "AMQP",
-      type: WORD,
-      about: "name of the stream that stores messages",
-    },
-    bucket: {
-      env: "AMQP_BUCKET",
-      flag: "--bucket",
-      value: "NAME",
-      fallback: "amqp",
-      type: WORD,
-      about: "name of the key-value bucket that stores exchanges, queues and bindings",
-    },
     streamReplicas: {
       env: "AMQP_STREAM_REPLICAS",
       flag: "--stream-replicas",
@@ -675,37 +624,12 @@ export const SETTINGS = {
       about:
         "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); the same on all gateways; stored with the data as their default",
     },
-    names: {
-      env: "AMQP_NAMES",
-      flag: "--names",
-      value: "RULE",
-      fallback: "strict",
-      type: choice("strict", "escaped"),
-      about:
-        "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); the same on all gateways",
-    },
-    classicQueues: {
-      env: "AMQP_CLASSIC_QUEUES",
-      flag: "--classic-queues",
-      value: "KIND",
-      type: choice("checkpoints", "replicated"),
-      about:
-        "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there) or replicated (as quorum queues do)",
-    },
     autoCreate: {
       env: "AMQP_AUTO_CREATE",
       flag: "--auto-create",
       fallback: "0",
       type: SWITCH,
       about: "1 creates a queue or topic when an AMQP 1.0 or JMS client first uses its name",
-    },
-    product: {
-      env: "AMQP_PRODUCT",
-      flag: "--product",
-      value: "NAME",
-      fallback: "RabbitMQ",
-      type: WORD,
-      about: "product name sent to AMQP 0-9-1 clients; some, Celery for example, need RabbitMQ",
     },
   }),
   ...group("Limit", {
@@ -733,14 +657,6 @@ export const SETTINGS = {
       type: COUNT,
       about: "open connections of one user",
     },
-    maxHandshakes: {
-      env: "AMQP_MAX_HANDSHAKES",
-      flag: "--max-handshakes",
-      value: "COUNT",
-      fallback: `${DEFAULT_LIMITS.handshakes}`,
-      type: COUNT,
-      about: "connections in their handshake; the oldest is dropped for a new one",
-    },
     maxChannels: {
       env: "AMQP_MAX_CHANNELS",
       flag: "--max-channels",
@@ -748,30 +664,6 @@ export const SETTINGS = {
       fallback: `${DEFAULT_LIMITS.channelMax}`,
       type: integer(1, 65_535),
       about: "open channels of one connection (channel-max)",
-    },
-    maxConsumers: {
-      env: "AMQP_MAX_CONSUMERS",
-      flag: "--max-consumers",
-      value: "COUNT",
-      fallback: `${DEFAULT_LIMITS.consumers}`,
-      type: COUNT,
-      about: "consumers of one connection",
-    },
-    maxQueues: {
-      env: "AMQP_MAX_QUEUES",
-      flag: "--max-queues",
-      value: "COUNT",
-      fallback: `${DEFAULT_LIMITS.queues}`,
-      type: COUNT,
-      about: "queues declared by one connection",
-    },
-    maxBindings: {
-      env: "AMQP_MAX_BINDINGS",
-      flag: "--max-bindings",
-      value: "COUNT",
-      fallback: `${DEFAULT_LIMITS.bindings}`,
-      type: COUNT,
-      about: "bindings made by one connection",
     },
     maxReplicatedQueues: {
       env: "AMQP_MAX_REPLICATED_QUEUES",
@@ -820,31 +712,6 @@ export const SETTINGS = {
       type: seconds(0, 1_000_000),
       about: "idle time after which an AMQP 1.0 transaction is rolled back; 0: without limit",
     },
-    maxUnsent: {
-      env: "AMQP_MAX_UNSENT",
-      flag: "--max-unsent",
-      value: "BYTES",
-      fallback: `${DEFAULT_LIMITS.unsent}`,
-      type: bytes(),
-      about: "bytes that a connection may leave unread before its commands wait; deliveries pause at 1 MiB",
-    },
-    maxWaiting: {
-      env: "AMQP_MAX_WAITING",
-      flag: "--max-waiting",
-      value: "BYTES",
-      fallback: `${DEFAULT_LIMITS.waitingOctets}`,
-      type: bytes(),
-      about:
-        "bytes of messages waiting behind another command, above which the gateway stops reading from the connection",
-    },
-    maxUnconfirmed: {
-      env: "AMQP_MAX_UNCONFIRMED",
-      flag: "--max-unconfirmed",
-      value: "BYTES",
-      fallback: `${UNCONFIRMED_OCTETS}`,
-      type: bytes(),
-      about: "unconfirmed bytes per worker above which the gateway stops reading from publishers",
-    },
     // AMQP 4.2.3: no peer may be offered less than frame-min-size.
     frameMax: {
       env: "AMQP_FRAME_MAX",
@@ -870,13 +737,83 @@ export const SETTINGS = {
       type: seconds(1, 3600),
       about: "time limit from connecting to connection.open",
     },
-    handshakeOctets: {
-      env: "AMQP_HANDSHAKE_OCTETS",
-      flag: "--handshake-octets",
-      value: "BYTES",
-      fallback: `${DEFAULT_LIMITS.handshakeOctets}`,
-      type: bytes(4096, 16 * 1024 * 1024),
-      about: "bytes that a client may send before connection.open, its token included",
+  }),
+  ...group("Rare", {
+    imageDefaults: {
+      env: "AMQP_IMAGE_DEFAULTS",
+      flag: "--image-defaults",
+      type: SWITCH,
+      about:
+        "1 follows the variables and mounts of RabbitMQ's image and the Service Bus emulator; the image's entry point sets it",
+    },
+    expectedGatewaysFile: {
+      env: "AMQP_EXPECTED_GATEWAYS_FILE",
+      flag: "--expected-gateways-file",
+      value: "FILE",
+      about: "file with that number, which replaces it; the gateway reads the file again while it runs",
+    },
+    product: {
+      env: "AMQP_PRODUCT",
+      flag: "--product",
+      value: "NAME",
+      fallback: "RabbitMQ",
+      type: WORD,
+      about: "product name sent to AMQP 0-9-1 clients; some, Celery for example, need RabbitMQ",
+    },
+    stream: {
+      env: "AMQP_STREAM",
+      flag: "--stream",
+      value: "NAME",
+      fallback: "AMQP",
+      type: WORD,
+      about: "name of the stream that stores messages",
+    },
+    bucket: {
+      env: "AMQP_BUCKET",
+      flag: "--bucket",
+      value: "NAME",
+      fallback: "amqp",
+      type: WORD,
+      about: "name of the key-value bucket that stores exchanges, queues and bindings",
+    },
+    names: {
+      env: "AMQP_NAMES",
+      flag: "--names",
+      value: "RULE",
+      fallback: "strict",
+      type: choice("strict", "escaped"),
+      about:
+        "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); the same on all gateways",
+    },
+    classicQueues: {
+      env: "AMQP_CLASSIC_QUEUES",
+      flag: "--classic-queues",
+      value: "KIND",
+      type: choice("checkpoints", "replicated"),
+      about:
+        "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there) or replicated (as quorum queues do)",
+    },
+    plainPublishes: {
+      env: "AMQP_PLAIN_PUBLISHES",
+      flag: "--plain-publishes",
+      fallback: "0",
+      type: SWITCH,
+      about:
+        "1 stores publishes without NATS's batch headers, for streams that import or copy them; publishes in flight at a change of the stream's leader then get a nack, and may be stored all the same",
+    },
+    anonymousAsGuest: {
+      env: "AMQP_ANONYMOUS_AS_GUEST",
+      flag: "--anonymous-as-guest",
+      fallback: "1",
+      type: SWITCH,
+      about: "with users under the RabbitMQ profile, SASL ANONYMOUS is checked as guest:guest; 0 refuses it",
+    },
+    jwtAlgorithms: {
+      env: "AMQP_JWT_ALGORITHMS",
+      flag: "--jwt-algorithms",
+      value: "NAME,...",
+      fallback: TOKEN_ALGORITHMS.join(","),
+      about: "accepted signature algorithms of tokens",
     },
     loginDelay: {
       env: "AMQP_LOGIN_DELAY",
@@ -885,6 +822,71 @@ export const SETTINGS = {
       fallback: `${DEFAULT_LIMITS.loginDelay / 1000}`,
       type: seconds(0, 3600),
       about: "maximum delay between logins from an address after several failures; 0 disables it",
+    },
+    handshakeOctets: {
+      env: "AMQP_HANDSHAKE_OCTETS",
+      flag: "--handshake-octets",
+      value: "BYTES",
+      fallback: `${DEFAULT_LIMITS.handshakeOctets}`,
+      type: bytes(4096, 16 * 1024 * 1024),
+      about: "bytes that a client may send before connection.open, its token included",
+    },
+    maxHandshakes: {
+      env: "AMQP_MAX_HANDSHAKES",
+      flag: "--max-handshakes",
+      value: "COUNT",
+      fallback: `${DEFAULT_LIMITS.handshakes}`,
+      type: COUNT,
+      about: "connections in their handshake; the oldest is dropped for a new one",
+    },
+    maxUnsent: {
+      env: "AMQP_MAX_UNSENT",
+      flag: "--max-unsent",
+      value: "BYTES",
+      fallback: `${DEFAULT_LIMITS.unsent}`,
+      type: bytes(),
+      about: "bytes that a connection may leave unread before its commands wait; deliveries pause at 1 MiB",
+    },
+    maxWaiting: {
+      env: "AMQP_MAX_WAITING",
+      flag: "--max-waiting",
+      value: "BYTES",
+      fallback: `${DEFAULT_LIMITS.waitingOctets}`,
+      type: bytes(),
+      about:
+        "bytes of messages waiting behind another command, above which the gateway stops reading from the connection",
+    },
+    maxUnconfirmed: {
+      env: "AMQP_MAX_UNCONFIRMED",
+      flag: "--max-unconfirmed",
+      value: "BYTES",
+      fallback: `${UNCONFIRMED_OCTETS}`,
+      type: bytes(),
+      about: "unconfirmed bytes per worker above which the gateway stops reading from publishers",
+    },
+    maxConsumers: {
+      env: "AMQP_MAX_CONSUMERS",
+      flag: "--max-consumers",
+      value: "COUNT",
+      fallback: `${DEFAULT_LIMITS.consumers}`,
+      type: COUNT,
+      about: "consumers of one connection",
+    },
+    maxQueues: {
+      env: "AMQP_MAX_QUEUES",
+      flag: "--max-queues",
+      value: "COUNT",
+      fallback: `${DEFAULT_LIMITS.queues}`,
+      type: COUNT,
+      about: "queues declared by one connection",
+    },
+    maxBindings: {
+      env: "AMQP_MAX_BINDINGS",
+      flag: "--max-bindings",
+      value: "COUNT",
+      fallback: `${DEFAULT_LIMITS.bindings}`,
+      type: COUNT,
+      about: "bindings made by one connection",
     },
   }),
 };
