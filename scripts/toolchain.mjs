@@ -20,8 +20,8 @@ const stampFile = new URL("node_modules/.stamp", home);
  * @type {[number, number]}
  */
 const least = [22, 15];
-/** Conda-forge's build of Node; npm's is pinned in tools/toolchain/package.json. */
-const conda = "nodejs=24.16.0";
+/** Conda-forge's latest build of this line, since no updater watches this file; npm's is pinned in tools/toolchain/package.json. */
+const conda = "nodejs=24";
 /** Parts of a Node installation that running it does not need. */
 const UNUSED = ["include", "share", "conda-meta", "lib/node_modules"];
 

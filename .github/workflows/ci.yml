@@ -27,8 +27,8 @@ jobs:
       # Each night, also the tests under sustained load, and every variant.
       AMQP_FULL: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -44,8 +44,9 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
         with:
           node-version: "24"
+      - run: npm install --global npm@12
       - run: npm run test:all scripts/test/install apps/gateway/test/files apps/gateway/test/folders e2e/docs/readme/example

@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Compare the tag with the version
         run: node --input-type=module -e 'await (await import("./scripts/publish.mjs")).checkReleasable(".", process.env)'
   image:
@@ -24,9 +24,9 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: actions/checkout@v7
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
       - name: Smoke-test each platform
         run: |
           for platform in linux/amd64 linux/arm64; do
@@ -36,7 +36,7 @@ jobs:
             docker exec smoke amqp-gateway check
             docker rm --force --volumes smoke
           done
-      - uses: docker/login-action@v3
+      - uses: docker/login-action@v4
         with:
           registry: ghcr.io
           username: ${{ github.actor }}
@@ -44,12 +44,12 @@ jobs:
       - run: echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
       # A release candidate does not get the tag `latest`.
       - id: image
-        uses: docker/metadata-action@v5
+        uses: docker/metadata-action@v6
         with:
           images: ${{ env.IMAGE }}
           tags: type=semver,pattern={{version}}
       - id: push
-        uses: docker/build-push-action@v6
+        uses: docker/build-push-action@v7
         with:
           context: .
           file: deploy/docker/Dockerfile
@@ -57,12 +57,29 @@ jobs:
           push: true
           tags: ${{ steps.image.outputs.tags }}
           labels: ${{ steps.image.outputs.labels }}
-      - uses: actions/attest-build-provenance@v2
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-name: ${{ env.IMAGE }}
           subject-digest: ${{ steps.push.outputs.digest }}
           push-to-registry: true
-      - uses: azure/setup-helm@v4
+      - id: rabbitmq
+        uses: docker/build-push-action@v7
+        with:
+          context: .
+          file: deploy/docker/Dockerfile
+          target: rabbitmq
+          platforms: linux/amd64,linux/arm64
+          push: true
+          tags: |
+            ${{ env.IMAGE }}:${{ steps.image.outputs.version }}-rabbitmq
+            ${{ !contains(github.ref_name, '-') && format('{0}:rabbitmq', env.IMAGE) || '' }}
+          labels: ${{ steps.image.outputs.labels }}
+      - uses: actions/attest-build-provenance@v4
+        with:
+          subject-name: ${{ env.IMAGE }}
+          subject-digest: ${{ steps.rabbitmq.outputs.digest }}
+          push-to-registry: true
+      - uses: azure/setup-helm@v5
       # Helm uses Docker's login.
       - name: Publish the chart, with this image as its default
         run: |
@@ -80,21 +97,18 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
         with:
           node-version: "24"
-      - name: Let npm read its token from the environment
-        run: |
-          registry=$(npm config get registry)
-          echo "${registry#https:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
+      # npm exchanges the job's identity for a short-lived token: see CONTRIBUTING.md.
+      - run: npm install --global npm@12
       - name: Try the tarball
         run: npm run release && npm exec --yes --package ./release/amqp-gateway-*.tgz -- amqp-gateway --version
       - run: npm run release -- --publish
         env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
           NPM_CONFIG_PROVENANCE: "true"
-      - uses: actions/attest-build-provenance@v2
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-path: release/*.tgz
       - name: Create the release

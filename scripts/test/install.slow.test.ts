@@ -89,7 +89,7 @@ async function expectToServe(cwd: string, ...command: string[]): Promise<void> {
 
 async function expectToInstall(source: string): Promise<void> {
   const cwd = emptyProject();
-  await npm(cwd, "install", source);
+  await npm(cwd, "install", "--allow-git=all", source);
   const { version } = createRequire(root)("./package.json");
   expect((await npm(cwd, "exec", "--no", "--", "amqp-gateway", "--version")).trim()).toBe(version);
   // The second start finds a used data folder.
@@ -106,7 +106,7 @@ async function expectToInstall(source: string): Promise<void> {
 if (isFullRun) {
   test("npm install from git", () => expectToInstall(`@amqp/gateway@${gitUrl}`));
 
-  test("npx on the git URL", () => expectToServe(emptyProject(), "exec", "--yes", "--", gitUrl));
+  test("npx on the git URL", () => expectToServe(emptyProject(), "exec", "--yes", "--allow-git=all", "--", gitUrl));
 }
 
 test("the first npm start installs no development tool, and a later one builds only after a change", async () => {

@@ -1,6 +1,7 @@
 /** An installation from git gets its version and dependencies from the root's package.json. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { RELEASES } from "../../e2e/operations/releases/releases.ts";
 import { root } from "../child.mjs";
 import { packageFolders } from "../workspace.mjs";
 
@@ -23,4 +24,9 @@ it.each([
   ["deploy/helm/amqp/Chart.yaml", /^appVersion: (\S+)/m],
 ])("%s has that version at %s", (file, pattern) => {
   expect(pattern.exec(readFileSync(new URL(file, root), "utf8"))?.[1]).toBe(manifest(root).version);
+});
+
+it.each(RELEASES)("the changelog lists the release %s under an earlier version", (release) => {
+  const [, , ...earlier] = readFileSync(new URL("CHANGELOG.md", root), "utf8").split(/^## /m);
+  expect(earlier.join()).toContain(release);
 });

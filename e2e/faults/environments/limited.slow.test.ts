@@ -186,6 +186,7 @@ it("says in check and in the log what to set where the capacity is unknown", asy
   expect((await start(["check"], env).end).out).toMatch(advice);
   expect(logOf(await gateway(env))).toMatch(advice);
   expect(logOf(await gateway({ ...env, AMQP_STREAM_MAX_BYTES: "2000000" }))).not.toMatch(advice);
+  expect((await start(["check"], env).end).out).not.toContain("AMQP_STREAM_MAX_BYTES");
 });
 
 it("acknowledges with the documented permissions where the server has v2 ack subjects", async () => {

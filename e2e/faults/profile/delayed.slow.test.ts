@@ -48,7 +48,7 @@ it("delivers what fell due while no gateway ran, and refuses delays without the 
   expect(await send(await openSender(await connectTo(first.port), "q"), delayed)).toBe("accepted");
   await first.stop();
 
-  const plain = await bootGateway({ env: { NATS_URL: url } });
+  const plain = await bootGateway({ env: { NATS_URL: url, AMQP_PROFILE: "hip" } });
   const connection = await connectTo(plain.port);
   expect(connection.offered_capabilities).not.toContain("DELAYED_DELIVERY");
   await (await channelOf(await login(plain.port, GUEST))).assertQueue("plain");

@@ -58,7 +58,7 @@ it("gives a queue each message once while another gateway changes its bindings",
 
   await follower.stop();
   await leader.stop();
-  expect((await failToStart({ env: { NATS_URL: nats.url } })).lines.at(-1)?.msg).toContain(
+  expect((await failToStart({ env: { NATS_URL: nats.url, AMQP_PROFILE: "hip" } })).lines.at(-1)?.msg).toContain(
     "the binding from exchange 'amq.topic' to exchange 'amq.fanout'",
   );
 });

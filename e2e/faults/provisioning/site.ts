@@ -26,7 +26,9 @@ export async function openSite(limits: string = "enabled"): Promise<Site> {
   const manual = readFileSync(new URL("../../../docs/operators/deployment.md", import.meta.url), "utf8");
   const [documented = ""] = /^permissions \{.*?^\}/ms.exec(manual) ?? [];
   expect(documented).toContain('"$KV.amqp.>"');
-  const permissions = documented.replace('"$KV.amqp.>"', '"$KV.amqp.>", "$KV.staging.>", "amqp-sb.>"');
+  const permissions = documented
+    .replace('"$KV.amqp.>"', '"$KV.amqp.>", "$KV.staging.>", "amqp-sb.>", "amqp-sb-changed"')
+    .replace("subscribe: [", 'subscribe: ["amqp-sb-changed", ');
   const users = `{ user: operator, password: p }, { user: gateway, password: p, ${permissions} }`;
   const server = await startNats({
     conf: `accounts { A { jetstream: ${limits}, users: [${users}] } }\nno_auth_user: operator`,

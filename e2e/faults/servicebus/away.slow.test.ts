@@ -19,7 +19,7 @@ beforeAll(async () => {
   other = await startNamespace([], { env: { NATS_URL: url } });
   away = await startNamespace([], { env: { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "120" } });
   // No change and no question may wait for a gateway that does not serve Service Bus.
-  await bootGateway({ env: { NATS_URL: url } });
+  await bootGateway({ env: { NATS_URL: url, AMQP_SERVICEBUS: "0" } });
   admin = new ServiceBusAdministrationClient(connectionString(other.port));
 });
 afterAll(releaseAll);
