@@ -4,6 +4,7 @@ import { encodeMessage } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { openReplica, type Replica, startReplica } from "../../harness/servicebus/replica.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 
@@ -49,6 +50,48 @@ it("a topic has the size of its subscriptions, and a send does not ask for each"
   await send(first, "wide", 1, 5);
   // The copies themselves are 50.
   expect(first.traffic().sent - before).toBeLessThan(150);
+});
+
+it("a gateway's first send waits for no measurement, and takes no more requests beside a backlog", async () => {
+  const requestsOn = async (url: string): Promise<number> => {
+    const creator = await openReplica(url);
+    await creator.administration.create("topic", "small", { MaxSizeInMegabytes: "1" });
+    for (let n = 0; n < 20; n++) await creator.administration.create("subscription", `small/Subscriptions/s${n}`, {});
+    await send(creator, "small", 11, 5);
+    const tap = await NatsTap.start(Number(new URL(url).port));
+    // Each measurement begins with this request.
+    tap.hold(/STREAM\.INFO/, "amqp-sb.*.m.>");
+    const replica = await openReplica(tap.url);
+    const before = replica.traffic().sent;
+    await send(replica, "small", 1, 5);
+    const requests = replica.traffic().sent - before;
+    tap.release();
+    return requests;
+  };
+  // Background work may add a few.
+  expect(await requestsOn(nats.url)).toBeLessThanOrEqual((await requestsOn((await startNats()).url)) + 5);
+});
+
+it("sessions take no consumers, and waiting for one reads nothing until a message arrives", async () => {
+  await first.administration.create("queue", "carts", { RequiresSession: "true" });
+  const watcher = await nats.connect();
+  onTestFinished(() => watcher.close());
+  const requests: string[] = [];
+  watcher.subscribe("$JS.API.>", {
+    callback: (_, request) => void (request.string().includes("amqp-sb.carts.") && requests.push(request.subject)),
+  });
+  await watcher.flush();
+  const accepting = connect(first.connection).acceptNextSession("carts");
+  await expect.poll(() => requests.length).toBeGreaterThan(0);
+  await sleep(2_000);
+  expect.soft(requests.length).toBeLessThan(5);
+  const other = await openReplica(nats.url);
+  for (const MessageId of ["wakes the accept", "wakes the receiver"]) {
+    const receiving = accepting.then(receiveOne);
+    await send(other, "carts", 1, 5, { SessionId: "a", MessageId });
+    expect((await receiving).messageId).toBe(MessageId);
+  }
+  expect(requests.filter((subject) => subject.includes("CONSUMER"))).toEqual([]);
 });
 
 it("a new gateway counts and expires without reading the bodies of the backlog", async () => {

@@ -5,7 +5,7 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { isFullRun } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { type ClusterServer, type Group, NatsCluster } from "../../harness/nats-cluster.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
@@ -77,7 +77,7 @@ it("what was completed while a server was away does not come again when that has
   const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entityFile(queues) };
   const { port } = await startGateway({ env });
   const client = connect(connectionString(port), { retryOptions: { maxRetries: 10, retryDelayInMs: 500 } });
-  // Any server may lead the consumer of a session, so some of these meet the one that was away.
+  // Any server may answer a read, so some of these meet the one that was away.
   const sessions = Array.from({ length: 12 }, (_, n) => `s${n}`);
   await client.createSender("visits").sendMessages(sessions.map((sessionId) => ({ sessionId, body: sessionId })));
   /** What comes of each session, and is completed. */
@@ -119,28 +119,20 @@ it("a session stays in order when its messages are lost with a server on their w
   const processMessage = async ({ body }: ServiceBusReceivedMessage) => void received.push(`${body}`);
   session.subscribe({ processMessage, processError: async () => undefined }, { maxConcurrentCalls: 10 });
   await until(() => received.length === 1);
-  const { consumers = [] } = (await cluster.ask<{ consumers: string[] }>(`CONSUMER.NAMES.${STREAM}`)) ?? {};
-  const name = consumers.find((each) => each.includes("$s")) ?? "";
   // The cluster's own connection may be to the one that is about to stand still.
   const nats = await connectNats({ servers: other.url });
-  const consumer = async (): Promise<ConsumerInfo> =>
-    (await nats.request(`$JS.API.CONSUMER.INFO.${STREAM}.${name}`, "", { timeout: PATIENCE })).json();
-  const subject = (await consumer()).config.filter_subject;
+  const subject = "amqp-sb.steps.m.session._YQ";
   await cluster.whole([STREAM]);
-  // The server that the gateway is connected to leads neither, so it only passes on what it is sent.
-  const isLedByOther = async (group: () => Promise<Group>, consumerName?: string): Promise<boolean> => {
-    if ((await group()).leader === other.name) return true;
-    await cluster.stepDown(STREAM, consumerName, other.name);
+  // The server that the gateway is connected to only passes on what it is sent.
+  await cluster.until("the stream is led by another", async () => {
+    if ((await cluster.stream(STREAM)).leader === other.name) return true;
+    await cluster.stepDown(STREAM, undefined, other.name);
     return false;
-  };
-  await cluster.until("the stream is led by another", () => isLedByOther(() => cluster.stream(STREAM)));
-  await cluster.until("so is the consumer", () => isLedByOther(() => cluster.consumer(STREAM, name), name));
-  await cluster.until("the gateway waits for messages", async () => (await consumer()).num_waiting === 1);
+  });
 
   const store = (body: string) => nats.request(subject, body, { timeout: PATIENCE });
   victim.freeze();
   for (const body of ["1", "2", "3"]) await store(body);
-  await cluster.until("they are on their way", async () => (await consumer()).num_ack_pending > 0);
   await victim.kill();
   for (const body of ["4", "5"]) await store(body);
   await nats.close();
@@ -169,9 +161,3 @@ if (isFullRun)
     expect(letters.map(({ body }) => body as number).toSorted((a, b) => a - b)).toEqual(bodies);
     await client.close();
   });
-
-interface ConsumerInfo {
-  readonly config: { readonly filter_subject: string };
-  readonly num_ack_pending: number;
-  readonly num_waiting: number;
-}

@@ -1,10 +1,11 @@
 // Messages are removed through one gateway, while their receivers stay attached to another.
-import type { ServiceBusReceivedMessage, ServiceBusSessionReceiver } from "@azure/service-bus";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";
+import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { type Replica, startReplica } from "../../harness/servicebus/replica.ts";
+import { Transactor } from "../../harness/transactor.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 
 let taps: readonly [NatsTap, NatsTap];
@@ -14,7 +15,12 @@ let sessions = 0;
 
 beforeAll(async () => {
   const port = Number(new URL((await startNats()).url).port);
-  const queues = [{ Name: "orders" }, { Name: "parked" }, { Name: "carts", Properties: { RequiresSession: true } }];
+  const queues = [
+    { Name: "orders" },
+    { Name: "jobs" },
+    { Name: "parked" },
+    { Name: "carts", Properties: { RequiresSession: true } },
+  ];
   taps = [await NatsTap.start(port), await NatsTap.start(port)];
   [holder, operator] = [await startReplica(taps[0].url, queues), await startReplica(taps[1].url, queues)];
 });
@@ -23,21 +29,23 @@ afterAll(async () => {
   await releaseAll();
 });
 
-const carts = () => operator.administration.explorer.explore("carts");
+const LOCK_LOST = { code: "MessageLockLost" };
+const explore = (path: string) => operator.administration.explorer.explore(path);
 const REMOVALS = {
-  "a discard": async () => (await carts()).move({}, { kind: "discard" }),
-  "a move": async () => (await carts()).move({}, { kind: "queue", name: "parked" }),
+  "a discard": async (path: string) => (await explore(path)).move({}, { kind: "discard" }),
+  "a move": async (path: string) => (await explore(path)).move({}, { kind: "queue", name: "parked" }),
   $messages: () => operator.administration.empty(),
   $reset: () => operator.administration.reset(),
 };
 
-type Step = (session: ServiceBusSessionReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>;
+type Step = (session: ServiceBusReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>;
 const abandon: Step = (session, message) => session.abandonMessage(message);
 const STATES: Readonly<Record<string, { readonly before?: Step; readonly after?: Step }>> = {
   abandoned: { before: abandon },
   deferred: { before: (session, message) => session.deferMessage(message) },
   "locked, and then abandoned": { after: abandon },
   "locked, and then completed": { after: (session, message) => session.completeMessage(message) },
+  "locked, and then deferred": { after: (session, message) => session.deferMessage(message) },
   "locked, and then dead-lettered": { after: (session, message) => session.deadLetterMessage(message) },
 };
 
@@ -49,8 +57,8 @@ describe.for(Object.entries(REMOVALS))("after %s", ([, remove]) => {
     const session = await client.acceptSession("carts", sessionId);
     const message = await receiveOne(session);
     await before?.(session, message);
-    await remove();
-    await after?.(session, message).catch(({ code }) => expect(code).toBe("MessageLockLost"));
+    await remove("carts");
+    if (after !== undefined) await expect(after(session, message)).rejects.toMatchObject(LOCK_LOST);
     await session.setSessionState("state");
     await session.renewSessionLock();
     await sender.sendMessages({ sessionId, body: "next" });
@@ -58,6 +66,32 @@ describe.for(Object.entries(REMOVALS))("after %s", ([, remove]) => {
     expect(next.body).toBe("next");
     await session.completeMessage(next);
     expect(await operator.administration.counts("carts")).toMatchObject({ active: 0, deadLetter: 0 });
+  });
+
+  it("each use of a queue's lock fails", async () => {
+    const client = connect(holder.connection);
+    const receiver = client.createReceiver("orders", { maxAutoLockRenewalDurationInMs: 0 });
+    const renew: Step = (_, message) => receiver.renewMessageLock(message);
+    for (const use of [renew, ...Object.values(STATES).flatMap(({ after }) => after ?? [])]) {
+      await client.createSender("orders").sendMessages({ body: 1 });
+      const message = await receiveOne(receiver);
+      await remove("orders");
+      await expect(use(receiver, message)).rejects.toMatchObject(LOCK_LOST);
+    }
+  });
+
+  it("a transaction that completes the message stores nothing", async () => {
+    const client = await Transactor.connect(holder.port, putToken(holder.port));
+    onTestFinished(() => client.destroy());
+    await connect(holder.connection).createSender("jobs").sendMessages({ body: 1 });
+    const source = await client.receiver("jobs", 1);
+    const taken = await client.take(source);
+    await remove("jobs");
+    const txnId = await client.declare();
+    client.accept(taken, txnId);
+    await client.send(await client.sender("jobs"), "result", txnId);
+    expect(await client.discharge(txnId, false)).toMatchObject({ type: "rejected" });
+    expect(await operator.administration.counts("jobs")).toMatchObject({ active: 0 });
   });
 });
 

@@ -68,7 +68,7 @@ describe("a reset", () => {
     const [held] = await receiver.receiveMessages(1);
     if (held === undefined) throw new Error("nothing was received");
     expect((await reset("$messages")).status).toBe(200);
-    await receiver.completeMessage(held); // it is gone, as its client wants it to be
+    await expect(receiver.completeMessage(held)).rejects.toMatchObject({ code: "MessageLockLost" });
     expect([await bodies(client, "orders"), await bodies(client, "unique")]).toEqual([[], []]);
     expect(await client.createReceiver("events", "all").peekMessages(1)).toEqual([]);
     await unique.sendMessages({ messageId: "a", body: 5 });

@@ -53,10 +53,11 @@ export class EntityStream {
       await store.open();
       await logWait(options.log, "the consumers of Service Bus", store.consumers.repair());
       await logWait(options.log, "the entities of Service Bus", openRecords(stream, store, options));
-      const { messages } = await store.state();
+      const { messages, bytes } = await store.state();
+      const measuring = options.visits === true ? undefined : store.admission.start(bytes);
       const backlogs = reportUnknown(entities, store, options).finally(() => entities.startForwarding());
       // Where it takes no time, new messages do not overtake those that wait to be forwarded.
-      if (messages <= MAX_AWAITED_BACKLOG) await backlogs;
+      if (messages <= MAX_AWAITED_BACKLOG) await Promise.all([backlogs, measuring]);
       else backlogs.catch((err: unknown) => options.log.warn({ err }, "stored messages are forwarded later"));
       await stream.#due.open();
       startMaintenance({ entities, idle, store, log: options.log }, stream.#lifetime);

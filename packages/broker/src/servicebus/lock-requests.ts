@@ -1,6 +1,6 @@
 // Uses a message lock by its token, on any replica. The replica that holds the lock carries out the request. If none holds it,
 // because that replica has ended, the asking one adopts the lock.
-import { decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
+import { ACCEPTED, decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
 import { JetStreamError } from "@amqp/jetstream";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { LockRequest } from "./nats/announcements.ts";
@@ -46,7 +46,7 @@ export async function applyTo(held: HeldMessage, { action, outcome = "" }: LockR
     case "renew":
       return (await settlement.renew(held)) !== undefined;
     case "complete":
-      return await settlement.complete(held);
+      return await settlement.settle(held, ACCEPTED);
     case "unlock":
       return await settlement.settle(held, FAILED);
     case "settle":

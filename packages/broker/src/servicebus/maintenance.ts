@@ -6,6 +6,7 @@ import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";
 
 const RECORDS_INTERVAL_MS = 1_000;
+const SIZES_INTERVAL_MS = 5_000;
 const RECOVERY_INTERVAL_MS = 30_000;
 /** Also the time after which a large write that makes no progress is taken over. */
 const JOURNAL_INTERVAL_MS = 5_000;
@@ -30,7 +31,14 @@ export function startMaintenance(
       await report(status, queue.recover());
     }
   };
+  const leftovers = new TaskStatus({
+    name: "servicebus-session-consumers",
+    failure: "the check for unused consumers of sessions failed",
+    log,
+  });
+  lifetime.every(SIZES_INTERVAL_MS, () => store.admission.measureAhead(store.streamBytes));
   lifetime.every(RECOVERY_INTERVAL_MS, recover);
+  lifetime.every(RECOVERY_INTERVAL_MS, () => report(leftovers, store.consumers.deleteLeftovers()));
   lifetime.every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()));
   lifetime.every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS)));
 }

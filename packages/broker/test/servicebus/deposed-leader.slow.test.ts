@@ -8,9 +8,12 @@ import { isUnanswered } from "../../src/core/ports/jetstream.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
 import { replacing } from "../../src/servicebus/nats/batches.ts";
 import { Store } from "../../src/servicebus/nats/store.ts";
+import { SessionReader } from "../../src/servicebus/queue/session-reader.ts";
 import { bytes, Lines } from "../nats/harness.ts";
 
 const ROUNDS = 60;
+const SESSION = `${ROOT}.q.m.session._`;
+const SESSION_MESSAGES = 10;
 
 interface Info {
   readonly config: object;
@@ -40,11 +43,12 @@ async function deposeLeader(limits: object) {
   const members = [leader, ...replicas.map(({ name }) => name)];
   const outsider = cluster.server(cluster.servers.find(({ name }) => !members.includes(name))?.name ?? "");
   const store = await openStore(outsider.url);
+  const last = (await store.append(Array(SESSION_MESSAGES).fill({ subject: SESSION, payload: bytes("") }))) ?? 0;
   const probe = await connect({ servers: outsider.url });
   onTestFinished(() => probe.close());
   cluster.isolate(cluster.server(leader), "routes", outsider);
   await until(() => probe.request(`${ROOT}.probe`, "", { timeout: 200 }).catch(() => false));
-  return { cluster, store };
+  return { cluster, store, last };
 }
 
 it.for([
@@ -82,6 +86,18 @@ it.for([
     [],
   );
   expect(missed).toEqual([]);
+});
+
+it("a session's next holder gets no message that only the deposed leader still has", async () => {
+  const { store, last } = await deposeLeader({});
+  await store.removeUpTo(SESSION, last - 1, 30_000);
+  for (let round = 0; round < 20; round++) {
+    const reader = new SessionReader(store, [SESSION]);
+    onTestFinished(() => reader.close());
+    await reader.open();
+    const first = new Promise((message) => reader.pull({ message, ended: () => undefined }).request(1, true));
+    expect(await first).toMatchObject({ sequence: last });
+  }
 });
 
 it("a batch whose answer is lost is stored once, and reports its sequence", async () => {

@@ -13,7 +13,11 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   const log = { debug: vi.fn(), warn: vi.fn() };
   const healthy = { name: "healthy", recover: vi.fn(() => Promise.resolve()) };
   const entities = { queues: [{ name: "broken", recover: fail }, healthy] };
-  const store = { journal: { recover: fail } };
+  const store = {
+    journal: { recover: fail },
+    consumers: { deleteLeftovers: fail },
+    admission: { measureAhead: vi.fn() },
+  };
   const shared = {
     entities,
     store,
@@ -34,6 +38,7 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   );
   expect(backgroundFailures()).toMatchObject({
     "servicebus-recovery": 3,
+    "servicebus-session-consumers": 3,
     "servicebus-exchange-bind": 3,
     "servicebus-auto-delete": 1,
   });

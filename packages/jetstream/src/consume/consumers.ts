@@ -210,8 +210,8 @@ export class Consumers {
   }
 
   /** A consumer that reads the stream and acknowledges nothing; resolves to its name. It expires when it is not used. */
-  async createCursor(filters: readonly string[], above: number): Promise<string> {
-    return (await this.#createTemporary(CURSOR_PREFIX, filters, above, true)).name;
+  async createCursor(filters: readonly string[], above: number, withBodies: boolean = true): Promise<string> {
+    return (await this.#createTemporary(CURSOR_PREFIX, filters, above, withBodies)).name;
   }
 
   /** The first `count` messages above `above` on these filters. The answering server may lag. */

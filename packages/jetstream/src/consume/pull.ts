@@ -139,8 +139,9 @@ export class Pulls<Message extends Delivery> {
     filters: readonly string[],
     above: number,
     isReplaced = false,
+    withBodies = true,
   ): Promise<Cursor<Message>> {
-    const name = await stream.consumers.createCursor(filters, above);
+    const name = await stream.consumers.createCursor(filters, above, withBodies);
     const source = { name, subject: stream.consumers.pullSubject(name), stream, isDeleted: async () => false };
     return {
       openPull: (sink) => (isReplaced ? this.#open(source, sink, false) : this.open(stream, name, sink)),

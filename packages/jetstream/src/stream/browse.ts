@@ -1,6 +1,8 @@
 // Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
 // and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
-import type { Msg } from "@nats-io/nats-core";
+import { createInbox, type Msg } from "@nats-io/nats-core";
+import { JetStreamError } from "../api/errors.ts";
+import { atMost } from "../util/wait.ts";
 import type { StoredMessage, StreamRequests } from "./stream-requests.ts";
 
 /** A filter that matched many subjects at its last batch. */
@@ -64,6 +66,31 @@ export class Browser {
     if (head === undefined || found.length < count || subjects < SUBJECTS_PER_READ) this.#wideFilters.delete(filter);
     else this.#wideFilters.set(filter, { subjects, first: from <= wide.first ? head.sequence : wide.first });
     return found;
+  }
+
+  /**
+   * Whether any leader has a later message but not this one. A deposed leader can answer first, with a message that was deleted since.
+   * Such a reply does not name its server, so replies are collected until the real leader has answered a later request.
+   */
+  async isDeleted(sequence: number): Promise<boolean> {
+    const { requests, name } = this.#stream;
+    const { client } = requests.connection;
+    const [reply, replies]: [string, Msg[]] = [createInbox(), []];
+    const { promise: answered, resolve } = Promise.withResolvers<unknown>();
+    const subscription = client.subscribe(reply, {
+      callback: (error, message) => resolve(error === null && message.data.length > 0 && replies.push(message)),
+    });
+    try {
+      const query = JSON.stringify({ seq: sequence, next_by_subj: ">" });
+      client.publish(requests.subject(`STREAM.MSG.GET.${name}`), query, { reply });
+      await atMost(DIRECT_GET_TIMEOUT_MS, answered);
+      await this.#stream.info(DIRECT_GET_TIMEOUT_MS);
+    } finally {
+      subscription.unsubscribe();
+    }
+    const found = replies.flatMap((each) => each.json<{ message?: { seq: number } }>().message?.seq ?? []);
+    if (found.length === 0) throw new JetStreamError(`no leader knows message ${sequence}`, { code: 0, timeout: true });
+    return found.some((each) => each > sequence);
   }
 
   /** The number of messages on a filter. */

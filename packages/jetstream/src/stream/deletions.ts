@@ -9,14 +9,21 @@ import type { WireSubscription } from "../connection/wire.ts";
 import type { Log } from "../log.ts";
 import type { Stream } from "./stream.ts";
 
+/** The answer to a deletion. */
+export interface Deleted {
+  readonly count: number;
+  /** The request was repeated, so an earlier attempt may have deleted more. */
+  readonly isRepeated: boolean;
+}
+
 interface Deletion {
   readonly subject: string;
   readonly request: Buffer;
   /** By the monotonic clock, as is `sentAt`. */
   readonly deadline: number;
   sentAt: number;
-  /** False where there was no such message. */
-  readonly resolve: (wasThere: boolean) => void;
+  attempts: number;
+  readonly resolve: (deleted: Deleted) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -56,21 +63,21 @@ export class Deletions {
     ];
   }
 
-  /** Resolves to whether the message existed. Rejects without an answer within `timeoutMs`. */
-  remove(sequence: number, timeoutMs: number): Promise<boolean> {
+  /** Rejects without an answer within `timeoutMs`. */
+  remove(sequence: number, timeoutMs: number): Promise<Deleted> {
     return this.#request(this.#one, `{"seq":${sequence},"no_erase":true}`, timeoutMs);
   }
 
   /** Deletes all messages on a subject up to that one, as {@link remove}. */
-  removeUpTo(subject: string, last: number, timeoutMs: number): Promise<boolean> {
+  removeUpTo(subject: string, last: number, timeoutMs: number): Promise<Deleted> {
     return this.#request(this.#many, JSON.stringify({ filter: subject, seq: last + 1 }), timeoutMs);
   }
 
-  #request(subject: string, body: string, timeoutMs: number): Promise<boolean> {
+  #request(subject: string, body: string, timeoutMs: number): Promise<Deleted> {
     return new Promise((resolve, reject) => {
       const now = performance.now();
       const request = Buffer.from(body);
-      const deletion = { subject, request, deadline: now + timeoutMs, sentAt: now, resolve, reject };
+      const deletion = { subject, request, deadline: now + timeoutMs, sentAt: now, attempts: 0, resolve, reject };
       const number = ++this.#latest;
       this.#waiting.set(number, deletion);
       this.#send(number, deletion);
@@ -97,8 +104,9 @@ export class Deletions {
 
   #send(number: number, deletion: Deletion): void {
     deletion.sentAt = performance.now();
-    if (this.#connection.isUp)
-      this.#connection.wire.publish(deletion.subject, `${this.#inbox}${number}`, deletion.request);
+    if (!this.#connection.isUp) return;
+    deletion.attempts++;
+    this.#connection.wire.publish(deletion.subject, `${this.#inbox}${number}`, deletion.request);
   }
 
   #answered(frame: Frame): void {
@@ -106,16 +114,18 @@ export class Deletions {
     const deletion = this.#waiting.get(number);
     if (deletion === undefined) return;
     const { body } = frame;
+    const isRepeated = deletion.attempts > 1;
     const failure = SUCCESS_SUFFIX.equals(body.subarray(-SUCCESS_SUFFIX.length)) ? undefined : errorOf(body);
     if (failure === undefined) {
       this.#waiting.delete(number);
-      deletion.resolve(true);
+      const count = deletion.subject === this.#one ? 1 : Number(JSON.parse(Buffer.from(body).toString()).purged);
+      deletion.resolve({ count, isRepeated });
       return;
     }
     const { code, description } = failure;
     if (code === Code.noResponders || isLeaderless(code)) return; // repeated soon
     this.#waiting.delete(number);
-    if (isGone(code, description)) deletion.resolve(false);
+    if (isGone(code, description)) deletion.resolve({ count: 0, isRepeated });
     else deletion.reject(new JetStreamError(`a message was not deleted: ${description}`, { code, timeout: false }));
   }
 

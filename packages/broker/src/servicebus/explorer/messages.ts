@@ -22,13 +22,11 @@ import { fromDeadLetter, readMessage, wasScheduled, withProperties, withState } 
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
-import type { MessageRecord } from "../queue/records.ts";
+import { type MessageRecord, MOVED_RECORD_TTL_MS } from "../queue/records.ts";
 import { toRest } from "../rest/message.ts";
 import { applyEdit } from "./edit.ts";
 
 const BATCH_MESSAGES = 200;
-/** A record outlives its message, so that a concurrent move that has already read the message cannot copy it again. */
-const MOVED_RECORD_TTL_MS = 30_000;
 /** A batch is stored within this time after it was read, or never. */
 const BATCH_TIMEOUT_MS = 20_000;
 

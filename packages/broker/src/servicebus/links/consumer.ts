@@ -12,7 +12,7 @@ import {
   type StateInput,
 } from "@amqp/engine10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import { atMost, sleep } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/jetstream/util";
 import { toError } from "../../amqp10/errors.ts";
 import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
@@ -21,7 +21,7 @@ import { refuse } from "../../refusals.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
-import type { QueuePull } from "../queue/queue-pull.ts";
+import type { EndingPull } from "../queue/queue-pull.ts";
 import type { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session } from "../queue/sessions.ts";
 import { hasDefaultOutcome } from "./jms.ts";
@@ -31,8 +31,6 @@ import type { EntityTransactions } from "./transactions.ts";
 const MAX_PULL_MESSAGES = 1_000;
 /** How long the answer to a detach waits for NATS. */
 const DETACH_TIMEOUT_MS = 2_000;
-/** How often a session that waits for a returned message checks that the message still exists. */
-const RETURN_CHECK_INTERVAL_MS = 100;
 
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",
@@ -50,7 +48,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
   readonly #transactions: EntityTransactions;
-  #pull: QueuePull | SelectingPull | undefined;
+  #pull: EndingPull | SelectingPull | undefined;
   readonly #selecting: SelectingPull | undefined;
   /** Resolves when no earlier pull can bring a message. */
   #stopped: Promise<void> = Promise.resolve();
@@ -58,18 +56,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #strays: Delivery[] = [];
   /** Messages requested from JetStream and not yet received. */
   #requested = 0;
-  /** Pending decisions on whether to deliver a pulled message, with its sequence. */
-  readonly #deciding: Map<Promise<void>, number> = new Map<Promise<void>, number>();
+  /** Pending decisions on whether to deliver a pulled message. */
+  readonly #deciding: Set<Promise<void>> = new Set();
   #lastDecision: Promise<void> | undefined;
   /** Resolves when all pending receive-and-delete messages have been sent. */
   #deleted: Promise<void> = Promise.resolve();
-  /** Session messages that wait for credit or for an earlier message. Requeueing them would break the order. */
-  #buffered: Taken[] = [];
-  /** Sequences of session messages that await redelivery: returned by the client, or lost in transit. */
-  readonly #returned: Set<number> = new Set<number>();
-  #isCheckingReturned: boolean = false;
-  /** While lost session messages are being identified, nothing is pulled or delivered, so that none is overtaken. */
-  #isRecalling: boolean = false;
   /** Waiting for the client to read enough to take more messages. */
   #awaitsWritable: boolean = false;
   #isDraining: boolean = false;
@@ -105,10 +96,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#leave = queue.attach(connection.remote);
     if (session === undefined) return;
     const text = `the lock on the session '${session.id}' has expired: accept it again`;
-    session.lost = () => {
-      this.#releaseBuffered();
-      link.detach(errorOf(SESSION_LOST, text));
-    };
+    session.lost = () => link.detach(errorOf(SESSION_LOST, text));
   }
 
   get isDetached(): boolean {
@@ -121,8 +109,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   credited(): void {
     this.#hasNewFlow = this.#isDraining;
-    if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
-    this.#flushBuffered();
+    if (this.#isDetached || this.#isDraining) return;
     if (this.#link.draining) this.#connection.finish(this.#drain());
     else this.#refill();
   }
@@ -131,7 +118,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.progress++;
     if (this.#requested > 0) this.#requested--;
     if (this.#requested === 0) this.#fetched?.(false);
-    this.#returned.delete(message.sequence);
     if (this.#isDetached) {
       this.#strays.push(message);
       return;
@@ -141,7 +127,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     const taken = this.#queue.take(message, !this.#link.presettled);
     // A redelivery, whose decision needs reads, must not be overtaken.
     const before = this.#lastDecision;
-    if (taken instanceof Promise || before !== undefined) this.#decide(message.sequence, taken, before);
+    if (taken instanceof Promise || before !== undefined) this.#decide(taken, before);
     else this.#dispatch(taken);
     // Credit beyond one pull: the client sends no further flow for it.
     if (this.#requested === 0 && this.#link.credit > 0) void this.#deleted.then(() => this.#refill());
@@ -156,8 +142,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
   ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void {
     this.#requested = Math.max(0, this.#requested - missing);
     if (why === "gone") this.#queue.consumerGone();
-    // Without a recall, later messages would overtake those lost in transit.
-    if (why === "lost" && this.#session !== undefined) void this.#recall();
     if (this.#isDraining) {
       this.#hasDrainFailed ||= why === "lost" || why === "gone";
       this.#fetched?.(true);
@@ -188,7 +172,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#unwatch();
     this.#leave();
     this.onUsed();
-    this.#releaseBuffered();
     this.#fetched?.(true);
     const ended = this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
     this.#connection.finish(ended);
@@ -213,99 +196,41 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#awaitsWritable = true;
     void this.#connection.ready().then(() => {
       this.#awaitsWritable = false;
-      if (this.#isDetached || this.#isDraining || this.#isRecalling) return;
+      if (this.#isDetached || this.#isDraining) return;
       const credit = Math.min(this.#link.credit, MAX_PULL_MESSAGES);
-      // Buffered messages use up credit, but the earlier messages that they wait for must still be pulled.
-      const wanted = Math.max(credit - this.#deciding.size - this.#buffered.length, this.#returned.size);
-      const missing = wanted - this.#requested;
+      const missing = credit - this.#deciding.size - this.#requested;
       if (credit > 0 && missing > 0) this.#request(missing, true);
     });
   }
 
-  async #recall(): Promise<void> {
-    if (this.#isRecalling) return;
-    this.#isRecalling = true;
-    // The NAKs for these messages may have been lost too.
-    this.#returned.clear();
-    try {
-      await this.#stopPull();
-      await Promise.all(this.#deciding.keys());
-      for (const sequence of await this.#queue.recall()) this.#returned.add(sequence);
-    } catch (error) {
-      // The session's next holder receives all of its messages.
-      if (this.#session?.ending === undefined) {
-        this.#link.detach(toError(this.#connection.broke(error)));
-      }
-      return;
-    }
-    this.#isRecalling = false;
-    this.credited();
-  }
-
   #request(count: number, wait: boolean): void {
-    this.#pull ??= this.#selecting ?? this.#queue.pull(this, this.#session === undefined);
+    this.#pull ??= this.#selecting ?? this.#queue.pull(this, true);
     this.#requested += count;
     this.#pull.request(count, wait);
   }
 
-  #decide(
-    sequence: number,
-    taken: Taken | undefined | Promise<Taken | undefined>,
-    before: Promise<void> | undefined,
-  ): void {
-    const decided = Promise.all([taken, before])
-      .then(([late]) => this.#dispatch(late))
+  #decide(taken: Taken | undefined | Promise<Taken | undefined>, before: Promise<void> | undefined): void {
+    const decided = Promise.allSettled([taken, before])
+      .then(async () => this.#dispatch(await taken))
       .catch((error: unknown) => void this.#connection.broke(error))
       .finally(() => {
         this.#deciding.delete(decided);
         if (this.#lastDecision === decided) this.#lastDecision = undefined;
-        this.#flushBuffered(); // messages that waited for this decision
         this.#refill(); // in case the message was not delivered
       });
-    this.#deciding.set(decided, sequence);
+    this.#deciding.add(decided);
     this.#lastDecision = decided;
   }
 
   #dispatch(taken: Taken | undefined): void {
     if (taken === undefined) {
       if (!this.#isDraining) this.#refill();
-    } else if (this.#isDetached) this.#queue.settlement.release(taken.held);
-    else if (this.#session !== undefined) this.#buffered.push(taken);
-    else if (this.#link.credit === 0) this.#queue.settlement.release(taken.held);
-    else this.#deliver(taken);
-    this.#flushBuffered();
-  }
-
-  /** Delivers buffered messages in session order. */
-  #flushBuffered(): void {
-    if (this.#buffered.length === 0 || this.#isRecalling) return;
-    this.#buffered.sort((one, other) => one.held.sequence - other.held.sequence);
-    const missing = Math.min(...this.#returned, ...this.#deciding.values());
-    for (let next = this.#buffered[0]; next !== undefined; next = this.#buffered[0]) {
-      if (missing < next.held.sequence && this.#returned.has(missing)) void this.#forgetDeleted();
-      if (this.#link.credit === 0 || missing < next.held.sequence) return;
-      this.#buffered.shift();
-      this.#deliver(next);
+      return;
     }
-  }
-
-  /** An operator or a reset, on any gateway, may have deleted a returned message, and the later ones that wait for it. */
-  async #forgetDeleted(): Promise<void> {
-    if (this.#isCheckingReturned) return;
-    this.#isCheckingReturned = true;
-    await sleep(RETURN_CHECK_INTERVAL_MS);
-    const deletedAmong = async (sequences: readonly number[]): Promise<readonly number[]> =>
-      (await Promise.all(sequences.map(async (each) => ((await this.#queue.mayExist(each)) ? [] : each)))).flat();
-    const returned = this.#buffered.length === 0 ? [] : await deletedAmong([...this.#returned]);
-    const buffered = new Set(
-      returned.length === 0 ? [] : await deletedAmong(this.#buffered.map(({ held }) => held.sequence)),
-    );
-    for (const sequence of returned) this.#returned.delete(sequence);
-    for (const { held } of this.#buffered) if (buffered.has(held.sequence)) this.#queue.settlement.release(held);
-    this.#buffered = this.#buffered.filter(({ held }) => !buffered.has(held.sequence));
-    this.#isCheckingReturned = false;
-    this.#flushBuffered();
-    this.#refill();
+    const { reader, settlement } = this.#queue;
+    if (this.#isDetached || this.#link.credit === 0 || reader?.wouldOvertake(taken.held.sequence) === true)
+      settlement.release(taken.held);
+    else this.#deliver(taken);
   }
 
   #deliver(taken: Taken): void {
@@ -318,11 +243,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
     }
     this.#link.send(held.token, octets, held);
     this.#count(held, "deliveredConsumeManualAck");
-  }
-
-  #releaseBuffered(): void {
-    for (const { held } of this.#buffered) this.#queue.settlement.release(held);
-    this.#buffered = [];
   }
 
   /**
@@ -365,9 +285,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
       // A waiting pull has already received all available messages.
       const hadWaited = this.#requested > 0;
       if (!hadWaited) await this.#fetchAvailable();
-      // A session's pull stays open, because late messages are buffered for its client.
-      if (this.#session === undefined && !this.#hasDrainFailed) await this.#stopPull();
-      await Promise.all(this.#deciding.keys());
+      if (!this.#hasDrainFailed) await this.#stopPull();
+      await Promise.all(this.#deciding);
       await this.#deleted;
     } finally {
       this.#fetched = undefined;
@@ -388,7 +307,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   async #fetchAvailable(): Promise<void> {
     // These use up credit too. A message without credit would be requeued, and overtaken.
-    await Promise.all(this.#deciding.keys());
+    await Promise.all(this.#deciding);
     // A client that already has messages drains to end its batch, and waits only briefly: it gets one more pull at most.
     const isEndingBatch = this.#hasDeliveredSinceDrain;
     while (!this.#hasDrainFailed && this.#link.credit > 0) {
@@ -397,9 +316,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
         this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);
       });
       if (isEmpty || isEndingBatch) return;
-      await Promise.all(this.#deciding.keys());
+      await Promise.all(this.#deciding);
       await this.#deleted;
-      if (this.#buffered.length > 0) return;
       await this.#connection.ready();
     }
   }
@@ -419,7 +337,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
     try {
       answer = await this.#apply(held, state);
     } catch (error) {
-      this.#returned.delete(held.sequence);
       answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
     }
     if (answer !== undefined && !settled) delivery.settle(answer);
@@ -461,11 +378,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     if (!isOutcome(state)) return undefined;
     const error = this.#refuses(state);
     if (error !== undefined) return { type: "rejected", error };
-    if (this.#session !== undefined && this.#willRedeliver(held, state)) this.#returned.add(held.sequence);
-    if (!(await this.#queue.settlement.settle(held, state))) {
-      this.#returned.delete(held.sequence);
-      return this.#lockLost;
-    }
+    if (!(await this.#queue.settlement.settle(held, state))) return this.#lockLost;
     if (state.type === "accepted") this.#connection.traffic.acknowledged++;
     return answerTo(state);
   }
@@ -475,12 +388,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
       type: "rejected",
       error: errorOf(this.#session?.isLocked === false ? SESSION_LOST : LOCK_LOST, LOCK_LOST_TEXT),
     };
-  }
-
-  #willRedeliver({ deliveryCount }: HeldMessage, state: Outcome): boolean {
-    if (state.type === "released") return true;
-    const isLast = deliveryCount + 1 >= this.#queue.options.maxDeliveryCount;
-    return state.type === "modified" && state.undeliverableHere !== true && !isLast;
   }
 
   #refuses({ type }: Outcome): ErrorInput | undefined {

@@ -1,6 +1,7 @@
 // Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
 // A forwarded copy for a full entity is routed anew instead of refused, so that it becomes a dead letter of its source.
-// Sizes are measured in the background, once the whole stream exceeds an entity's limit. Only a send that may exceed the limit waits.
+// Sizes are measured in the background, from the start on, once the whole stream nears an entity's limit.
+// Only a send that may exceed the limit waits, because a refusal must not rest on messages that were received since.
 
 import { RECORD_BYTES, type StreamSpace } from "@amqp/jetstream/internal";
 import { atMost, sleep } from "@amqp/jetstream/util";
@@ -51,6 +52,7 @@ export class SendAdmission {
   #measuredAt: number = Number.NEGATIVE_INFINITY;
   #validUntil = 0;
   #hasFailed = false;
+  #isStarting = false;
   readonly #space: StreamSpace;
   readonly #root: string;
   readonly #pendingBytes: () => number;
@@ -118,6 +120,22 @@ export class SendAdmission {
     return this.#sizes.of(token);
   }
 
+  /** Measures the stored messages. Sends do not wait for that. Never rejects. */
+  async start(streamBytes: number): Promise<void> {
+    this.#isStarting = true;
+    await this.measureAhead(streamBytes);
+    this.#isStarting = false;
+  }
+
+  /** Called periodically. Measures before the growth of the stream can put a send in doubt. */
+  async measureAhead(streamBytes: number): Promise<void> {
+    // After a loss, growth would go unnoticed.
+    const change = Math.abs(streamBytes - (this.#sizes.measured?.bytes ?? 0));
+    const isNeeded = (entity: SizedEntity): boolean =>
+      change > Math.max(entity.maxBytes() * REMEASURE_RATIO, (entity.maxBytes() - this.#sizes.of(entity.token)) / 2);
+    if (performance.now() > this.#validUntil && [...this.entities.values()].some(isNeeded)) await this.#measureOnce();
+  }
+
   get #isLarge(): boolean {
     return this.#sizes.streamMessages > MAX_AWAITED_MESSAGES;
   }
@@ -159,7 +177,7 @@ export class SendAdmission {
 
   #tryAdmit(messages: readonly NewMessage[], isSend: boolean): boolean {
     const shares = this.#sharesOf(messages, isSend);
-    for (const [entity, bytes] of shares) if (!this.#isAllowed(entity, bytes)) return false;
+    for (const [entity, bytes] of shares) if (this.#isNew(entity) || !this.#isAllowed(entity, bytes)) return false;
     if (this.#space.admit(storedBytes(messages), !isSend) !== "admitted" && isSend) return false;
     this.#count(shares);
     return true;
@@ -189,6 +207,7 @@ export class SendAdmission {
     for (let messages = wanted; ; messages = rerouted(wanted, this.#claimFrom(new Map(free)))) {
       const { size } = free;
       const shares = this.#sharesOf(messages, isSend);
+      if ([...shares.keys()].some((entity) => this.#isNew(entity))) await this.#space.read();
       for (const [entity, bytes] of shares) {
         const left = free.has(entity) || this.#isAllowed(entity, bytes) ? bytes : await this.#freeBytes(entity, bytes);
         if (left < bytes) free.set(entity, left);
@@ -230,15 +249,19 @@ export class SendAdmission {
     return free();
   }
 
+  /** This gateway has not sent to the entity yet, and another may have just filled it. */
+  #isNew(entity: SizedEntity): boolean {
+    return !this.#admitted.has(entity) && this.#space.streamBytes > entity.maxBytes();
+  }
+
   /** Whether the bytes fit, even if all that the stream has gained since the measurement is this entity's. */
   #isAllowed(entity: SizedEntity, bytes: number): boolean {
     const [maxBytes, { streamBytes }] = [entity.maxBytes(), this.#space];
     if (streamBytes + bytes <= maxBytes) return true;
-    // Another gateway may have just filled it.
-    if (!this.#admitted.has(entity) && !this.#isLarge) return false;
     const { measured } = this.#sizes;
     const unmeasured = this.#unmeasured(entity);
-    const gained = measured === undefined && this.#isLarge ? 0 : streamBytes - (measured?.bytes ?? 0);
+    const isUnknown = measured === undefined && (this.#isLarge || this.#isStarting);
+    const gained = isUnknown ? 0 : streamBytes - (measured?.bytes ?? 0);
     if (this.#sizes.of(entity.token) + Math.max(unmeasured, gained) + bytes > maxBytes) return false;
     const isOld = performance.now() > Math.max(this.#validUntil, this.#measuredAt + REMEASURE_AFTER_MS);
     if (isOld || unmeasured > maxBytes * REMEASURE_RATIO) void this.#measureOnce();

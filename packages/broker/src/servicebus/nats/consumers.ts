@@ -1,4 +1,4 @@
-// The JetStream consumers of the Service Bus stream, one per queue or accepted session: creation, repair, pulls and
+// The JetStream consumers of the Service Bus stream, one per queue: creation, repair, pulls and
 // acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
 import { createHash } from "node:crypto";
 import type { ConsumerInfo, DeliverySink } from "@amqp/jetstream/internal";
@@ -12,9 +12,7 @@ import {
   toAckSubject,
   toFilters,
 } from "@amqp/jetstream/internal";
-import { sleep } from "@amqp/jetstream/util";
 import type { Log } from "../../logger.ts";
-import { type NewMessage, ttlHeader } from "./batches.ts";
 
 /** The timeout of a request, and the expiry of a pull. */
 export const REQUEST_TIMEOUT_MS = 2_500;
@@ -23,7 +21,8 @@ const DRAIN_FLOW_MS = 100;
 const FLUSH_TIMEOUT_MS = 500;
 /** Per consumer; each receiving link has one waiting pull. */
 const MAX_WAITING_PULLS = 65_536;
-const CATCH_UP_POLL_MS = 100;
+/** The names that earlier releases gave to the consumers of sessions, hashed or not. A subscription's can look the same. */
+const SESSION_CONSUMER_NAME = /\$s[0-9a-f]{18}$|\$\$/;
 /** A consumer of at most this age was created by the request just before. */
 const NEW_CONSUMER_MS = 250;
 /** The limit of nats-server. Names are ASCII. */
@@ -42,12 +41,6 @@ export interface PendingRange {
   ackSubjectOf(sequence: number): string;
 }
 
-/** The stream operations that consumers need. */
-interface StreamAccess {
-  readonly root: string;
-  append(messages: readonly NewMessage[]): Promise<number | undefined>;
-}
-
 interface EntityConsumersOptions {
   readonly stream: Stream;
   readonly connection: Connection;
@@ -56,7 +49,7 @@ interface EntityConsumersOptions {
 }
 
 /**
- * The consumer name for an entity's or session's token. A token that fits is used unchanged, because stored consumers have
+ * The consumer name for an entity's token. A token that fits is used unchanged, because stored consumers have
  * that name. No token contains `$$`, so a hashed name cannot collide with one.
  */
 function consumerName(token: string): string {
@@ -65,24 +58,22 @@ function consumerName(token: string): string {
 }
 
 export class EntityConsumers {
-  readonly #store: StreamAccess;
   readonly #stream: Stream;
   readonly #connection: Connection;
   readonly #log: Log;
-  readonly #pulls: Pulls<Delivery>;
+  readonly pulls: Pulls<Delivery>;
   /** Called when both connections are back, unless the server was restarted. */
   readonly reconnectListeners: Set<() => void> = new Set();
   /** The earliest end of a lock whose settlement was queued in this turn, by the monotonic clock. */
   #writeBefore: number | undefined;
 
-  constructor(store: StreamAccess, { stream, connection, storeDir, log }: EntityConsumersOptions) {
-    this.#store = store;
+  constructor({ stream, connection, storeDir, log }: EntityConsumersOptions) {
     this.#stream = stream;
     this.#connection = connection;
     this.#log = log;
     // After a long pause of the process, a queued NAK would take the message from its next holder.
     connection.wire.mayWrite = () => performance.now() < (this.#writeBefore ?? 0);
-    this.#pulls = new Pulls({
+    this.pulls = new Pulls({
       connection,
       log,
       storeDir,
@@ -95,22 +86,16 @@ export class EntityConsumers {
   }
 
   async close(): Promise<void> {
-    await this.#pulls.close();
+    await this.pulls.close();
   }
 
-  /** Creates or updates a consumer. The server deletes it after `idleMs` without use; 0 means never. */
-  async open(
-    token: string,
-    subjects: string | readonly string[],
-    ackWaitMs: number,
-    idleMs = 0,
-  ): Promise<ConsumerInfo> {
+  /** Creates or updates a consumer. */
+  async open(token: string, subject: string, ackWaitMs: number): Promise<ConsumerInfo> {
     const name = consumerName(token);
-    const filters = [subjects].flat();
     const config = {
       name,
       durable_name: name,
-      ...toFilters(filters),
+      ...toFilters([subject]),
       ack_policy: "explicit",
       ack_wait: ackWaitMs * 1_000_000,
       deliver_policy: "all",
@@ -118,13 +103,12 @@ export class EntityConsumers {
       max_ack_pending: -1,
       max_deliver: -1,
       max_waiting: MAX_WAITING_PULLS,
-      ...(idleMs > 0 && { inactive_threshold: idleMs * 1_000_000 }),
     };
     return await this.#stream.consumers.create(config, {
       mayUpdate: true,
       isMisplaced: async ({ delivered }) =>
         (await this.#stream.isBeyondEnd(delivered.stream_seq)) ||
-        (delivered.consumer_seq > 0 && (await this.#skips(name, filters[0] ?? ""))),
+        (delivered.consumer_seq > 0 && (await this.#skips(name, subject))),
     });
   }
 
@@ -156,27 +140,15 @@ export class EntityConsumers {
     return ((await this.#stream.nextAbove(filter, 0)) ?? Number.POSITIVE_INFINITY) <= delivered.stream_seq;
   }
 
-  /**
-   * Creates a consumer that delivers no message deleted earlier. In a cluster its leader may be a server that was offline
-   * and has not yet applied all deletions. So the consumer first filters on a marker that is stored now, and gets its real
-   * filter once its leader has the marker, or at `deadline` (by the monotonic clock). The server deletes it after one
-   * ack wait without use.
-   */
-  async openCurrent(token: string, subjects: readonly string[], ackWaitMs: number, deadline: number): Promise<void> {
-    const name = consumerName(token);
-    if (this.#connection.isClustered) {
-      const marker = `${this.#store.root}.$marker.${name}`;
-      const headers = { "Nats-TTL": ttlHeader(deadline - performance.now()) };
-      let [{ num_pending: found }] = await Promise.all([
-        this.open(name, marker, ackWaitMs, ackWaitMs),
-        this.#store.append([{ subject: marker, headers, payload: new Uint8Array(0) }]),
-      ]);
-      while (found === 0 && performance.now() < deadline) {
-        await sleep(CATCH_UP_POLL_MS);
-        found = (await this.#info(name)).num_pending;
-      }
+  /** Earlier releases have a consumer for each held session, which outlives a crash by a day. Deletes those whose lease has ended. */
+  async deleteLeftovers(): Promise<void> {
+    for (const name of await this.#stream.consumers.names()) {
+      const info = SESSION_CONSUMER_NAME.test(name) ? await this.#stream.consumers.infoOrLeaderless(name) : undefined;
+      if (info === undefined || info === "leaderless") continue;
+      const filter = info.config.filter_subject ?? info.config.filter_subjects?.at(-1) ?? "";
+      const lease = filter.replace(/\.m\.session\.(?=_[^.]*$)/, ".s.");
+      if (lease !== filter && (await this.#stream.subjects(lease)).size === 0) await this.delete(name);
     }
-    await this.open(name, subjects, ackWaitMs, ackWaitMs);
   }
 
   /** See `Receiver.findReady`. Messages that were delivered before return by themselves, at the end of their ack wait. */
@@ -199,12 +171,12 @@ export class EntityConsumers {
 
   async delete(token: string): Promise<void> {
     const name = consumerName(token);
-    this.#pulls.forget(this.#stream, name);
+    this.pulls.forget(this.#stream, name);
     await this.#stream.consumers.delete(name);
   }
 
   pull(token: string, sink: DeliverySink, isBrief = false): BriefPull {
-    return this.#pulls.open(this.#stream, consumerName(token), sink, isBrief);
+    return this.pulls.open(this.#stream, consumerName(token), sink, isBrief);
   }
 
   /**
@@ -233,31 +205,6 @@ export class EntityConsumers {
       last: unsettled === 0 ? 0 : delivered.stream_seq,
       ackSubjectOf: (sequence) => toAckSubject(this.#stream.name, consumer, sequence, delivered.consumer_seq),
     };
-  }
-
-  /**
-   * Requests redelivery, in order, of unsettled messages lost in transit. Resolves to their sequences once the server
-   * confirms.
-   */
-  async recall(
-    token: string,
-    filter: string,
-    isLost: (sequence: number) => Promise<boolean>,
-  ): Promise<readonly number[]> {
-    const { first, last, ackSubjectOf } = await this.pendingRange(token);
-    const lost: number[] = [];
-    for (let next = first; next <= last; next++) {
-      const message = await this.#stream.get({ seq: next, next_by_subj: filter });
-      if (message === undefined || message.sequence > last) break;
-      next = message.sequence;
-      if (!(await isLost(next))) continue;
-      // The consumer's leader has changed, and the new one may not know the earlier NAKs.
-      if (!(await this.#stream.requests.answered(ackSubjectOf(next), "-NAK", REQUEST_TIMEOUT_MS))) {
-        return await this.recall(token, filter, isLost);
-      }
-      lost.push(next);
-    }
-    return lost;
   }
 
   /** Stops the redelivery of a message, which stays in the stream. */

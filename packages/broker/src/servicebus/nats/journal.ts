@@ -22,7 +22,7 @@ interface JournalStore {
   subjects(filter: string): Promise<ReadonlyMap<string, number>>;
   purge(subject: string, before: number): Promise<void>;
   catchUp(): Promise<void> | undefined;
-  remove(sequence: number): Promise<boolean>;
+  remove(sequence: number): Promise<unknown>;
 }
 
 type AppendBatch = (messages: readonly NewMessage[], terms: Terms) => Promise<number | undefined>;

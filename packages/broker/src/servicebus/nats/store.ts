@@ -1,7 +1,7 @@
 // The stream that stores the messages of all Service Bus entities: writes, reads and deletions. It has limits retention and
 // a message leaves it only by deletion, so every stored message is still unsettled.
 
-import type { Deployment, MessageQuery, StreamSpec } from "@amqp/jetstream/internal";
+import type { Deleted, Deployment, MessageQuery, StreamSpec } from "@amqp/jetstream/internal";
 import {
   BootError,
   Browser,
@@ -23,6 +23,7 @@ import {
   toBootError,
   unguarded,
 } from "@amqp/jetstream/internal";
+import { Limiter } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Gateways } from "../../core/ports/gateways.ts";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
@@ -35,6 +36,7 @@ import { WatchedStream } from "../../nats/watched-stream.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
+import { SessionArrivals } from "./arrivals.ts";
 import { Batches, isConditional, type NewMessage, type Terms } from "./batches.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Freshness } from "./freshness.ts";
@@ -44,6 +46,7 @@ import { type Listed, type ListedRange, listPages, TTL_HEADER_BYTES, ttlHeaderOf
 import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
 import { requireRoom } from "./quota.ts";
+import { Replication } from "./replication.ts";
 import { Sizes } from "./sizes.ts";
 
 export interface StoreOptions {
@@ -83,12 +86,15 @@ const RESERVED_HEADER_BYTES = 1_024;
 const MAX_BATCH_HEADER_BYTES = 200;
 /** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
 const DELIVERY_TURN_BYTES: number = 256 * 1024;
+const MAX_CONCURRENT_BROWSES = 4;
 const NO_TTL_HEADER_BLOCK = encodeHeaders(WITHOUT_TTL);
 
 export class Store {
   /** The prefix of every subject. */
   readonly root: string;
   readonly consumers: EntityConsumers;
+  readonly arrivals: SessionArrivals;
+  readonly replication: Replication;
   readonly admission: SendAdmission;
   readonly journal: Journal = new Journal(this, (messages, terms) => this.#append(messages, terms));
   readonly holders: Holders = new Holders({
@@ -101,10 +107,11 @@ export class Store {
   readonly #sizes: Sizes = new Sizes(this);
   readonly #stream: Stream;
   readonly #browser: Browser;
+  readonly #browses: Limiter = new Limiter(MAX_CONCURRENT_BROWSES);
   /** Of admitted writes in the batches. */
   #pendingBytes = 0;
-  /** At the last {@link state}. */
-  #streamBytes = 0;
+  /** At the last {@link state}, which each sweep for expired messages reads. */
+  streamBytes: number = 0;
   readonly #options: StoreOptions;
   readonly #sync: (() => Promise<void>) | undefined;
   readonly #connections: Connections;
@@ -175,8 +182,10 @@ export class Store {
     });
     this.#deletions = new Deletions(connection, stream, log);
     this.#browser = new Browser(stream);
+    this.replication = new Replication(stream);
     this.#pings = new Pings(connection.client);
-    this.consumers = new EntityConsumers(this, { stream, connection, storeDir: options.storeDir, log });
+    this.consumers = new EntityConsumers({ stream, connection, storeDir: options.storeDir, log });
+    this.arrivals = new SessionArrivals(stream, this.consumers.pulls, `${this.root}.*.m.session.*`, log);
     connection.follow({ up: (isAnotherRun) => this.#reconnected(isAnotherRun && !connection.isClustered) });
   }
 
@@ -212,6 +221,7 @@ export class Store {
     this.#stream.close();
     this.#schedules?.close();
     this.#pings.close();
+    this.arrivals.close();
     await this.consumers.close();
     this.#deletions.close();
     this.#writer.close();
@@ -442,8 +452,8 @@ export class Store {
 
   // --- deleting and reading ---
 
-  /** Deletes a message; false if it did not exist. Retried until answered or timed out. */
-  remove(sequence: number, timeoutMs: number = this.#options.natsTimeout): Promise<boolean> {
+  /** Deletes a message. Retried until answered or timed out. */
+  remove(sequence: number, timeoutMs: number = this.#options.natsTimeout): Promise<Deleted> {
     return this.#deletions.remove(sequence, timeoutMs);
   }
 
@@ -451,8 +461,8 @@ export class Store {
    * Deletes a subject's messages up to `last`, at the server cost of two {@link remove} calls. Retried until answered or
    * timed out.
    */
-  async removeUpTo(subject: string, last: number, timeoutMs: number): Promise<void> {
-    await this.#deletions.removeUpTo(subject, last, timeoutMs);
+  removeUpTo(subject: string, last: number, timeoutMs: number): Promise<Deleted> {
+    return this.#deletions.removeUpTo(subject, last, timeoutMs);
   }
 
   /** Deletes the messages on a subject below a sequence, by default the present ones. A request that arrives late spares newer ones. */
@@ -463,7 +473,7 @@ export class Store {
   async state(): Promise<StreamState> {
     const state = await this.#stream.state();
     this.#sizes.streamMessages = state.messages;
-    this.#streamBytes = state.bytes;
+    this.streamBytes = state.bytes;
     return state;
   }
 
@@ -493,9 +503,19 @@ export class Store {
     throw new JetStreamError(text, { code: Code.clusterNoLeader, timeout: false });
   }
 
+  /** See {@link Browser.isDeleted}. */
+  isDeleted(sequence: number): Promise<boolean> {
+    return this.#browser.isDeleted(sequence);
+  }
+
   /** Up to `count` messages on a filter, from a sequence on. Empty only if the stream's leader has none. */
   async browse(filter: string, from: number, count: number): Promise<readonly StoredMessage[]> {
     return await this.#browser.browse(filter, Math.max(1, from), count);
+  }
+
+  /** As {@link browse}, for callers that can be so many that their answers would overrun the connection. */
+  browseInTurn(filter: string, from: number, count: number): Promise<readonly StoredMessage[]> {
+    return this.#browses.run(() => this.browse(filter, from, count));
   }
 
   /** How many messages there are on each subject of a filter. */
@@ -510,7 +530,7 @@ export class Store {
 
   /** See {@link listPages}. */
   list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]> {
-    return listPages(this.#stream, this.#browser, filter, range, this.#streamBytes);
+    return listPages(this.#stream, this.#browser, filter, range, this.streamBytes);
   }
 
   /** See {@link BatchesOptions.admit}. */

@@ -1,10 +1,12 @@
 // Finds the sessions of a queue that have a receivable message and no holder. Only a new message can make a session receivable,
 // so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
+// Arrivals wake the waiting clients. Nothing reports the end of another replica's lease, so leases are polled while candidates are held.
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
+import { atMost } from "@amqp/jetstream/util";
 import type { Store } from "../nats/store.ts";
 import type { Records } from "./records.ts";
 
-export const FREE_SESSION_POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 const FIRST_PAGE_MESSAGES = 100;
 const PAGE_MESSAGES = 1_000;
 /** How many doubtful sessions a poll adds to the likely ones, so that they cannot starve. */
@@ -34,7 +36,7 @@ export class FreeSessions {
   /** The candidates that had no holder at the last poll. */
   #free: string[] = [];
   #readUpTo = 0;
-  /** The last poll has left messages unread, or doubtful sessions unchecked. */
+  /** Messages are unread, or doubtful sessions unchecked. */
   #hasMore = false;
   /** By the monotonic clock, as is `polledAt`. */
   #scannedAt = Number.NEGATIVE_INFINITY;
@@ -42,15 +44,64 @@ export class FreeSessions {
   /** The time that a rescan would take again: reading pages, and checking sessions that have only deferred messages. */
   #scanCostMs = 0;
   #polling: Promise<void> | undefined;
+  /** See {@link refresh}. */
+  #needsRefresh = false;
+  readonly #waiting: Set<() => void> = new Set();
+  readonly close: () => void;
 
   constructor(search: SessionSearch) {
     this.#search = search;
+    this.close = search.store.arrivals.listen(search.filter, (arrival) => {
+      if (arrival === undefined || !this.#likely.has(arrival.subject)) this.#offer(arrival?.subject);
+    });
+  }
+
+  /** Has the stream read again soon, even if no arrival is reported. */
+  refresh(): void {
+    this.#needsRefresh = true;
+  }
+
+  /** Resolves when {@link next} is worth another call, at the latest after the timeout. */
+  async wait(timeoutMs: number): Promise<void> {
+    this.#search.store.arrivals.follow();
+    if (this.#hasMore || this.#free.length > 0) return;
+    const { promise: woken, resolve: wake } = Promise.withResolvers<void>();
+    this.#waiting.add(wake);
+    await atMost(Math.max(1, Math.min(POLL_INTERVAL_MS, timeoutMs)), woken);
+    this.#waiting.delete(wake);
+  }
+
+  /** A client of this replica has given the session up. */
+  async released(subject: string): Promise<void> {
+    if (await this.#check(subject)) this.#offer(subject);
+  }
+
+  /** Whether a session that was just accepted, and whose records are therefore known, may have a receivable message. */
+  confirm(subject: string): Promise<boolean> {
+    return this.#hasReceivable(subject).catch(() => true);
+  }
+
+  /** While a client waits, no older session is free, so this one needs no poll. */
+  #offer(subject: string | undefined): void {
+    if (subject === undefined || this.#waiting.size === 0 || this.#polling !== undefined) this.#hasMore = true;
+    else {
+      this.#likely.add(subject);
+      this.#free.push(subject);
+      // A follower can report a message just before the leader has it.
+      this.refresh();
+    }
+    for (const wake of this.#waiting) wake();
+  }
+
+  get #isPollDue(): boolean {
+    const isIdle = !this.#needsRefresh && this.#likely.size + this.#doubtful.size === 0;
+    return this.#hasMore || performance.now() - this.#polledAt >= (isIdle ? MIN_RESCAN_INTERVAL_MS : POLL_INTERVAL_MS);
   }
 
   /** Undefined if there is none now, or once `isWanted` returns false. All waiting clients share one poll. */
   async next(isWanted: () => boolean): Promise<string | undefined> {
     do {
-      if (this.#free.length === 0 && (this.#hasMore || performance.now() - this.#polledAt >= FREE_SESSION_POLL_MS)) {
+      if (this.#free.length === 0 && this.#isPollDue) {
         this.#polling ??= this.#poll().finally(() => {
           this.#polling = undefined;
         });
@@ -58,13 +109,13 @@ export class FreeSessions {
       await this.#polling;
       const subject = this.#free.shift();
       if (subject === undefined && !this.#hasMore) return undefined;
-      if (subject !== undefined && (await this.check(subject))) return subject;
+      if (subject !== undefined && (await this.#check(subject))) return subject;
     } while (isWanted());
     return undefined;
   }
 
   /** Whether a candidate has a receivable message. If not, it is forgotten. */
-  async check(subject: string): Promise<boolean> {
+  async #check(subject: string): Promise<boolean> {
     // Removed first, so that a poll which finds a new message meanwhile adds it again.
     const wasKnown = [this.#likely.delete(subject), this.#doubtful.delete(subject)].includes(true);
     let isReceivable = true;
@@ -78,7 +129,7 @@ export class FreeSessions {
 
   async #poll(): Promise<void> {
     const now = performance.now();
-    [this.#polledAt, this.#hasMore] = [now, false];
+    [this.#polledAt, this.#hasMore, this.#needsRefresh] = [now, false, false];
     const pauseMs = Math.max(MIN_RESCAN_INTERVAL_MS, this.#scanCostMs * RESCAN_PAUSE_FACTOR);
     if (now - this.#scannedAt > Math.min(pauseMs, MAX_RESCAN_INTERVAL_MS))
       [this.#readUpTo, this.#scannedAt, this.#scanCostMs] = [0, now, 0];
@@ -93,7 +144,7 @@ export class FreeSessions {
       if (!held.has(subject) && !this.#likely.has(subject)) free.push(subject);
     }
     this.#free = free;
-    this.#hasMore = hasUnread || free.length === most;
+    this.#hasMore ||= hasUnread || free.length === most;
   }
 
   /** Resolves to whether further messages may follow. */
@@ -123,7 +174,7 @@ export class FreeSessions {
         if (from > 1) this.#scanCostMs += performance.now() - start;
         return false;
       }
-      const record = await records.read(message.sequence);
+      const record = await records.readIfKnown(message.sequence);
       if (record?.state !== "deferred" && record?.state !== "moved") return true;
       from = message.sequence + 1;
     }

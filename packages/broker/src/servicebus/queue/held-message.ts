@@ -9,7 +9,7 @@ export interface Step {
   /** Phase one: the records and copies to store. */
   readonly messages: readonly NewMessage[];
   /** Phase two. If it fails, the message's next delivery completes it. */
-  finish(): Promise<void>;
+  finish(): Promise<unknown>;
 }
 
 /** Implemented and documented in `settlement.ts`. */
@@ -40,16 +40,17 @@ export class HeldMessage implements Lock {
   readonly sequence: number;
   /** The number of earlier deliveries that a client did not process. */
   readonly deliveryCount: number;
-  /** Undefined for a deferred message, which the JetStream consumer no longer tracks. */
+  /** Undefined for a deferred message, which the JetStream consumer no longer tracks. Otherwise empty in a session. */
   ackSubject: string | undefined;
   readonly token: Buffer;
   /** The queue's `run` at delivery. The lock is void once the two differ. */
   readonly run: number;
+  /** The start of the lock, by the monotonic clock. */
+  readonly since: number;
   until: number;
   /** Its partition key, if the entity is partitioned. */
   partition: string | undefined;
 
-  /** @param since the start of the lock, by the monotonic clock */
   constructor(
     queue: SourceQueue,
     sequence: number,
@@ -64,6 +65,7 @@ export class HeldMessage implements Lock {
     this.deliveryCount = deliveryCount;
     this.ackSubject = ackSubject;
     this.run = queue.run;
+    this.since = since;
     this.until = since + queue.options.lockDuration;
   }
 

@@ -5,7 +5,12 @@ import type { BriefPull } from "@amqp/jetstream/internal";
 import type { Pull } from "../../core/ports/jetstream.ts";
 import type { Removals } from "./removals.ts";
 
-export class QueuePull implements Pull {
+export interface EndingPull extends Pull {
+  /** Drains after the requests have had a moment to end. */
+  finish(): Promise<void>;
+}
+
+export class QueuePull implements EndingPull {
   readonly #pull: BriefPull;
   readonly #removals: Removals;
   readonly #flush: () => Promise<void>;
@@ -21,7 +26,6 @@ export class QueuePull implements Pull {
     this.#pull.request(count, wait);
   }
 
-  /** Drains after the requests have had a moment to expire. */
   async finish(): Promise<void> {
     await this.#pull.expire();
     await this.drain();

@@ -1,6 +1,6 @@
 // Delivers the messages of a queue, subscription, dead-letter queue or session under locks. All replicas share one JetStream
 // consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder, so on a cluster
-// the others ask before they pass on a redelivery.
+// the others ask before they pass on a redelivery. A session has a reader instead of a consumer.
 
 import type { Message } from "@amqp/codec10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
@@ -20,9 +20,10 @@ import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
 import { hasStamp, Locks, newToken, sequenceOf } from "./locks.ts";
 import { requeueLostDeliveries } from "./lost-deliveries.ts";
-import { QueuePull } from "./queue-pull.ts";
+import { type EndingPull, QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
 import { Removals } from "./removals.ts";
+import { SessionReader } from "./session-reader.ts";
 import { ACK_WAIT_MARGIN_MS, Settlement } from "./settlement.ts";
 import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 import { Use } from "./use.ts";
@@ -31,8 +32,6 @@ import { Use } from "./use.ts";
 export const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
 /** How long a redelivery waits for other replicas to say whether they hold the message. */
 const HOLDERS_TIMEOUT_MS = 1_000;
-/** Effectively unlimited: the session lock decides when a message is redelivered. */
-const SESSION_ACK_WAIT_MS = 86_400_000;
 const SHORT_SESSION_MESSAGES = 100;
 
 export interface QueueContext {
@@ -49,12 +48,11 @@ export interface QueueSettings {
   longestLock: number;
 }
 
-/** A session of a queue is a queue of its own, with a consumer that lives as long as a client holds the session. */
+/** A session of a queue is a queue of its own, which lives as long as a client holds the session. */
 export interface SessionPart {
   readonly queue: Queue;
   /** See `Sessions.subjectsOf`. */
   readonly subjects: readonly string[];
-  readonly consumer: string;
 }
 
 export class Queue implements Target {
@@ -73,11 +71,13 @@ export class Queue implements Target {
   readonly settlement: Settlement;
   readonly forwarding: Forwarding;
   readonly isSession: boolean;
+  /** Only a session has one. */
+  readonly reader: SessionReader | undefined;
   /** Undefined without duplicate detection, as in every dead-letter queue. */
   readonly duplicates: Duplicates | undefined;
   /** The subject of receivable messages. Each session has its own. */
   readonly active: string;
-  /** The subjects that the consumer delivers, of which {@link active} is the last. */
+  /** The subjects that are delivered, of which {@link active} is the last. */
   readonly subjects: readonly string[];
   /** For a session: the end of its lock, in milliseconds since the epoch. */
   lockedUntil: number = Number.POSITIVE_INFINITY;
@@ -113,13 +113,14 @@ export class Queue implements Target {
     this.subject = `${store.root}.${token}`;
     this.active = session?.subjects.at(-1) ?? `${this.subject}.m.active`;
     this.subjects = session?.subjects ?? [this.active];
-    this.#consumer = session?.consumer ?? token;
-    this.#removals = new Removals(store, this.active, this.subjects.length === 1);
+    this.#consumer = token;
+    this.reader = session && new SessionReader(store, session.subjects);
     this.isSession = session !== undefined;
     this.#store = store;
     this.#context = context;
     this.use = session?.queue.use ?? new Use();
     this.records = session?.queue.records ?? new Records(store, `${this.subject}.r`);
+    this.#removals = new Removals(store, this.active, this.subjects.length === 1, this.records);
     this.leases = session?.queue.leases ?? new Leases(store, `${this.subject}.l`, () => this.options.lockDuration);
     const { duplicateWindow, lockDuration } = settings.options;
     const detects = duplicateWindow !== undefined && deadLetters !== undefined;
@@ -224,8 +225,8 @@ export class Queue implements Target {
       this.#unregister ??= holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery));
       consumers.reconnectListeners.add(this.#reconnected);
     }
-    await this.#learnRecords();
-    await this.#openConsumer();
+    await Promise.all([this.#learnRecords(), this.reader?.open()]);
+    if (!this.isSession) await this.#openConsumer();
   }
 
   /** A short session does not pay for the records of all others. */
@@ -255,11 +256,6 @@ export class Queue implements Target {
   };
 
   async #openConsumer(): Promise<void> {
-    if (this.isSession) {
-      // Messages completed by the session's earlier holders must not be redelivered.
-      await this.#store.consumers.openCurrent(this.#consumer, this.subjects, SESSION_ACK_WAIT_MS, this.lockedUntil);
-      return;
-    }
     const { options, longestLock } = this.settings;
     await this.#store.consumers.open(
       this.#consumer,
@@ -273,11 +269,11 @@ export class Queue implements Target {
    * closed the session itself, which is no processing failure.
    */
   async end(isCounted: boolean): Promise<void> {
+    this.reader?.close();
     const left = this.#locks.close();
     await Promise.allSettled(
       left.map((held) => (isCounted ? this.settlement.fail(held) : this.leases.end(held.sequence))),
     );
-    await this.#store.consumers.delete(this.#consumer);
   }
 
   get isReachable(): boolean {
@@ -302,14 +298,15 @@ export class Queue implements Target {
       get progress() {
         return link.progress;
       },
-      findReady: () => consumers.findReady(this.#consumer, this.active),
+      findReady: () => this.reader?.findReady() ?? consumers.findReady(this.#consumer, this.active),
     };
     receivers.add(receiver);
     return () => receivers.delete(receiver);
   }
 
   /** `isBrief`: the caller ends the pull with `finish`, at any moment. */
-  pull(sink: DeliverySink, isBrief = false): QueuePull {
+  pull(sink: DeliverySink, isBrief = false): EndingPull {
+    if (this.reader !== undefined) return this.reader.pull(sink);
     const { consumers } = this.#store;
     const pull = consumers.pull(this.#consumer, sink, isBrief);
     return new QueuePull(pull, this.#removals, () => consumers.flush(this.#consumer));
@@ -318,19 +315,7 @@ export class Queue implements Target {
   /** Returns pulled messages uncounted, and waits until a standalone server has taken them back. */
   async requeueAll(messages: readonly Pick<Delivery, "sequence" | "ackSubject">[]): Promise<void> {
     for (const message of messages) this.settlement.requeue(message);
-    if (messages.length > 0) await this.#store.consumers.flush(this.#consumer);
-  }
-
-  /**
-   * For a session, with no pull in progress: requests redelivery of messages lost with a connection or server, and resolves
-   * to their sequences. A session has one receiver, so a delivered message that is not held here was lost.
-   */
-  async recall(): Promise<readonly number[]> {
-    const isLost = async (sequence: number): Promise<boolean> =>
-      !this.#holders.has(sequence) && (await this.records.readIfKnown(sequence))?.state !== "deferred";
-    const lost: (readonly number[])[] = [];
-    for (const subject of this.subjects) lost.push(await this.#store.consumers.recall(this.#consumer, subject, isLost));
-    return lost.flat();
+    if (messages.length > 0 && !this.isSession) await this.#store.consumers.flush(this.#consumer);
   }
 
   /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
@@ -370,7 +355,10 @@ export class Queue implements Target {
       return this.#lock(message, undefined, since, showsToken);
     }
     this.#checking.set(sequence, message);
-    return this.#takeRecorded(message, since, showsToken).finally(() => {
+    const taking = this.#takeRecorded(message, since, showsToken);
+    // No ack wait brings a session's message back.
+    taking.catch(() => this.reader?.retry(sequence));
+    return taking.finally(() => {
       if (this.#checking.get(sequence) === message) this.#checking.delete(sequence);
     });
   }
@@ -391,11 +379,11 @@ export class Queue implements Target {
       return undefined;
     }
     if (record?.state === "deferred") {
-      this.#store.consumers.terminate(ackSubject);
+      if (!this.isSession) this.#store.consumers.terminate(ackSubject);
       return undefined;
     }
     // The previous holder may have deleted the message, and then its record, since JetStream sent this delivery.
-    if ((await this.#store.get({ seq: sequence })) === undefined) return undefined;
+    if (!this.isSession && (await this.#store.get({ seq: sequence })) === undefined) return undefined;
     // A later delivery takes over, and may have been settled since these reads.
     if (this.#checking.get(sequence) !== message) return undefined;
     if (run !== this.run || this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
@@ -429,7 +417,9 @@ export class Queue implements Target {
       if (catchingUp !== undefined) {
         // The limit may have been raised meanwhile.
         this.#holders.delete(sequence);
-        this.runInBackground(catchingUp.finally(() => this.#isStale(since) || this.settlement.requeue(pulled)));
+        const returning = catchingUp.finally(() => this.#isStale(since) || this.settlement.requeue(pulled));
+        this.reader?.awaitReturn(sequence, returning);
+        this.runInBackground(returning);
         return undefined;
       }
       // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
@@ -478,14 +468,6 @@ export class Queue implements Target {
    */
   deliveriesOf({ header }: Message, record: MessageRecord | undefined): number {
     return record?.deliveries ?? (this.deadLetters === undefined ? (header?.deliveryCount ?? 0) : 0);
-  }
-
-  /** False only if the message is certainly deleted. */
-  async mayExist(sequence: number): Promise<boolean> {
-    return await this.#store.getOrProveGone(sequence).then(
-      (stored) => stored !== undefined,
-      () => true,
-    );
   }
 
   /** Finds a held message by its lock token. */

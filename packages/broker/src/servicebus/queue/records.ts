@@ -23,6 +23,8 @@ export interface MessageRecord {
   readonly version?: number;
 }
 
+/** The record of an operator's move outlives its message, so that a concurrent move that has already read the message cannot copy it again. */
+export const MOVED_RECORD_TTL_MS = 30_000;
 const STATES = ["active", "deferred", "moved"] as const;
 const FENCE_RETRY_DELAY_MS = 20;
 const BROWSED_RECORDS = 2_000;

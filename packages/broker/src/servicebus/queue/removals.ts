@@ -9,13 +9,15 @@
 import type { Delivery } from "@amqp/jetstream/internal";
 import { unansweredDeletion } from "@amqp/jetstream/internal";
 import type { Store } from "../nats/store.ts";
+import { MOVED_RECORD_TTL_MS, type Records } from "./records.ts";
 
 interface Removal {
   readonly sequence: number;
   /** By the monotonic clock. After the deadline, or a server restart, another client may hold the message. */
   readonly deadline: number;
   readonly restarts: number;
-  readonly resolve: () => void;
+  readonly mayPurge: boolean;
+  readonly resolve: (existed: boolean) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -36,6 +38,7 @@ export class Removals {
   readonly #store: Store;
   readonly #subject: string;
   readonly #mayPurge: boolean;
+  readonly #records: Records | undefined;
   #minPurgeMessages: number = MIN_PURGE_MESSAGES;
   #waiting: Removal[] = [];
   #isRemoving: boolean = false;
@@ -56,7 +59,8 @@ export class Removals {
   #restarts = 0;
 
   /** @param mayPurge whether `subject` matches exactly the messages that the queue's consumer delivers */
-  constructor(store: Store, subject: string, mayPurge: boolean = true) {
+  constructor(store: Store, subject: string, mayPurge: boolean = true, records?: Records) {
+    this.#records = records;
     this.#mayPurge = mayPurge;
     this.#store = store;
     this.#subject = subject;
@@ -98,11 +102,16 @@ export class Removals {
     }
   }
 
-  /** Rejects if the server does not answer in time. */
-  remove(sequence: number, timeoutMs: number): Promise<void> {
+  /**
+   * False if somebody else has certainly deleted the message. Rejects if the server does not answer in time.
+   * @param heldMs the time since its delivery
+   */
+  remove(sequence: number, timeoutMs: number, heldMs: number = 0): Promise<boolean> {
+    // Later, no record would tell which messages of a purge were missing.
+    const mayPurge = heldMs < MOVED_RECORD_TTL_MS / 2;
     return new Promise((resolve, reject) => {
       const { restarts } = this.#store;
-      this.#waiting.push({ sequence, deadline: performance.now() + timeoutMs, restarts, resolve, reject });
+      this.#waiting.push({ sequence, deadline: performance.now() + timeoutMs, restarts, mayPurge, resolve, reject });
       if (this.#isRemoving) return;
       this.#isRemoving = true;
       // Batches the settlements of this tick.
@@ -141,7 +150,7 @@ export class Removals {
   #purgeable(waiting: readonly Removal[]): number {
     if (waiting.length < MIN_PURGE_MESSAGES || !this.#isRunAtHead || !this.#store.isAlone) return 0;
     if (this.#suspensions > 0) return 0;
-    const wanted = new Set(waiting.map(({ sequence }) => sequence));
+    const wanted = new Set(waiting.filter(({ mayPurge }) => mayPurge).map(({ sequence }) => sequence));
     let [last, count] = [0, 0];
     for (const [sequence, isGone] of this.#run) {
       if (wanted.has(sequence)) [last, count] = [sequence, count + 1];
@@ -170,9 +179,10 @@ export class Removals {
     const since = performance.now();
     const timeoutMs = Math.min(...removals.map(({ deadline }) => deadline)) - since;
     try {
-      await this.#store.removeUpTo(this.#subject, last, timeoutMs);
+      const { count, isRepeated } = await this.#store.removeUpTo(this.#subject, last, timeoutMs);
       forget(run, last + 1);
-      for (const { resolve } of removals) resolve();
+      if (isRepeated || count >= removals.length) for (const { resolve } of removals) resolve(true);
+      else void this.#reportMissing(removals, removals.length - count);
     } catch (error) {
       for (const { reject } of removals) reject(error);
     }
@@ -182,12 +192,24 @@ export class Removals {
     if (performance.now() - since < MAX_NAK_DELAY_MS) for (const nak of delayedNaks) nak();
   }
 
+  /** A purge tells only how many messages were missing. An operator's move leaves records, and a reset removes the oldest messages. */
+  async #reportMissing(removals: readonly Removal[], missing: number): Promise<void> {
+    const ranked = await Promise.all(
+      removals.map(async ({ sequence, resolve }) => {
+        const record = await this.#records?.read(sequence).catch(() => undefined);
+        return { resolve, rank: record?.state === "moved" ? 0 : sequence };
+      }),
+    );
+    ranked.sort((one, other) => one.rank - other.rank);
+    for (const [index, { resolve }] of ranked.entries()) resolve(index >= missing);
+  }
+
   async #removeOne({ sequence, deadline, resolve, reject }: Removal): Promise<void> {
     const run = this.#run;
     try {
-      await this.#store.remove(sequence, deadline - performance.now());
+      const { count, isRepeated } = await this.#store.remove(sequence, deadline - performance.now());
       if (run.has(sequence)) run.set(sequence, true);
-      resolve();
+      resolve(count > 0 || isRepeated);
     } catch (error) {
       reject(error);
     }

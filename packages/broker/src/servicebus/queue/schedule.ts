@@ -71,7 +71,7 @@ export async function cancelAll(
   signal?.throwIfAborted();
   const removed = await Promise.all(schedules.map(({ sequence }) => store.remove(sequence)));
   // A schedule that is gone before its time was cancelled, as by an attempt whose answer was lost.
-  return schedules.find((each, at) => removed[at] === false && isDue(each));
+  return schedules.find((each, at) => removed[at]?.count === 0 && isDue(each));
 }
 
 /** The journal takes no conditions. */

@@ -1,20 +1,18 @@
 // The sessions of one queue: messages with the same session id, which one client at a time receives in order. Accepting a
-// session takes a lease and creates a consumer for that session's messages. The consumer and the message locks end with the
-// lease. A client that asks for any session waits until one has messages and no holder.
+// session takes a lease, with which the message locks end.
+// A client that asks for any session waits until one has messages and no holder.
 //
 // Session ids are case-insensitive, and subjects have them in lower case. Earlier releases kept the capitals, so a session also
 // includes the messages and the state that are stored under the spelling by which it is accepted.
-import { randomBytes } from "node:crypto";
 import type { Message } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
-import { sleep } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { readMessage } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import { sessionFailure } from "./dead-letter-reason.ts";
 import type { Duplicates } from "./duplicates.ts";
-import { FREE_SESSION_POLL_MS, FreeSessions } from "./free-sessions.ts";
+import { FreeSessions } from "./free-sessions.ts";
 import { type FencedWrite, LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
 import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
@@ -134,9 +132,8 @@ export class Sessions implements Target {
     const tokens = hasOlderMessages || hasOlderState ? [token, tokenOf(id)] : [token];
     const until = performance.now() + this.#queue.options.lockDuration;
     if (this.#held.has(token) || !(await this.#takeAll(tokens))) return undefined;
-    const consumer = `${this.#token}$s${randomBytes(9).toString("hex")}`;
     const { name, settings, deadLetters } = this.#queue;
-    const part = { queue: this.#queue, subjects: this.subjectsOf(hasOlderMessages ? id : lower), consumer };
+    const part = { queue: this.#queue, subjects: this.subjectsOf(hasOlderMessages ? id : lower) };
     const queue = new Queue(name, this.#token, settings, deadLetters, this.#context, part);
     const session = new Session(id, hasOlderState ? id : lower, queue, holder, until, {
       renew: async () => (await Promise.all(tokens.map((each) => this.#leases.renew(each)))).every(Boolean),
@@ -146,7 +143,7 @@ export class Sessions implements Target {
           await queue.end(isCounted);
           await Promise.all(tokens.map((each) => this.#leases.end(each)));
           // Spares the next client the check of a session that is empty now. After a failure it stays a candidate.
-          this.#free.check(queue.active).catch(() => undefined);
+          this.#free.released(queue.active).catch(() => undefined);
         } finally {
           this.#held.delete(token);
         }
@@ -178,14 +175,17 @@ export class Sessions implements Target {
   async acceptNext(timeoutMs: number, isWanted: () => boolean, holder: object): Promise<Session | undefined> {
     const end = performance.now() + timeoutMs;
     const isWaiting = (): boolean => isWanted() && performance.now() < end;
+    this.#free.refresh();
     while (isWanted()) {
       const subject = await this.#free.next(isWaiting);
       const session =
         subject !== undefined && isWanted() ? await this.accept(await this.spell(idOf(subject)), holder) : undefined;
-      if (session !== undefined && isWanted()) return session;
+      // Another client may have emptied the session just before the lease was taken.
+      const isReceivable = subject !== undefined && session !== undefined && (await this.#free.confirm(subject));
+      if (isReceivable && isWanted() && session.isLocked) return session;
       await session?.end();
       if (performance.now() >= end) return undefined;
-      if (subject === undefined) await sleep(Math.min(FREE_SESSION_POLL_MS, Math.max(1, end - performance.now())));
+      if (subject === undefined) await this.#free.wait(end - performance.now());
     }
     return undefined;
   }
@@ -267,6 +267,7 @@ export class Sessions implements Target {
   }
 
   close(): void {
+    this.#free.close();
     for (const session of this.#held.values()) void session.end();
   }
 

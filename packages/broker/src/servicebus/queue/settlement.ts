@@ -4,7 +4,7 @@
 
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { Delivery } from "@amqp/jetstream/internal";
-import { atMost, sleep } from "@amqp/jetstream/util";
+import { atMost, sleep, within } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import type { NewMessage } from "../nats/batches.ts";
@@ -15,6 +15,7 @@ import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
 import type { Locks } from "./locks.ts";
 import type { MessageRecord, Records } from "./records.ts";
 import type { Removals } from "./removals.ts";
+import type { SessionReader } from "./session-reader.ts";
 import { routed, type Target } from "./target.ts";
 import type { Use } from "./use.ts";
 
@@ -24,6 +25,7 @@ export const ACK_WAIT_MARGIN_MS = 5_000;
 const STORED_NAK_DELAY_MS = 1_000;
 /** How long later messages, and the answer to a rollback or commit, wait for a settled message. */
 const ORDERED_RETURN_TIMEOUT_MS = 2_000;
+const REMOVAL_CHECK_TIMEOUT_MS = 500;
 const RENEW_RETRY_DELAY_MS = 100;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
@@ -43,6 +45,7 @@ interface SettledQueue {
   readonly leases: Leases;
   readonly use: Use;
   readonly isSession: boolean;
+  readonly reader: SessionReader | undefined;
   readonly lockedUntil: number;
   readonly run: number;
   runInBackground(work: Promise<unknown>): void;
@@ -73,11 +76,14 @@ export class Settlement implements Settler {
     this.#removals = removals;
   }
 
-  /** Deletes a message; false if its lock was lost. */
+  /** Deletes a message for receive-and-delete; false if its lock was lost. A message that was removed meanwhile still counts as received. */
   complete(held: HeldMessage): Promise<boolean> {
-    if (!this.suspend(held)) return Promise.resolve(false);
+    return this.suspend(held) ? this.#complete(held).then(() => true) : Promise.resolve(false);
+  }
+
+  #complete(held: HeldMessage): Promise<boolean> {
     this.#queue.use.completed++;
-    return this.remove(held.sequence, held).then(() => true);
+    return this.remove(held.sequence, held);
   }
 
   /** Unlocks a message without counting the delivery. False if the lock was lost. */
@@ -87,10 +93,10 @@ export class Settlement implements Settler {
     return true;
   }
 
-  /** Applies a client's outcome; false if the lock was lost. Callers must refuse `rejected` on a dead-letter queue. */
+  /** Applies a client's outcome; false if the lock was lost or the message removed. Callers must refuse `rejected` on a dead-letter queue. */
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
-    if (outcome.type === "accepted") return this.complete(held);
-    return this.suspend(held) ? this.#applyOutcome(held, outcome) : Promise.resolve(false);
+    if (!this.suspend(held)) return Promise.resolve(false);
+    return outcome.type === "accepted" ? this.#complete(held) : this.#applyOutcome(held, outcome);
   }
 
   /** Forgets a lock that another replica is about to adopt; false if it was lost. */
@@ -139,13 +145,16 @@ export class Settlement implements Settler {
 
   #requeue(sequence: number, ackSubject: string, exclusiveUntil?: number): void {
     this.#holders.delete(sequence);
+    if (this.#queue.reader !== undefined) {
+      this.#queue.reader.requeue(sequence);
+      return;
+    }
     if (this.#store.isAlone) this.#returned.set(sequence, ackSubject);
     else this.#returned.clear();
     this.#removals.requeue(sequence, () => {
       const { consumers, isAlone, isClustered } = this.#store;
       // Another replica may hold the message by the time of a close, so the form that the server stores is sent now.
-      if (!isAlone && !isClustered && !this.#queue.isSession)
-        consumers.nak(ackSubject, STORED_NAK_DELAY_MS, exclusiveUntil);
+      if (!isAlone && !isClustered) consumers.nak(ackSubject, STORED_NAK_DELAY_MS, exclusiveUntil);
       consumers.nak(ackSubject, 0, exclusiveUntil);
     });
   }
@@ -210,7 +219,17 @@ export class Settlement implements Settler {
     before: MessageRecord | undefined,
   ): Promise<Step | undefined> {
     const intent = await this.#writeIntent(held, before);
-    return intent && (await this.#plan(held, outcome, intent));
+    if (intent === undefined) return undefined;
+    const [step, isRemoved] = await Promise.all([this.#plan(held, outcome, intent), this.#isRemoved(held)]);
+    if (!isRemoved) return step;
+    await this.remove(held.sequence, held);
+    return undefined;
+  }
+
+  /** True only if that is certain: an operator or a reset, on any gateway, has deleted the message. */
+  async #isRemoved({ sequence }: HeldMessage): Promise<boolean> {
+    const reading = this.#store.getOrProveGone(sequence).then((stored) => stored === undefined);
+    return (await within(REMOVAL_CHECK_TIMEOUT_MS, reading).catch(() => false)) === true;
   }
 
   async #writeIntent(held: HeldMessage, before: MessageRecord | undefined): Promise<MessageRecord | undefined> {
@@ -221,7 +240,7 @@ export class Settlement implements Settler {
 
   async #plan(held: HeldMessage, outcome: Outcome, before: MessageRecord | undefined): Promise<Step> {
     const { sequence, deliveryCount } = held;
-    const finish = (): Promise<void> => this.remove(sequence, held);
+    const finish = (): Promise<boolean> => this.remove(sequence, held);
     switch (outcome.type) {
       case "accepted":
         return { messages: [this.#queue.records.toMoved(sequence, before)], finish };
@@ -242,12 +261,13 @@ export class Settlement implements Settler {
     const until = since + this.#queue.options.lockDuration;
     if (!this.isLocked(held)) return undefined;
     const { ackSubject, sequence } = held;
+    const checking = this.#isRemoved(held);
     const renewed = await (ackSubject === undefined
       ? this.#queue.leases.renew(sequence)
-      : this.#restartAckWait(held, ackSubject));
+      : this.#queue.isSession || this.#restartAckWait(held, ackSubject));
     if (!renewed || !this.#locks.renew(held, since)) return undefined;
     held.until = until;
-    return until;
+    return (await checking) ? undefined : until;
   }
 
   /** A consumer without a leader does not answer, which does not end the lock. */
@@ -274,7 +294,14 @@ export class Settlement implements Settler {
     return true;
   }
 
-  async #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
+  #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
+    const applying = this.#planAndApply(held, outcome, after);
+    if (outcome.type === "released" || (outcome.type === "modified" && outcome.undeliverableHere !== true))
+      this.#queue.reader?.awaitReturn(held.sequence, applying);
+    return applying;
+  }
+
+  async #planAndApply(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
     const before = await this.#queue.records.readIfKnown(held.sequence);
     if (before?.state === "moved") {
       await this.remove(held.sequence, held);
@@ -283,7 +310,15 @@ export class Settlement implements Settler {
     // A record without a copy duplicates nothing if it is stored late.
     const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#isLastDelivery(held));
     const step = await (isCopied ? this.#planWithIntent(held, outcome, before) : this.#plan(held, outcome, before));
-    return step !== undefined && held.run === this.#queue.run && (await this.#apply(held, step, after));
+    if (step === undefined || held.run !== this.#queue.run) return false;
+    if (isCopied || step.messages.length === 0) return await this.#apply(held, step, after);
+    // After the write, which would otherwise leave a record behind, and before the next holder can complete the message.
+    let isRemoved = false;
+    const check = async (): Promise<void> => {
+      [isRemoved] = await Promise.all([this.#isRemoved(held), after]);
+      await (isRemoved ? this.remove(held.sequence, held) : step.finish());
+    };
+    return (await this.#apply(held, { ...step, finish: check })) && !isRemoved;
   }
 
   #isLastDelivery({ deliveryCount }: HeldMessage): boolean {
@@ -337,8 +372,8 @@ export class Settlement implements Settler {
   async #defer(held: HeldMessage): Promise<void> {
     const { sequence, ackSubject } = held;
     this.#holders.delete(sequence);
-    if (ackSubject !== undefined) this.#store.consumers.terminate(ackSubject, this.exclusiveUntil(held));
-    else await this.#queue.leases.end(sequence);
+    if (ackSubject === undefined) await this.#queue.leases.end(sequence);
+    else if (!this.#queue.isSession) this.#store.consumers.terminate(ackSubject, this.exclusiveUntil(held));
   }
 
   get #maxDeliveriesReason(): DeadLetterReason {
@@ -393,20 +428,23 @@ export class Settlement implements Settler {
     return [...routed((route) => deadLetters.copies(letter, route)), this.#queue.records.toMoved(sequence, before)];
   }
 
-  /** Deletes a message, then its record and its lease. */
-  async remove(sequence: number, held?: HeldMessage): Promise<void> {
+  /** Deletes a message, then its record and its lease. False if somebody else has deleted the message. */
+  async remove(sequence: number, held?: HeldMessage): Promise<boolean> {
+    let existed: boolean;
     const holder = this.#holders.get(sequence);
     this.#returned.delete(sequence);
     try {
       // The deletion is retried, but only while no other client can have the message.
-      await this.#removals.remove(
+      existed = await this.#removals.remove(
         sequence,
         held === undefined ? this.#store.timeout : this.exclusiveUntil(held) - performance.now(),
+        held && performance.now() - held.since,
       );
     } finally {
       if (this.#holders.get(sequence) === holder) this.#holders.delete(sequence);
     }
     if (this.#queue.records.has(sequence)) await this.#queue.records.remove(sequence);
     if (held !== undefined && held.ackSubject === undefined) await this.#queue.leases.end(sequence);
+    return existed;
   }
 }

@@ -221,3 +221,33 @@ it("sends nothing in receive-and-delete mode if the lock ends before the deletio
   expect(calls.send).not.toHaveBeenCalled();
   expect(await replica.store.get({ seq: pulled.sequence })).toBeDefined();
 });
+
+it("tells which of the messages that are completed together were removed", async () => {
+  const [replica, operator] = replicas;
+  const all: HeldMessage[] = [];
+  for (let n = 0; n < 8; n++) {
+    await replica.send(`${n}`);
+    all.push((await replica.receive()).held);
+  }
+  const [reset = 0, , , discarded = 0] = all.map(({ sequence }) => sequence);
+  await operator.store.append([operator.queue.records.toMoved(discarded, undefined)]);
+  for (const sequence of [reset, discarded]) await operator.store.remove(sequence);
+  const purge = vi.spyOn(replica.store, "removeUpTo");
+  const results = await Promise.all(all.map((held) => replica.queue.settlement.settle(held, { type: "accepted" })));
+  expect(results).toEqual([false, true, true, false, true, true, true, true]);
+  expect(purge).toHaveBeenCalledOnce();
+});
+
+it("deletes the session consumer of an earlier release once its lease has ended, and no other", async () => {
+  const [{ queue, context, store }] = replicas;
+  const session = await new Sessions(queue, "orders", context).accept("a", {});
+  const [leftover, subscription] = [`orders$s${"0".repeat(18)}`, `topic$s${"0".repeat(18)}`];
+  await store.consumers.open(leftover, session?.queue.active ?? "", 1_000);
+  await store.consumers.open(subscription, `${store.root}.${subscription}.m.active`, 1_000);
+  await store.consumers.deleteLeftovers();
+  expect(await store.consumers.count()).toBe(3);
+  await session?.end();
+  await store.consumers.deleteLeftovers();
+  expect(await store.consumers.count()).toBe(2);
+  await expect(store.consumers.ackFloor(leftover)).rejects.toThrow("not found");
+});
