@@ -7,6 +7,8 @@ import { blocks } from "../../docs/readme/documents.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { app, DocumentedNats } from "../../harness/documented-nats.ts";
+import { startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
@@ -107,6 +109,15 @@ it("warns of entities that had keys and of names that it cannot serve, and forge
   const turnedOff = await logOfStart();
   expect(turnedOff).toContain("cannot use the name of queue 'orders.created'");
   expect(turnedOff).not.toMatch(/serving Azure|not served/);
+});
+
+it("gives the profile to the workers of a gateway whose NATS accounts have the documented permissions", async () => {
+  const { env } = await DocumentedNats.start();
+  await (await bootGateway({ env, args: ["--profile=rabbitmq"] })).stop();
+  const gateway = await startGateway({ env, args: ["--workers=2"] });
+  expect(logOf(gateway)).toContain("the RabbitMQ profile is on");
+  const channel = await channelOf(await login(gateway.port, app));
+  expect(await channel.assertQueue("orders.created")).toMatchObject({ queue: "orders.created" });
 });
 
 it("replaces the marker file of earlier releases", async () => {
