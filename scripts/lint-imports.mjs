@@ -91,7 +91,8 @@ const layered = (owner, layers, toZone = zone) =>
     }),
   );
 
-const CORE_LAYERS = "host leader retention streams queue monitoring routing policies replicas storage ports".split(" ");
+const CORE_LAYERS =
+  "host leader retention streams queue monitoring routing policies replicas reader storage ports".split(" ");
 const queues = forbid("This part of core/ knows queues by the context that it is given.", folders("queue", "streams"));
 const jetStreamByPort = forbid("core/ knows JetStream by its port, ports/jetstream.ts.", JETSTREAM_CLIENT);
 /** @type {Record<string, [Rule[], ...Zone[]]>} */

@@ -1,4 +1,4 @@
-// Durable classic queues on three servers, each of which has a third of their consumers in memory.
+// Durable classic queues on three servers, one of which has the cursor of the gateway's reader.
 import type { ConfirmChannel, GetMessage } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
@@ -43,8 +43,11 @@ it("conversion, a rolling restart, and a restart of everything repeat nothing", 
   await acknowledgeNext(first.channel, "a");
   const second = await open();
   await first.gateway.stop();
-  const replicas = () => Promise.all(QUEUES.map(async (queue) => (await cluster.consumer("AMQP", queue)).replicas));
-  await expect.poll(replicas).toEqual(QUEUES.map(() => 1));
+  const consumers = async () =>
+    (await cluster.ask<{ consumers: string[] | null }>("CONSUMER.NAMES.AMQP"))?.consumers?.filter(
+      (name) => !name.startsWith("$"),
+    ) ?? [];
+  await expect.poll(consumers).toEqual([]);
 
   for (const [index, server] of cluster.servers.slice(0, 2).entries()) {
     await server.kill("SIGUSR2");

@@ -1,4 +1,4 @@
-// Classic queues whose consumers are in the memory of one NATS server, which forgets them at each restart.
+// Classic queues with checkpoints: without a consumer, or with one in the memory of a NATS server, which forgets it at each restart.
 import { once } from "node:events";
 import { join } from "node:path";
 import type { ConfirmChannel, GetMessage } from "amqplib";
@@ -16,6 +16,7 @@ import { start } from "../../operations/cli/run.ts";
 
 type Env = Record<string, string>;
 const PROFILE = { AMQP_PROFILE: "rabbitmq" };
+const CONSUMERS = { ...PROFILE, AMQP_CLASSIC_QUEUES: "consumers" };
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };
 
 afterAll(releaseAll);
@@ -127,7 +128,7 @@ it("messages that a crashed gateway delivered after its last checkpoint are flag
   await channel.get("q");
   await first.kill("SIGKILL");
   const fleet = async () => (await (await site.native.bucket()).get("fleet"))?.json<{ suspect?: number }>();
-  await expect.poll(async () => (await fleet())?.suspect).toBe(1);
+  await expect.poll(async () => (await fleet())?.suspect).toBeGreaterThan(0);
   await publish(await second.channel(), "q", "new");
   await second.stop();
   await site.restartNats();
@@ -186,7 +187,7 @@ it("a forged checkpoint loses no message", async () => {
 });
 
 it("a checkpoint that has passed the messages of a lost filter is void", async () => {
-  const site = await startSite();
+  const site = await startSite(CONSUMERS);
   const first = await site.gateway();
   const channel = await first.channel();
   await channel.assertQueue("q");
@@ -325,9 +326,11 @@ describe("stored queues convert", () => {
   const REPLICATED = { AMQP_CLASSIC_QUEUES: "replicated" };
 
   it.for([
-    ["to checkpoints", REPLICATED, {}, true],
-    ["back with the setting", {}, REPLICATED, false],
-  ] as const)("%s in a rolling restart, while a client consumes", async ([, before, after, isInMemory]) => {
+    ["to the reader", REPLICATED, {}, [false], []],
+    ["from consumers in memory", CONSUMERS, {}, [true], []],
+    ["back to consumers in memory", {}, CONSUMERS, [], [true]],
+    ["back to replicated consumers", {}, REPLICATED, [], [false]],
+  ] as const)("%s in a rolling restart, while a client consumes", async ([, before, after, from, to]) => {
     const site = await startSite();
     const first = await site.gateway(before);
     const second = await site.gateway(before);
@@ -338,7 +341,7 @@ describe("stored queues convert", () => {
       await settleSome(early, name);
     }
     await early.assertQueue("busy");
-    expect(await site.storage()).toEqual(Array(5).fill(!isInMemory));
+    expect(await site.storage()).toEqual(Array(5).fill(from).flat());
     await first.stop();
     const third = await site.gateway(after);
     const channel = await third.channel();
@@ -355,9 +358,11 @@ describe("stored queues convert", () => {
       return await Promise.all(keys.map(async (key) => (await bucket.get(key))?.json<Record<string, unknown>>()));
     };
     const isConverted = async () =>
-      (await records()).every((each) => !each?.isConverting && !!each?.epoch === isInMemory);
+      (await records()).every(
+        (each) => !each?.isConverting && !!each?.epoch === (to[0] ?? true) && !!each?.reader === (to.length === 0),
+      );
     while (!(await isConverted())) await publish(channel, "busy", sent[sent.push(`m${sent.length}`) - 1] ?? "");
-    expect(await site.storage()).toEqual(Array(5).fill(isInMemory));
+    await expect.poll(() => site.storage()).toEqual(Array(5).fill(to).flat());
     await expect.poll(() => received).toEqual(sent);
     await channel.checkQueue("busy");
     await third.stop();
@@ -387,12 +392,12 @@ describe("stored queues convert", () => {
     const first = await site.gateway();
     const bucket = await site.native.bucket();
     const [key = ""] = (await site.native.keys("r.")).filter((each) => each.startsWith("r."));
-    const { checkpoints, ...older } = (await bucket.get(key))?.json<Record<string, unknown>>() ?? {};
+    const { checkpoints, reader, ...older } = (await bucket.get(key))?.json<Record<string, unknown>>() ?? {};
     await bucket.put("r.older", JSON.stringify({ ...older, replica: "older" }));
     const channel = await first.channel();
     await channel.assertQueue("q");
     expect(await site.storage()).toEqual([false]);
     await bucket.delete("r.older");
-    await expect.poll(() => site.storage().catch(() => [])).toEqual([true]);
+    await expect.poll(() => site.storage()).toEqual([]);
   });
 });

@@ -20,6 +20,7 @@ import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./
 
 /** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
 const HEALED = 20_000;
+const REQUEUED = 15_000;
 const DRAIN_CONCURRENCY = 32;
 
 /** Consumes every queue until NATS and the gateway say that it is empty, and notes which ones are. */
@@ -70,7 +71,7 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
     let progress = now();
     while (peer.isOpen) {
       await sleep(100);
-      const info = await insistent(() => backlogOf(world, natsClient, queue));
+      const info = (await insistent(() => backlogOf(world, natsClient, queue))) ?? (await countOf(world, peer, queue));
       if (info.num_pending === 0 && info.num_ack_pending === 0 && (await isCountedEmpty(peer, queue))) {
         history.drained.set(queue, now());
         break;
@@ -91,6 +92,20 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
   return isOpen;
 }
 
+/** Of a queue without a consumer. Only its owner knows the deliveries of a failed gateway, so these count until they must have returned. */
+async function countOf(
+  { history }: World,
+  peer: Peer,
+  queue: string,
+): Promise<{ num_pending: number; num_ack_pending: number }> {
+  const mayHaveDeliveries = history.faults.some((fault) => now() < fault.until + REQUEUED);
+  const answer = await peer.ask(1, "queue.declare", { queue, passive: true });
+  return {
+    num_pending: answer.kind === "ok" ? Number(answer.fields.messageCount) : 1,
+    num_ack_pending: Number(mayHaveDeliveries),
+  };
+}
+
 /** A consumer's own numbers can lag the stream after a partition, whereas a passive declare asks the stream's leader. */
 async function isCountedEmpty(peer: Peer, queue: string): Promise<boolean> {
   const answer = await peer.ask(1, "queue.declare", { queue, passive: true });
@@ -102,8 +117,11 @@ async function backlogOf(
   world: World,
   { manager, streamName }: NatsClient,
   queue: string,
-): Promise<{ num_pending: number; num_ack_pending: number }> {
-  const total = await manager.consumers.info(streamName, consumerOf(world, queue));
+): Promise<{ num_pending: number; num_ack_pending: number } | undefined> {
+  const total = await manager.consumers.info(streamName, consumerOf(world, queue)).catch((error) => {
+    if (error.code !== JetStreamApiCodes.ConsumerNotFound) throw error;
+  });
+  if (total === undefined) return undefined;
   const id = total.config.metadata?.["amqp-queue-id"];
   for (let priority = 0; priority <= MAX_PRIORITY && PRIORITY_QUEUES.includes(queue); priority++) {
     try {

@@ -1,11 +1,9 @@
-// Message priorities. The expected orders are those of RabbitMQ 4.3.
-import { jetstreamManager } from "@nats-io/jetstream";
-import { connect as dial } from "@nats-io/transport-node";
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { channelOf } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { openNats } from "../../harness/nats-client.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
 import { randomOf } from "../../random/torture/random.ts";
@@ -13,11 +11,11 @@ import { randomOf } from "../../random/torture/random.ts";
 const { gateway, connect, open, http } = twoGateways(bootGateway);
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };
 
-async function levelConsumers(): Promise<string[]> {
-  const nats = await dial({ servers: gateway(0).natsUrl });
-  const consumers = await (await jetstreamManager(nats)).consumers.list("AMQP").next();
+async function levelRecords(): Promise<string[]> {
+  const nats = await openNats(gateway(0).natsUrl);
+  const keys = await nats.keys("q.");
   await nats.close();
-  return consumers.map(({ name }) => name).filter((name) => name.startsWith("priority-"));
+  return keys.filter((key) => key.startsWith("q.priority-"));
 }
 
 it("deletes the levels with their queue, however it ends", async () => {
@@ -28,7 +26,7 @@ it("deletes the levels with their queue, however it ends", async () => {
     await channel.assertQueue(queue, { maxPriority: 9, ...options });
     await publish(channel, queue, "1 2 none");
   }
-  expect(await levelConsumers()).toHaveLength(8);
+  expect(await levelRecords()).toHaveLength(8);
   expect(await channel.deleteQueue("deleted")).toEqual({ messageCount: 3 });
   await channel.assertQueue("deleted", { maxPriority: 9 });
   await publish(channel, "deleted", "2again");
@@ -38,7 +36,7 @@ it("deletes the levels with their queue, however it ends", async () => {
   await consume(channel, "auto", 1);
   await http().ask("PUT", "policies/%2F/unused", { pattern: "^unused$", definition: { expires: 100 } });
   await owner.close();
-  await expect.poll(levelConsumers).toEqual([]);
+  await expect.poll(levelRecords).toEqual([]);
 });
 
 it("orders one publish by the range and default of each queue", async () => {
@@ -151,7 +149,7 @@ it("serves AMQP 1.0 and HTTP, and shows no level", async () => {
   await expect.poll(() => http().get("queues")).toContainEqual(expect.objectContaining(counts));
   for (const path of ["queues", "bindings", "definitions", "overview"])
     expect(JSON.stringify(await http().get(`${path}`))).not.toContain("priority-");
-  const levels = (await levelConsumers()).map((name) => name.replace("=09", "\t"));
+  const levels = (await levelRecords()).map((name) => name.replace("=09", "\t"));
   for (const level of levels) expect(await channel.deleteQueue(level)).toEqual({ messageCount: 0 });
   await expect(publish(await open(), levels[0] ?? "", "x")).rejects.toThrow();
   const receiver = await openReceiver(connection, "/queues/shown");

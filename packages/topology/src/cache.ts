@@ -208,7 +208,7 @@ export class TopologyCache {
 
   fleet(): Fleet {
     const held = this.#records.get(FLEET_KEY);
-    const { clean, requeued, unseen, handovers, suspect } = held?.raw ?? {};
+    const { clean, requeued, unseen, handovers, suspect, unbounded } = held?.raw ?? {};
     const revisions = Array.isArray(requeued) ? requeued.map(Number) : [];
     return {
       clean: clean === true,
@@ -216,6 +216,7 @@ export class TopologyCache {
       ...toUnseen(unseen),
       ...toHandovers(handovers),
       ...(typeof suspect === "number" && { suspect }),
+      ...(typeof unbounded === "number" && { unbounded }),
       revision: held?.revision ?? 0,
     };
   }

@@ -127,6 +127,11 @@ export interface QueueRecord {
   readonly server?: ServerRun | undefined;
   /** Present if the queue's owner stores checkpoints, which it signs with this key. Its consumer can then be kept in memory. */
   readonly epoch?: string | undefined;
+  /**
+   * The queue has no consumer if this equals its epoch, or is empty and it has none. So the field is void once a release that does
+   * not know it has given the queue a replicated consumer.
+   */
+  readonly reader?: string | undefined;
   /** The revision at which its consumer was last started from the beginning, which voids the positions that gateways remember. */
   readonly restoredAt?: number;
   /** It has an epoch, and may still have a replicated consumer, or have one again. */
@@ -153,6 +158,8 @@ export interface Interval {
    * Versions before this field take `until` for the end, which is what they would have written.
    */
   readonly closing?: true;
+  /** With `closing`: a bind is in progress, and the start is not known yet. An interrupted one leaves the interval empty. */
+  readonly opening?: true;
   readonly queueId: number;
   readonly exchangeId: number;
   /** The exchange's kind then: the key's meaning must not change under messages already queued. */
@@ -236,6 +243,8 @@ export interface Fleet {
   readonly handovers?: readonly Handover[];
   /** The stream's end at the latest crash of a replica, whose last deliveries no checkpoint names. */
   readonly suspect?: number;
+  /** Up to this sequence, checkpoints do not limit what a crashed owner may have delivered. */
+  readonly unbounded?: number;
   /** 0 where nothing is stored yet. */
   readonly revision: number;
 }

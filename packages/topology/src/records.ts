@@ -79,6 +79,7 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...(typeof raw.restoredAt === "number" ? { restoredAt: raw.restoredAt } : {}),
     ...server,
     ...(typeof raw.epoch === "string" ? { epoch: raw.epoch } : {}),
+    ...(typeof raw.reader === "string" ? { reader: raw.reader } : {}),
     ...(raw.isConverting === true ? { isConverting: true as const } : {}),
     ...policy,
     ...active,

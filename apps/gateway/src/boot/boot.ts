@@ -325,6 +325,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     loopbackUsers: config.loopbackUsers,
     maxReplicatedQueues: config.maxReplicatedQueues,
     replicatesClassicQueues: config.replicatesClassicQueues,
+    keepsClassicConsumers: config.keepsClassicConsumers,
     plainPublishes: config.plainPublishes === true,
     natsTimeout,
     unconfirmed,

@@ -116,6 +116,8 @@ export interface Config {
   readonly maxReplicatedQueues?: number | undefined;
   /** See `BrokerOptions.replicatesClassicQueues`. */
   readonly replicatesClassicQueues?: boolean;
+  /** See `BrokerOptions.keepsClassicConsumers`. */
+  readonly keepsClassicConsumers?: boolean;
   /** See `BrokerOptions.plainPublishes`. */
   readonly plainPublishes?: boolean;
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
@@ -232,15 +234,22 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
   };
 }
 
-function readProfile(given: Gathered): Pick<Config, "profile" | "names" | "replicatesClassicQueues"> {
+function readProfile(
+  given: Gathered,
+): Pick<Config, "profile" | "names" | "replicatesClassicQueues" | "keepsClassicConsumers"> {
   const [profile, names] = [read(given, "profile"), read(given, "names")];
   const classicQueues = read(given, "classicQueues");
-  if (classicQueues === "checkpoints" && !profileHas(given, "durable-checkpoints"))
+  if ((classicQueues ?? "replicated") !== "replicated" && !profileHas(given, "durable-checkpoints"))
     throw bad(required(given, "classicQueues"), "needs AMQP_PROFILE=rabbitmq", { instead: "set that, or unset this" });
   const replication = classicQueues === "replicated" && { replicatesClassicQueues: true };
   if (profile === "hip")
     return isChosen(given.profile) || hasStrictNames(given) ? { profile, names } : { names, ...replication };
   if (names === "strict" && given.names?.isDefault !== true)
     throw bad(required(given, "names"), "cannot be strict under the RabbitMQ profile", { instead: "unset it" });
-  return { profile, names: "escaped", ...replication };
+  return {
+    profile,
+    names: "escaped",
+    ...replication,
+    ...(classicQueues === "consumers" && { keepsClassicConsumers: true }),
+  };
 }

@@ -789,9 +789,9 @@ export const SETTINGS = {
       env: "AMQP_CLASSIC_QUEUES",
       flag: "--classic-queues",
       value: "KIND",
-      type: choice("checkpoints", "replicated"),
+      type: choice("checkpoints", "consumers", "replicated"),
       about:
-        "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there) or replicated (as quorum queues do)",
+        "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there), consumers (checkpoints, and a consumer in NATS's memory) or replicated (as quorum queues do)",
     },
     plainPublishes: {
       env: "AMQP_PLAIN_PUBLISHES",

@@ -8,6 +8,7 @@ import { JetStreamListeners } from "../core/host/health.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
+import { Sorter } from "../core/reader/sorter.ts";
 import { HeaderScan } from "../core/storage/header-scan.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
 import { withSharedWatch } from "../core/storage/shared-watch.ts";
@@ -129,6 +130,8 @@ export async function openStorage(
     names: options.names,
     profile: options.profile,
     headerScan: new HeaderScan(jetstream),
+    sorter: new Sorter(jetstream, log),
+    keepsClassicConsumers: options.keepsClassicConsumers,
     replicatesClassicQueues: options.replicatesClassicQueues,
     visits,
     tracer: options.tracer,

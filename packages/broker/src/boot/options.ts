@@ -73,6 +73,8 @@ export interface BrokerOptions {
   readonly tracer?: Tracer | undefined;
   /** Under the RabbitMQ profile, durable classic queues get replicated consumers, as quorum queues do, instead of checkpoints. */
   readonly replicatesClassicQueues?: boolean | undefined;
+  /** Under the RabbitMQ profile, classic queues keep a consumer in NATS's memory beside their checkpoints. By default they have none. */
+  readonly keepsClassicConsumers?: boolean | undefined;
   /** Refuses queues with replicated consumers, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */
   readonly maxReplicatedQueues?: number | undefined;
   readonly log: Log;

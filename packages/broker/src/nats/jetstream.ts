@@ -252,8 +252,8 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     this.#pulls.forget(this.stream, queue);
   }
 
-  openCursor(filters: readonly string[], above: number): Promise<StreamCursor> {
-    return this.#pulls.openCursor(this.stream, filters, above);
+  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor> {
+    return this.#pulls.openCursor(this.stream, filters, above, isReplaced);
   }
 
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {

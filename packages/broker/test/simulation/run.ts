@@ -45,7 +45,11 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
     for (const _ of gateways) await site.start();
   },
   convert: async (site) => {
-    site.settings = { ...site.settings, replicatesClassicQueues: !site.settings.replicatesClassicQueues };
+    site.settings = {
+      ...site.settings,
+      replicatesClassicQueues: random.chance(0.3),
+      keepsClassicConsumers: random.chance(0.4),
+    };
     for (const gateway of [...site.gateways]) await gateway.stop().then(() => site.start());
   },
   "late calls": async ({ nats }) => {
@@ -87,6 +91,7 @@ export async function randomRun() {
     servers: random.pick([1, 1, 3]),
     tenants: random.chance(0.3) ? ["shop"] : [],
     replicatesClassicQueues: random.chance(0.1),
+    keepsClassicConsumers: random.chance(0.2),
   });
   note(`${JSON.stringify(site.settings)} ${drawLimits(random.pick([0.3, 0.9])).join(" ")}`);
   for (let count = random.integer(1, 3); count > 0; count--) await site.start();

@@ -8,6 +8,7 @@ import {
   type VirtualHostOptions,
 } from "../../src/boot/open-virtual-host.ts";
 import { newBudgets } from "../../src/core/host/replica.ts";
+import { Sorter } from "../../src/core/reader/sorter.ts";
 import { HeaderScan } from "../../src/core/storage/header-scan.ts";
 import { type Namespace, toNamespace } from "../../src/core/storage/namespace.ts";
 import { jetstreamOf } from "./nats/jetstream.ts";
@@ -18,7 +19,8 @@ import { at, freeze, sleep, time } from "./time.ts";
 
 export const EXCHANGE = "amq.topic";
 
-export interface Settings extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues"> {
+export interface Settings
+  extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues" | "keepsClassicConsumers"> {
   readonly servers?: number;
   readonly tenants?: readonly string[];
 }
@@ -67,6 +69,7 @@ export class Gateway {
       if (text.startsWith("the replica lease lapsed"))
         this.#site.faults.push({ kind: "lease-lapsed", target: this.number, from: time.now, until: time.now });
     };
+    const log = { debug: line, info: line, warn: line, error: line };
     const replies = { serve: () => () => undefined, send: () => undefined, ask: async () => false };
     const whole: VirtualHostOptions = {
       root: "amqp",
@@ -82,9 +85,10 @@ export class Gateway {
       rpc: rpcOf(nats, link),
       replies,
       budgets: newBudgets(),
+      sorter: new Sorter(jetstream, log),
       headerScan: new HeaderScan(jetstream),
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
-      log: { debug: line, info: line, warn: line, error: line },
+      log,
       lost: (error) => violate(`the topology is lost: ${error.message}`),
     };
     const root = await openVirtualHost(whole);

@@ -124,6 +124,10 @@ export class ReplicaPeers implements Peers {
     return this.#options.crashes.suspectUpTo();
   }
 
+  async recordUnbounded(): Promise<number> {
+    return await this.#inTurn(() => this.#options.crashes.recordUnbounded());
+  }
+
   recordCrash(): Promise<void> {
     return this.#options.crashes.record();
   }

@@ -28,12 +28,14 @@ import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import type { QueueContext } from "../queue/queue-context.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
+import { Sorter } from "../reader/sorter.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
 import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
+import { ReaderStates } from "../replicas/reader-states.ts";
 import {
   type Absence,
   LEASE_PER_QUEUE_MS,
@@ -73,6 +75,8 @@ export interface ReplicaOptions {
   readonly trim?: TrimOptions | undefined;
   /** Shared by the virtual hosts on the stream. */
   readonly headerScan?: HeaderScan;
+  /** Likewise. */
+  readonly sorter?: Sorter;
   readonly witness?: StorageWitness | undefined;
   /** Messages up to this sequence are flagged as redelivered. */
   readonly flaggedUpTo?: number;
@@ -95,6 +99,8 @@ export interface ReplicaOptions {
   readonly profile?: Profile | undefined;
   /** See `BrokerOptions.replicatesClassicQueues`. */
   readonly replicatesClassicQueues?: boolean | undefined;
+  /** See `BrokerOptions.keepsClassicConsumers`. */
+  readonly keepsClassicConsumers?: boolean | undefined;
   /** Set for a tenant: see {@link Replicas.gatewayLeases}. */
   readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
   /** Shared by the virtual hosts of a gateway; by default, by all of this process. */
@@ -221,8 +227,9 @@ export class Replica {
     const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? leaseFor(topology) : 0)) } = options;
     const hasProfileRecords = serves(profile, "live-policies");
     const leaseNames = hasProfileRecords ? PROFILE_NAMES : names;
-    const wantsCheckpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
-    const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, wantsCheckpoints);
+    const checkpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
+    const reader = checkpoints && options.keepsClassicConsumers !== true;
+    const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader });
     try {
       const starting =
         !visits &&
@@ -250,7 +257,10 @@ export class Replica {
       lease.requireSameNames();
       replica.#actingId = lease.id;
       if (starting || flaggedUpTo > 0)
-        await replica.#markFleet({ clean: false, ...(flaggedUpTo > 0 && { suspect: flaggedUpTo }) });
+        await replica.#markFleet({
+          clean: false,
+          ...(flaggedUpTo > 0 && { suspect: flaggedUpTo, unbounded: flaggedUpTo }),
+        });
       replica.#checkOlder();
       if (!visits) {
         await logWait(log, "the election of the topology leader", replica.#election.campaign());
@@ -321,7 +331,18 @@ export class Replica {
       holdsLease: () => this.holdsLease,
       flaggedUpTo: async () => (topology.fleet().clean ? 0 : await jetstream.lastSequence()),
     });
-    const queueContext = { jetstream, topology, peers, log, codec, tracer: options.tracer, deadLetters, profile };
+    const { sorter = new Sorter(jetstream, log) } = options;
+    const queueContext = {
+      sorter,
+      jetstream,
+      topology,
+      peers,
+      log,
+      codec,
+      tracer: options.tracer,
+      deadLetters,
+      profile,
+    };
     const localQueues: LocalQueues = new LocalQueues({
       ...queueContext,
       headerScan,
@@ -341,6 +362,7 @@ export class Replica {
       topology,
       replicas,
       mutex: new KeyedMutex(),
+      readerStates: new ReaderStates(jetstream, replicas, sorter),
       headerScan,
       lifetime,
       replicatedQueues: options.replicatedQueues,
@@ -554,7 +576,7 @@ export class Replica {
   /**
    * Records whether all replicas were stopped gracefully, for the next boot. On a conflict another replica has written.
    */
-  async #markFleet(change: Pick<Fleet, "clean" | "suspect">): Promise<void> {
+  async #markFleet(change: Pick<Fleet, "clean" | "suspect" | "unbounded">): Promise<void> {
     const { topology, replicas } = this.context;
     while ((await topology.writeFleet(change)) === "conflict") if (change.clean && replicas.serving.length > 0) return;
   }
@@ -668,6 +690,8 @@ export class Replica {
         return ++this.context.replicas.reconnects;
       case "position":
         return this.context.localQueues.position(queue) ?? null;
+      case "positions":
+        return this.context.readerStates.answer(details);
       case "rebuilt":
         return this.context.localQueues.consumerChanged(queue);
       case "claiming":

@@ -12,6 +12,9 @@
  * `BindingFilter`. The end is read when all replicas know. A leader may die at any step; `cleanup.ts` and `reconcile.ts` finish
  * the unbind.
  *
+ * A queue without a consumer has no filters that could go first. Its binding is stored as opening instead, which makes its messages
+ * undecided as a closing one does, for the owner and for the trim. The start is read when all replicas know.
+ *
  * JetStream takes longer to update a consumer the more filters it has: 60 to 70 ms with a thousand. During a burst of binds on
  * such a queue, its consumer briefly gets all messages of the exchange, and `cleanup.ts` then restores its own filters.
  * Above `MAX_FILTERED_BINDINGS` it stays widened.
@@ -23,7 +26,7 @@ import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toNa
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { serves } from "../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
-import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
+import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
@@ -232,16 +235,28 @@ export class Bindings {
     }
     if (fresh.size > 0) {
       // First the filters, then the sequence: the consumer cannot pass any message above it.
-      if (!(await this.#widen(queue, [...fresh.values()])))
+      if (usesReader(queue)) await this.#announceOpening(queue, [...fresh.values()]);
+      else if (!(await this.#widen(queue, [...fresh.values()])))
         throw new JetStreamUnavailable("the queue's consumer is missing");
       const from = await jetstream.lastSequence();
       const wanted = new Set(binds.filter(({ signal }) => signal?.aborted !== true).map(idOf));
       const written = [...fresh.values()].filter((bind) => wanted.has(idOf(bind)));
       if (written.length < fresh.size) this.#cleanup.schedule(name);
-      await Promise.all(written.map((bind) => this.#write(queue, bind, from)));
+      await Promise.all(written.map((bind) => this.#write(queue, bind, { from })));
     }
     return Promise.all(binds.map((bind) => this.#closeIfExchangeDeleted(queue, bind)));
   };
+
+  async #announceOpening(queue: Queue, binds: readonly Bind[]): Promise<void> {
+    const { topology, jetstream, replicas } = this.#context;
+    // The owner from before a conversion may still read the consumer, which would skip the new messages.
+    if (queue.isConverting === true) await this.#repair.consumerLocked(queue, await this.#repair.stateOf(queue));
+    const least = await jetstream.lastSequence();
+    await Promise.all(
+      binds.map((bind) => this.#write(queue, bind, { from: least, until: least, closing: true, opening: true })),
+    );
+    await replicas.barrier(topology.revision);
+  }
 
   /** Extends the consumer's filters to cover these bindings; false if the consumer is gone. */
   async #widen(queue: Queue, binds: readonly Bind[]): Promise<boolean> {
@@ -258,15 +273,16 @@ export class Bindings {
     return await this.#filters.write(queue, antichain([...own, ...all]));
   }
 
-  async #write(queue: Queue, bind: Bind, from: number): Promise<void> {
+  async #write(queue: Queue, bind: Bind, span: Omit<Interval, "queueId" | "exchangeId" | "kind">): Promise<void> {
     const { topology } = this.#context;
     const { exchange, spec } = bind;
-    const interval: Interval = { from, queueId: queue.id, exchangeId: exchange.id, kind: exchange.kind };
+    const interval: Interval = { ...span, queueId: queue.id, exchangeId: exchange.id, kind: exchange.kind };
     const at = { queue: queue.name, exchange: exchange.name, key: spec.key, arguments: spec.arguments };
     await retryConflicts(this.#context, async () => {
       const present = topology.binding(at.queue, at.exchange, at.key, at.arguments);
       if (openInterval(present, queue, exchange) !== undefined) return undefined;
-      const written = await topology.writeBinding(at, [...living(present, queue), interval], present);
+      const earlier = living(present, queue).filter(({ opening, closing }) => !(opening && closing));
+      const written = await topology.writeBinding(at, [...earlier, interval], present);
       return written === "conflict" ? written : undefined;
     });
   }
@@ -380,7 +396,8 @@ export class IntervalCloser {
   async finish(queue: Queue): Promise<readonly string[]> {
     const left = this.#context.topology.bindingsOf(queue.name).filter((binding) => hasClosing(binding, queue));
     await this.#end(queue, left);
-    return [...new Set(left.map(({ exchange }) => exchange))];
+    const unbound = left.filter(({ intervals }) => intervals.some(({ closing, opening }) => closing && !opening));
+    return [...new Set(unbound.map(({ exchange }) => exchange))];
   }
 
   async #end(queue: Queue, bindings: readonly BindingSpec[]): Promise<void> {
@@ -390,7 +407,9 @@ export class IntervalCloser {
     await replicas.barrier(topology.revision);
     const last = await jetstream.lastSequence();
     const ended = ({ closing: isClosing, ...interval }: Interval): Interval =>
-      isClosing === true ? { ...interval, until: Math.max(last, interval.until ?? 0) } : interval;
+      isClosing === true && interval.opening !== true
+        ? { ...interval, until: Math.max(last, interval.until ?? 0) }
+        : interval;
     await Promise.all(closing.map((at) => this.#rewrite(queue, at, ended)));
   }
 

@@ -11,7 +11,7 @@ import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile } from "../ports/specs.ts";
+import { isVolatile, usesReader } from "../ports/specs.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
@@ -169,12 +169,28 @@ export class Cleanup {
     const closed = topology
       .bindingsOf(queue.name)
       .filter((binding) => binding.intervals.length > 0 && isSpent(binding, queue));
+    if (usesReader(queue))
+      return (
+        closed.length === 0 ||
+        (await this.#removeEmptied(queue, closed, await this.#context.readerStates.of(topology, queue)))
+      );
     // An earlier removal of filters may have failed, though no record asks for it any more.
     if (closed.length === 0 && this.#filters.match(queue, topology.filters(queue.name))) return true;
     const state = await this.#filters.read(queue);
     // A consumer in memory is about to be rebuilt.
     if (state?.queueId !== queue.id) return !isVolatile(queue);
     if (await this.#repair.restoreFilters(queue, state)) return false;
+    const isDone = await this.#removeEmptied(queue, closed, state);
+    const filters = topology.filters(queue.name);
+    // The next bind would widen the consumer again.
+    if (filters.length > MAX_FILTERS_IN_BURST && this.#filters.isInBurst(queue)) return false;
+    await this.#filters.write(queue, filters);
+    return isDone;
+  }
+
+  /** Resolves to whether no closed interval is left. */
+  async #removeEmptied(queue: Queue, closed: readonly Binding[], state: ConsumerState): Promise<boolean> {
+    const { topology } = this.#context;
     let left = false;
     for (const { exchange, key, arguments: args } of closed) {
       await retryConflicts(this.#context, async () => {
@@ -190,10 +206,7 @@ export class Cleanup {
           : topology.writeBinding({ queue: queue.name, exchange, key, arguments: args }, kept, binding);
       });
     }
-    const filters = topology.filters(queue.name);
-    // The next bind would widen the consumer again.
-    if (filters.length > MAX_FILTERS_IN_BURST && this.#filters.isInBurst(queue)) return false;
-    await this.#filters.write(queue, filters);
+
     return !left;
   }
 

@@ -15,6 +15,7 @@ import type { Profile } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
 import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
@@ -26,6 +27,7 @@ export interface LeaderContext {
   readonly headerScan: HeaderScan;
   readonly topology: Topology;
   readonly replicas: Replicas;
+  readonly readerStates: ReaderStates;
   readonly mutex: KeyedMutex;
   readonly localQueues: Pick<
     LocalQueues,

@@ -1,13 +1,15 @@
 /**
- * Converts classic queues between a replicated consumer and a consumer in memory with checkpoints, while they are in use.
+ * Converts classic queues between a replicated consumer, a consumer in memory with checkpoints, and the reader, while they are in use.
  *
- *   replicated ⇄ converting (it has an epoch, and its owner writes checkpoints) ⇄ in memory
+ *   replicated ⇄ converting (it has an epoch, and its owner writes checkpoints) ⇄ in memory, or reader
  *
  * The consumer is replaced only behind an exact checkpoint, and the epoch is removed only when the new consumer has all of that
  * checkpoint's settlements. Each step may be repeated, also by the next leader.
  */
 import { forEachConcurrently, TaskStatus } from "@amqp/jetstream/util";
 import { type Queue, queueKey } from "@amqp/topology";
+import type { ConsumerState } from "../ports/jetstream.ts";
+import { type QueueKind, usesReader } from "../ports/specs.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerRestorer } from "./consumer-restorer.ts";
 import { changeQueue, type LeaderContext, leaderTask, queueLock } from "./context.ts";
@@ -18,6 +20,8 @@ const INTERVAL_MS = 1_000;
 const CONCURRENCY = 8;
 /** The pause after a round with a failure. Each attempt interrupts the queue's deliveries for a moment. */
 const RETRY_DELAY_MS = 10_000;
+
+type Storage = "replicated" | "memory" | "reader";
 
 export class Conversion {
   readonly #context: LeaderContext;
@@ -41,17 +45,20 @@ export class Conversion {
   async #round(): Promise<boolean> {
     const { topology, election, replicas, log } = this.#context;
     if (!election.isLeader || replicas.isVisiting) return true;
-    const wanted = [false, true].map((durable) =>
-      this.#singleCopies.wantsCheckpoints({ type: "classic", durable, exclusive: null }),
-    );
+    const wanted = [false, true].map((durable) => this.#wanted({ type: "classic", durable, exclusive: null }));
     const due = [...topology.queues()].filter((queue) => isDue(queue, wanted[Number(queue.durable)]));
     if (due.length === 0) return true;
-    if (due.some((queue) => this.#singleCopies.takes(queue)) && !(await this.#singleCopies.mayWatch())) return false;
+    if (
+      !replicas.wantReader &&
+      due.some((queue) => this.#singleCopies.takes(queue)) &&
+      !(await this.#singleCopies.mayWatch())
+    )
+      return false;
     let converted = 0;
     await forEachConcurrently(due, CONCURRENCY, async (queue) => {
       if (this.#context.lifetime.hasEnded || !election.isLeader) return;
       try {
-        await this.#convert(queue);
+        await (replicas.wantReader ? this.#toReader(queue) : this.#toConsumer(queue));
         converted++;
       } catch (error) {
         if (!this.#context.lifetime.hasEnded && topology.queue(queue.name)?.id === queue.id) this.#status.failed(error);
@@ -62,16 +69,70 @@ export class Conversion {
     return converted === due.length;
   }
 
-  async #convert(queue: Queue): Promise<void> {
+  #wanted(queue: QueueKind): Storage | undefined {
+    if (this.#context.replicas.wantReader) return "reader";
+    const wantsCheckpoints = this.#singleCopies.wantsCheckpoints(queue);
+    return wantsCheckpoints === undefined ? undefined : wantsCheckpoints ? "memory" : "replicated";
+  }
+
+  async #toReader(queue: Queue): Promise<void> {
+    const context = this.#context;
+    if (queue.epoch === undefined) await this.#step(queue, (present) => this.#begin(present));
+    await this.#checkpoint(queue);
+    await this.#step(queue, async (present) => {
+      if (usesReader(present)) return;
+      await this.#soundState(present);
+      if (!context.replicas.wantReader || present.epoch === undefined) throw new Error("the queue has changed");
+      await changeQueue(context, present, ({ epoch }) => ({ reader: epoch, server: undefined, isConverting: true }));
+    });
+    // By then the owner has left the consumer in order.
+    await this.#checkpoint(queue);
+    await this.#step(queue, async (present) => {
+      if (!usesReader(present)) throw new Error("the queue has changed");
+      await this.#repair.consumerLocked(present, undefined);
+      await changeQueue(context, present, () => ({ isConverting: undefined }));
+    });
+  }
+
+  /** Outside the mutex, which the owner's takeover may need. */
+  async #checkpoint({ name }: Queue): Promise<void> {
     const { topology, replicas, localQueues } = this.#context;
+    await replicas.barrier(topology.revision);
+    await localQueues.checkpoint(name);
+  }
+
+  async #soundState(queue: Queue): Promise<ConsumerState | undefined> {
+    const state = await this.#repair.stateOf(queue);
+    if (await this.#repair.restoreFilters(queue, state)) throw new Error("its consumer had to be repaired first");
+    return state;
+  }
+
+  /** Needs no owner, which may be of a release that waits for the consumer. The stored checkpoint is all that the queue had. */
+  async #leaveReader(queue: Queue): Promise<void> {
+    const context = this.#context;
+    if (!usesReader(queue)) return;
+    if ((await this.#repair.stateOf(queue))?.queueId === 0)
+      throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
+    if (!this.#singleCopies.takes(queue)) await this.#begin(queue);
+    await changeQueue(context, queue, () => ({ reader: undefined }));
+    // From now on, no reader passes a message for this queue, so its bindings need not be stored as opening.
+    await context.replicas.barrier(context.topology.revision);
+    await this.#restorer.rebuild(queue);
+  }
+
+  async #toConsumer(queue: Queue): Promise<void> {
+    if (usesReader(queue)) {
+      await this.#step(queue, (present) => this.#leaveReader(present));
+      const present = this.#context.topology.queue(queue.name);
+      if (present === undefined || !isDue(present, this.#wanted(present))) return;
+    }
+    const { localQueues } = this.#context;
     const isInMemory = this.#singleCopies.takes(queue);
     await this.#step(queue, (present) => this.#begin(present));
-    await replicas.barrier(topology.revision);
-    // Outside the mutex, which the owner's takeover may need.
-    await localQueues.checkpoint(queue.name);
+    await this.#checkpoint(queue);
     await this.#step(queue, async (present) => {
-      const state = await this.#repair.stateOf(present);
-      if (await this.#repair.restoreFilters(present, state)) throw new Error("its consumer had to be repaired first");
+      if (usesReader(present)) throw new Error("the queue has changed");
+      const state = await this.#soundState(present);
       if ((state?.isSingleCopy === true) !== isInMemory) await this.#restorer.rebuild(present);
       else if (isInMemory) await changeQueue(this.#context, present, () => ({ isConverting: undefined }));
     });
@@ -102,14 +163,16 @@ export class Conversion {
     const { topology, mutex } = this.#context;
     return mutex.run(queueLock(name), async () => {
       const present = topology.queue(name);
-      const isSame = present?.id === id && isDue(present, this.#singleCopies.wantsCheckpoints(present));
+      const isSame = present?.id === id && isDue(present, this.#wanted(present));
       if (this.#context.lifetime.hasEnded || !isSame) throw new Error("the queue has changed");
       await step(present);
     });
   }
 }
 
-function isDue({ state, type, exclusive, epoch, isConverting }: Queue, wantsCheckpoints: boolean | undefined): boolean {
-  if (state !== "ready" || type !== "classic" || exclusive !== null || wantsCheckpoints === undefined) return false;
-  return isConverting === true || wantsCheckpoints !== (epoch !== undefined);
+function isDue(queue: Queue, wanted: Storage | undefined): boolean {
+  const { state, type, exclusive, epoch, isConverting } = queue;
+  if (state !== "ready" || type !== "classic" || exclusive !== null) return false;
+  if (usesReader(queue)) return isConverting === true || wanted !== "reader";
+  return wanted !== undefined && (isConverting === true || wanted !== (epoch === undefined ? "replicated" : "memory"));
 }

@@ -8,6 +8,7 @@
 import { merged, NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import type { Delivery } from "../ports/message.ts";
+import { usesReader } from "../ports/specs.ts";
 import type { RefusedCheckpoint } from "../replicas/rpc.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { changeQueue, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
@@ -19,9 +20,7 @@ type Gap = readonly [above: number, until: number];
 
 /** False while the record is full, or a replica of an earlier release would ignore the gap. */
 export async function canExclude(context: LeaderContext, queue: string): Promise<boolean> {
-  return (
-    context.replicas.areCurrent && neededGaps(context, queue, await findConsumer(context, queue)).length < MAX_GAPS
-  );
+  return context.replicas.areCurrent && neededGaps(context, queue, await stateOf(context, queue)).length < MAX_GAPS;
 }
 
 /** Runs on the topology leader. */
@@ -31,7 +30,7 @@ export async function exclude(
 ): Promise<undefined> {
   const { topology, mutex, replicas } = context;
   // Outside the mutex, which the rebuild of a silent consumer needs.
-  const state = await findConsumer(context, name);
+  const state = await stateOf(context, name);
   await mutex.run(queueLock(name), async () => {
     const others = neededGaps(context, name, state).filter((gap) => !isSingle(gap) || gap[1] !== sequence);
     const gaps: Gap[] = [...others, [sequence - 1, sequence]];
@@ -77,4 +76,11 @@ function neededGaps({ topology }: LeaderContext, queue: string, state: ConsumerS
 
 function isSingle([above, until]: Gap): boolean {
   return until === above + 1;
+}
+
+function stateOf(context: LeaderContext, name: string): Promise<ConsumerState | undefined> {
+  const queue = context.topology.queue(name);
+  return queue !== undefined && usesReader(queue)
+    ? context.readerStates.of(context.topology, queue)
+    : findConsumer(context, name);
 }

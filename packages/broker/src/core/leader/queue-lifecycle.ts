@@ -4,7 +4,7 @@ import { implicitFilter, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
-import { endsWithBroker, type QueueSpec } from "../ports/specs.ts";
+import { endsWithBroker, type QueueSpec, usesReader } from "../ports/specs.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import type { ConsumerRestorer } from "./consumer-restorer.ts";
@@ -57,7 +57,11 @@ export class QueueLifecycle {
 
   /** Whether a queue of that kind would cost a Raft group. */
   isReplicated(spec: QueueSpec): boolean {
-    return !endsWithBroker(spec) && !this.#singleCopies.takes(spec);
+    return !endsWithBroker(spec) && !this.#takesReader(spec) && !this.#singleCopies.takes(spec);
+  }
+
+  #takesReader({ type }: Pick<QueueSpec, "type">): boolean {
+    return type === "classic" && this.#context.replicas.wantReader;
   }
 
   /**
@@ -104,7 +108,7 @@ export class QueueLifecycle {
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;
     // An earlier leader's write arrived late: the consumer must belong to that queue.
-    if (queue?.state === "ready" && queue.type !== "stream") await this.#restorer.replace(queue);
+    if (queue?.state === "ready" && queue.type !== "stream" && !usesReader(queue)) await this.#restorer.replace(queue);
     return made;
   }
 
@@ -112,8 +116,13 @@ export class QueueLifecycle {
    * Creates the consumer of a new queue, with one copy or replicated. Resolves to the server of a single copy, and to the
    * stream's last sequence at its creation: the consumer cannot have passed anything above it.
    */
-  async #place(queue: NewQueue): Promise<Pick<QueueRecord, "from" | "server" | "epoch"> | Refusal> {
+  async #place(queue: NewQueue): Promise<Pick<QueueRecord, "from" | "server" | "epoch" | "reader"> | Refusal> {
     const { jetstream, election } = this.#context;
+    if (this.#takesReader(queue)) {
+      // An exclusive queue ends with the gateway that has its checkpoint in memory.
+      const epoch = queue.exclusive === null ? newEpoch() : undefined;
+      return { from: await jetstream.lastSequence(), epoch, reader: epoch ?? "" };
+    }
     // A returning server creates its single copies again, and would start them at the stream's end of that time.
     const isPinned = jetstream.isClustered && this.#singleCopies.takes(queue);
     const startsAbove = isPinned ? await jetstream.lastSequence() : undefined;
@@ -181,7 +190,8 @@ export class QueueLifecycle {
     const { topology, replicas, jetstream, election } = this.#context;
     await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
     if (queue.type === "stream") await jetstream.sideStreams.delete(topology.root, queue.id, election.leaseCheck);
-    else await jetstream.deleteConsumer(queue.name, election.leaseCheck);
+    else if (!usesReader(queue) || queue.isConverting === true)
+      await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);
     // As for most exclusive queues: the record is gone already, and every replica knows.

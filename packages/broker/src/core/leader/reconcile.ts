@@ -10,10 +10,11 @@ import { forEachConcurrently, untilDone } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile } from "../ports/specs.ts";
+import { isVolatile, usesReader } from "../ports/specs.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
+import { holdsAny } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
@@ -58,8 +59,9 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
   const lost: Queue[] = [];
   await forEachConcurrently(context.topology.queues(), RECONCILE_CONCURRENCY, async (queue) => {
     const state = states.get(queue.name);
-    const isLost = state === undefined ? isVolatile(queue) : isLostCopy(queue, state);
-    if (isLost) lost.push(queue);
+    const isLost = usesReader(queue) || (state === undefined ? isVolatile(queue) : isLostCopy(queue, state));
+    // The same check deletes a consumer that its queue no longer uses.
+    if (usesReader(queue) ? state !== undefined : isLost) lost.push(queue);
     // This replica began to rebuild it before its lease lapsed.
     if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, starting);
     try {
@@ -140,7 +142,9 @@ async function reconcileQueue(
   const isStray =
     queue.level !== undefined &&
     topology.queue(queue.level.queue)?.id !== queue.level.queueId &&
-    (isLost || state.pending + state.ackPending === 0);
+    (usesReader(queue)
+      ? !(await holdsAny(context, queue, 0, await context.jetstream.lastSequence()))
+      : isLost || state.pending + state.ackPending === 0);
   const ends = ownerGone || isStray || (starting && !queue.durable);
   if (queue.state !== "ready" || ends) {
     for (const exchange of await finish(parts, queue)) unbound.add(exchange);

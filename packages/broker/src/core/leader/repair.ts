@@ -7,7 +7,7 @@
 import { forEachConcurrently, sleep } from "@amqp/jetstream/util";
 import type { Interval, Queue } from "@amqp/topology";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
-import { isVolatile } from "../ports/specs.ts";
+import { isVolatile, usesReader } from "../ports/specs.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import {
@@ -74,7 +74,7 @@ export class Repair {
     const lost: Queue[] = [];
     await forEachConcurrently(topology.queues(), REPAIR_CONCURRENCY, async (queue) => {
       const state = states.get(queue.name);
-      if (queue.state !== "ready" || state?.isLeaderless === true) return;
+      if (queue.state !== "ready" || usesReader(queue) || state?.isLeaderless === true) return;
       if (state === undefined && isVolatile(queue)) lost.push(queue);
       else await this.#unlessSound(queue, state);
     });
@@ -89,6 +89,8 @@ export class Repair {
 
   /** A consumer that a restarted server has created again counts as missing, because it has lost its position. */
   async stateOf(queue: Queue): Promise<ConsumerState | undefined> {
+    // Its former consumer may be on a server that is gone.
+    if (usesReader(queue) && queue.isConverting === true) return undefined;
     const { server } = queue;
     const state = await findConsumer(this.#context, queue.name, this.#singleCopies);
     return state && server !== undefined && (await this.#singleCopies.hasRestarted(server)) ? undefined : state;
@@ -111,8 +113,15 @@ export class Repair {
     });
   }
 
-  /** Gives the queue a sound consumer with the filters of its records. The caller holds the queue's mutex. */
+  /** Gives the queue a sound consumer with the filters of its records, or none if it uses the reader. The caller holds the queue's mutex. */
   async consumerLocked(queue: Queue, state: ConsumerState | undefined): Promise<void> {
+    if (usesReader(queue)) {
+      const { jetstream, election } = this.#context;
+      this.#filters.forget(queue.name);
+      if (queue.isConverting === true || (state?.queueId ?? 0) > 0)
+        await jetstream.deleteConsumer(queue.name, election.leaseCheck);
+      return;
+    }
     if (state?.queueId === 0)
       throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
     const damage =
@@ -140,7 +149,7 @@ export class Repair {
     if (lacking.length === 0) return;
     await mutex.run(queueLock(state.queue), async () => {
       const queue = topology.queue(state.queue);
-      if (queue?.state !== "ready" || queue.id !== state.queueId) return;
+      if (queue?.state !== "ready" || queue.id !== state.queueId || usesReader(queue)) return;
       if (await this.#hasMessages(lacking)) await this.#restorer.restore(queue, LOST_FILTER);
     });
   }

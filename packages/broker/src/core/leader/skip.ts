@@ -11,6 +11,7 @@
 import { natsNow, sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
+import { usesReader } from "../ports/specs.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { parkedFilter } from "../storage/consumer-state.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
@@ -51,7 +52,7 @@ export class BacklogSkip {
     await topology.sync();
     return await mutex.run(queueLock(request.queue), async () => {
       const queue = topology.queue(request.queue);
-      if (queue?.state !== "ready" || !replicas.areCurrent) return 0;
+      if (queue?.state !== "ready" || usesReader(queue) || !replicas.areCurrent) return 0;
       if (queue.purged?.at === request.at) return queue.purged.messages;
       const state = await this.#repair.stateOf(queue);
       if (state === undefined || state.delivered < request.above || state.delivered >= request.upTo) return 0;

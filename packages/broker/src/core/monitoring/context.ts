@@ -1,9 +1,11 @@
 /** What the reports need of their replica. */
 import type { Queue, Topology } from "@amqp/topology";
+import type { ReaderPosition } from "../ports/checkpoint.ts";
 import type { JetStream, QueueStream } from "../ports/jetstream.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { QueueUse } from "../ports/reports.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
 
 export interface MonitoringContext {
@@ -14,6 +16,7 @@ export interface MonitoringContext {
   readonly replicatedQueues?: ReplicatedQueues | undefined;
   /** Has the leader rebuild the queue's consumer. */
   readonly repair: (queue: string) => Promise<void>;
-  readonly localQueues: { uses(): QueueUse[] };
+  readonly readerStates: ReaderStates;
+  readonly localQueues: { counted(level: string): Promise<ReaderPosition | undefined>; uses(): QueueUse[] };
   readonly streamQueues: { uses(): QueueUse[]; streamOf(queue: Queue): QueueStream };
 }

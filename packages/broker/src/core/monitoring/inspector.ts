@@ -27,14 +27,15 @@ import type {
   QueueReport,
   QueueUse,
 } from "../ports/reports.ts";
-import type { ExchangeBindingSpec } from "../ports/specs.ts";
+import { type ExchangeBindingSpec, usesReader } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
-import { findConsumer, readConsumerState } from "../storage/consumer-state.ts";
+import { findConsumer } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
+import { knownReaderStates, readLevelState } from "./reader-counts.ts";
 import { processResources } from "./resources.ts";
 
 /** Queue counts are cached, since several users may poll them at once. */
@@ -242,7 +243,9 @@ export class ReplicaInspector implements Inspector {
       // Nobody waits for the oldest message of a stream queue.
       if (queue?.state !== "ready" || queue.type === "stream") return;
       const levels = this.#withLevels(queue);
-      const states = await Promise.all(levels.map((level) => findConsumer(this.#context, level.name)));
+      const states = await Promise.all(
+        levels.map((level) => (usesReader(level) ? this.#readState(level) : findConsumer(this.#context, level.name))),
+      );
       const time = (await this.#oldestAmong(levels, states))?.time;
       if (time !== undefined) found.set(name, time);
     });
@@ -399,7 +402,9 @@ export class ReplicaInspector implements Inspector {
       startedAt: this.#startedAt,
       leads: this.#context.election.isLeader,
       streamHeldBy: this.streamHeldBy(),
-      usesCheckpoints: this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsSingleCopies,
+      usesCheckpoints:
+        this.#context.replicas.wantReader ||
+        (this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsSingleCopies),
       replicatedQueues: this.#context.replicatedQueues?.usage,
       memory: process.memoryUsage.rss(),
       ...processResources(),
@@ -431,10 +436,12 @@ export class ReplicaInspector implements Inspector {
     // JetStream's list has the consumers of all virtual hosts on the stream, so a small part of them is cheaper to read singly.
     const isPart = only !== undefined || jetstream instanceof NamespacedJetStream;
     const skipsList = isPart && wanted().length <= MAX_SINGLY_COUNTED_QUEUES;
-    const [states, uses] = await Promise.all([
-      skipsList ? [] : ownConsumers(jetstream),
+    const [all, known, uses] = await Promise.all([
+      skipsList || wanted().every(usesReader) ? [] : ownConsumers(jetstream),
+      knownReaderStates(this.#context, wanted()),
       this.#gather<QueueUse>("queues"),
     ]);
+    const states = [...all.filter(({ queue }) => !usesReader(topology.queue(queue))), ...known];
     const consumers = new Map(states.map((state) => [state.queue, state]));
     const uncounted = new Set<string>();
     const unlisted: Queue[] = [];
@@ -476,7 +483,7 @@ export class ReplicaInspector implements Inspector {
 
   /** Waits for an election or a rebuild, or rejects. */
   #readState({ name }: Queue): Promise<ConsumerState | undefined> {
-    return readConsumerState(this.#context, name, this.#context.repair);
+    return readLevelState(this.#context, name);
   }
 
   #withLevels(queue: Queue): readonly Queue[] {
@@ -494,6 +501,9 @@ export class ReplicaInspector implements Inspector {
     const { topology, jetstream } = this.#context;
     if (isWidened(topology, queue)) return undefined;
     const start = state.ackPending === 0 ? state.delivered : state.ackFloor;
+    // An owner that has listed the first message stands right before it.
+    const next = state.isReader === true ? await jetstream.readMessage(start + 1) : undefined;
+    if (next !== undefined && topology.holds(queue.name, next.subject, next.sequence)) return next;
     let searches = 0;
     for (const { above, until = Number.POSITIVE_INFINITY, filters } of segmentsAbove(
       start,

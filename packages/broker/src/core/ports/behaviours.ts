@@ -18,7 +18,7 @@ const BEHAVIOURS = [
   "live-policies", // and virtual hosts that are created at run time
   "all-arguments", // such as length limits and consumer timeouts; unknown ones are stored without effect
   "lenient-redeclaration", // only the arguments that RabbitMQ compares must be the same
-  "durable-checkpoints", // a durable classic queue keeps its consumer in memory, as a non-durable one does
+  "durable-checkpoints", // a classic queue has checkpoints instead of a consumer
   "priorities",
   "stream-queues",
   "ranked-active-consumer", // a quorum queue chooses its single active consumer by priority

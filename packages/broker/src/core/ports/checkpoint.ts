@@ -1,8 +1,9 @@
 /**
- * A checkpoint names the settled messages of one consumer, so that a consumer which NATS has lost can be rebuilt without repeats.
+ * A checkpoint names the settled messages of a queue that has no consumer, or whose consumer NATS may lose.
  * A settled message stays settled, so a checkpoint that is old, late or missing loses nothing.
  */
 import type { Topology } from "@amqp/topology";
+import type { ConsumerState } from "./jetstream.ts";
 
 /** The sequences above the first number, up to the second. */
 export type Range = readonly [above: number, until: number];
@@ -12,8 +13,21 @@ export interface Checkpoint {
   readonly settled: readonly Range[];
   /** Clients may have received the messages up to this sequence. */
   readonly seenUpTo: number;
+  /** And at most so many of the unsettled messages above it. Only a queue without a consumer states this. */
+  readonly ahead?: number | undefined;
   /** The failed deliveries of unsettled messages, by sequence. */
   readonly failures: ReadonlyMap<number, number>;
+}
+
+/** What the owner of a queue without a consumer knows, in the terms of a consumer's state. */
+export interface ReaderPosition
+  extends Pick<
+    ConsumerState,
+    "queue" | "queueId" | "ackFloor" | "delivered" | "ackPending" | "pending" | "settledAbove"
+  > {
+  readonly root: string;
+  /** Otherwise `pending` lacks the latest messages. */
+  readonly isCounted: boolean;
 }
 
 export const NO_CHECKPOINT: Checkpoint = { settled: [], seenUpTo: 0, failures: new Map() };

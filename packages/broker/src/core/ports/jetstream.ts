@@ -134,6 +134,8 @@ export interface ConsumerState extends ConsumerSpec {
   readonly canPurge?: boolean;
   /** On a cluster: the consumer has no leader now, so that only its name is known. In lists only. */
   readonly isLeaderless?: boolean;
+  /** NATS has no such consumer: this is the position of a queue that uses the reader. */
+  readonly isReader?: boolean;
 }
 
 /** The placement and start of a consumer that was just created. */
@@ -240,8 +242,8 @@ export interface QueuePulls {
 export type StreamCursor = Cursor<PulledMessage>;
 
 export interface StreamCursors {
-  /** Reads the messages that match the filters (an antichain) above sequence `above`. */
-  openCursor(filters: readonly string[], above: number): Promise<StreamCursor>;
+  /** Reads the messages that match the filters (an antichain) above sequence `above`. `isReplaced`: a `Reader` uses it. */
+  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor>;
 }
 
 export interface QueueAcks {

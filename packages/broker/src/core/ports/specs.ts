@@ -84,3 +84,8 @@ export function reliesOnCheckpoints({ epoch, isConverting }: QueueKind): boolean
 export function isReplicated(queue: QueueKind): boolean {
   return !endsWithBroker(queue) && !reliesOnCheckpoints(queue);
 }
+
+/** Whether the queue has no consumer, and its owner gets its messages from the gateway's reader. */
+export function usesReader(queue: Pick<QueueRecord, "epoch" | "reader"> | undefined): boolean {
+  return queue !== undefined && queue.reader === (queue.epoch ?? "");
+}

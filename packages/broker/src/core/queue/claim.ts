@@ -109,6 +109,18 @@ export class Claim {
     });
   }
 
+  /** The record of the queue, or of one of its priority levels. */
+  recordChanged(record: Queue): void {
+    const { owner } = this;
+    if (owner?.isOutdatedBy(record) === true && this.#leaving === undefined && !this.#isClosed)
+      this.#leaving = owner.stop().then((handover) => {
+        this.#leaving = undefined;
+        if (owner === this.owner) this.#drop(handover);
+        void this.resolve().catch(() => undefined);
+      });
+    owner?.recordChanged(record);
+  }
+
   replicaExpired(id: string): void {
     this.#served.delete(id);
     this.owner?.replicaExpired();

@@ -2,7 +2,7 @@
 import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../util/stalls.ts";
 import { needsWatching } from "../policies/effective.ts";
-import { settledUpTo } from "../ports/checkpoint.ts";
+import { type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
 import type { QueueUse } from "../ports/reports.ts";
 import { shownName } from "../ports/shown-name.ts";
@@ -106,6 +106,11 @@ export class LocalQueues {
     return await this.#ownerOf(level)?.request("held", { level });
   }
 
+  /** See `OwnerOperations.position`. */
+  async counted(level: string): Promise<ReaderPosition | undefined> {
+    return (await this.#ownerOf(level)?.request("position", { level })) ?? undefined;
+  }
+
   /** See `OwnerOperations.checkpoint`. */
   async checkpoint(level: string): ReturnType<OwnerOperations["checkpoint"]> {
     const answer = await this.#ownerOf(level)?.request("checkpoint", { level });
@@ -146,12 +151,12 @@ export class LocalQueues {
   queueChanged(name: string, queue: Queue | undefined): void {
     const present = this.#queues.get(queue?.level?.queue ?? name);
     if (queue?.level !== undefined) {
-      if (present?.record.id === queue.level.queueId) present.claim.owner?.recordChanged(queue);
+      if (present?.record.id === queue.level.queueId) present.claim.recordChanged(queue);
       return;
     }
     if (present !== undefined && (queue?.state !== "ready" || queue.id !== present.record.id)) this.#delete(present);
     if (queue?.state !== "ready") return;
-    this.#queues.get(name)?.claim.owner?.recordChanged(queue);
+    this.#queues.get(name)?.claim.recordChanged(queue);
     if (queue.purged !== undefined) this.bindingChanged(name);
     const { peers } = this.#context;
     if (queue.exclusive === null || !needsWatching(queue.policy)) return;

@@ -6,7 +6,7 @@
  * batch or a new owner, the gateway joins again. So nothing is ever retransmitted.
  */
 
-import type { Range } from "../ports/checkpoint.ts";
+import type { Range, ReaderPosition } from "../ports/checkpoint.ts";
 import type { Held, PulledMessage } from "../ports/jetstream.ts";
 import type { Outcome } from "../ports/message.ts";
 import type { QueueCounts } from "../ports/virtual-host.ts";
@@ -113,7 +113,11 @@ export interface OwnerOperations {
     readonly first: number;
     readonly ready: readonly ReadyReport[];
     readonly settled?: readonly Range[];
+    /** Without a consumer, messages above `position` may have been delivered before, up to this sequence. */
+    readonly seenUpTo?: number;
   }>;
+  /** For reports: counts a level without a consumer. Null if it has one. */
+  position(request: { readonly level: string }): Promise<ReaderPosition | null>;
   /** For the trim. */
   held(request: { readonly level: string }): Promise<Held>;
   /** For a conversion: stores an exact checkpoint. `isCaughtUp`: the level's consumer knows all of its settlements. */

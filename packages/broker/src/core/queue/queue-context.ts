@@ -6,6 +6,7 @@ import type { JetStream } from "../ports/jetstream.ts";
 import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
+import type { Sorter } from "../reader/sorter.ts";
 import type { Grant, Ownership, RefusedCheckpoint } from "../replicas/rpc.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { CheckpointPace } from "./checkpoint-pace.ts";
@@ -16,6 +17,7 @@ import type { RecoveryBudget } from "./recovery-budget.ts";
 export interface QueueContext {
   readonly jetstream: JetStream;
   readonly headerScan: HeaderScan;
+  readonly sorter: Sorter;
   readonly topology: Topology;
   readonly peers: Peers;
   readonly clock: Clock;
@@ -67,6 +69,8 @@ export interface Peers {
   suspectUpTo(): Promise<number>;
   /** This replica stops without having stored all checkpoints, which counts as a crash. */
   recordCrash(): Promise<void>;
+  /** Raises `Fleet.unbounded` to the stream's end, and resolves to that. */
+  recordUnbounded(): Promise<number>;
   /** Has the leader rebuild the consumer if it is damaged. */
   repair(queue: string): Promise<void>;
   /** See `LeaderOperations.redeliver`. False if no leader has done it. */

@@ -50,6 +50,14 @@ export class Crashes {
     while ((topology.fleet().suspect ?? 0) < suspect) await topology.writeFleet({ suspect });
   }
 
+  /** See `Peers.recordUnbounded`. */
+  async recordUnbounded(): Promise<number> {
+    const { jetstream, topology } = this.#context;
+    const unbounded = await jetstream.lastSequence();
+    while ((topology.fleet().unbounded ?? 0) < unbounded) await topology.writeFleet({ unbounded });
+    return unbounded;
+  }
+
   /** A replica that crashed may have delivered the messages up to this sequence. */
   async suspectUpTo(): Promise<number> {
     const { jetstream, topology, replicas } = this.#context;

@@ -35,6 +35,13 @@ export type LeaseNames = NameRule | typeof PROFILE_NAMES;
  * rebuilt consumers in memory, redelivery by the leader, and purges above held messages.
  */
 export const QUEUE_PROTOCOL = 2;
+
+/** How a gateway wants classic queues stored: durable ones with `checkpoints`, and all of them read by the `reader`. */
+export interface Wishes {
+  readonly checkpoints: boolean;
+  readonly reader: boolean;
+}
+
 /**
  * Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. With
  * thousands of other queues, a lease should outlast an election, since each queue needs a takeover after a lapse.
@@ -123,18 +130,18 @@ export class ReplicaLease {
 
   readonly #lifetime: Lifetime = new Lifetime();
   readonly #visits: boolean;
-  readonly #wantsCheckpoints: boolean;
+  readonly #wishes: Wishes;
 
-  /** `visits`: see {@link isVisitor}. `wantsCheckpoints`: for durable classic queues. */
+  /** `visits`: see {@link isVisitor}. */
   constructor(
     leases: Leases,
     topology: Topology,
     names: LeaseNames,
     log: Log,
     visits: boolean,
-    wantsCheckpoints: boolean = false,
+    wishes: Wishes = { checkpoints: false, reader: false },
   ) {
-    this.#wantsCheckpoints = wantsCheckpoints;
+    this.#wishes = wishes;
     this.#visits = visits;
     this.#leases = leases;
     this.#topology = topology;
@@ -207,7 +214,7 @@ export class ReplicaLease {
       format: STREAM_FORMAT,
       names: this.#names + WITH_OWNERS,
       queues: QUEUE_PROTOCOL,
-      checkpoints: this.#wantsCheckpoints,
+      ...this.#wishes,
       pid: process.pid,
       former: [...this.#former].slice(-MAX_FORMER_IDS),
       ...(this.#visits ? { visits: true } : {}),

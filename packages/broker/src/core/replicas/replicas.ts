@@ -92,10 +92,19 @@ export class Replicas {
 
   /** Whether all gateways want checkpoints for durable classic queues; undefined while one is of a release without them. */
   get wantCheckpoints(): boolean | undefined {
+    const wishes = this.#wishes("checkpoints");
+    return wishes.includes(undefined) ? undefined : wishes.every((wish) => wish === true);
+  }
+
+  /** Whether all gateways want classic queues without consumers. */
+  get wantReader(): boolean {
+    return this.#wishes("reader").every((wish) => wish === true);
+  }
+
+  #wishes(field: string): readonly unknown[] {
     const own = this.#topology.replicas();
     const gateways = [...own.values(), ...(this.gatewayLeases?.() ?? [])].filter((lease) => !isVisitor(lease));
-    const wishes = (gateways.length > 0 ? gateways : [own.get(this.#self())]).map((lease) => lease?.value.checkpoints);
-    return wishes.includes(undefined) ? undefined : wishes.every((wish) => wish === true);
+    return (gateways.length > 0 ? gateways : [own.get(this.#self())]).map((lease) => lease?.value[field]);
   }
 
   get isVisiting(): boolean {

@@ -100,7 +100,7 @@ export class Compaction {
   /** `began`: when reading the view began. */
   async run(view: RetentionView, { sequence: floor, wanted, marker }: Floor, began: number): Promise<void> {
     const read = { ...view.stream, firstSequence: floor + 1 };
-    const states = view.consumers;
+    const states = view.inNats;
     if (this.#afterLastRun?.created !== read.created) {
       this.#afterLastRun = undefined;
       this.#purged = new Map();
@@ -195,14 +195,14 @@ export class Compaction {
       // Among thousands of subjects with one message each, the purges would otherwise go to those that are needed.
       .sort((a, b) => b.messages - a.messages || b.below - a.below)
       .slice(0, MAX_PURGES);
-    const atHead = view.consumers.filter(
+    const atHead = view.inNats.filter(
       ({ ackFloor, pending, ackPending }) => ackFloor < head && pending + ackPending > 0,
     );
     const mayBeExtended = (): boolean => atHead.some((state) => view.mayBeExtended(state));
     if (worth.length === 0) return true;
     if (
       mayBeExtended() ||
-      isCheaperSingly(view.consumers, worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length)
+      isCheaperSingly(view.inNats, worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length)
     )
       return false;
     const fenced = { consumers: atHead.map(({ queue }) => queue), purges: worth, newest: view.stream.newest ?? 0 };

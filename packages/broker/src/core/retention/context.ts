@@ -5,12 +5,14 @@ import type { Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
+import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { PurgeFence } from "./purge-fence.ts";
 
 export interface RetentionContext {
   readonly jetstream: JetStream;
   readonly headerScan: HeaderScan;
+  readonly readerStates: ReaderStates;
   readonly topology: Topology;
   readonly election: LeaderElection;
   readonly purgeFence: PurgeFence;

@@ -205,7 +205,7 @@ export class Trim {
 
   /** Whether the holder's position and filters are unchanged. Costs only one request. */
   async #stillHoldsHead(holder: ConsumerState): Promise<boolean> {
-    const state = await this.#stream.durableConsumer(holder.queue);
+    const state = await RetentionView.reread(this.#context, this.#stream, holder);
     return (
       state !== undefined &&
       settledTo(state) === settledTo(holder) &&
@@ -287,7 +287,7 @@ export class Trim {
   async #trim(sequence: number, view: RetentionView): Promise<void> {
     const { firstSequence } = view.stream;
     const length = sequence - firstSequence + 1;
-    const filters = isCheaperSingly(view.consumers, length) ? undefined : await this.#purges(sequence, view);
+    const filters = isCheaperSingly(view.inNats, length) ? undefined : await this.#purges(sequence, view);
     const began = performance.now();
     let stall: number | undefined;
     try {
@@ -305,7 +305,7 @@ export class Trim {
   }
 
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */
-  async #purges(sequence: number, { stream: read, consumers: states }: RetentionView): Promise<readonly string[]> {
+  async #purges(sequence: number, { stream: read, inNats: states }: RetentionView): Promise<readonly string[]> {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     // A consumer at the head may count a deleted message as unacknowledged: see `headsWanted`.
     const hasGaps = read.messages <= read.lastSequence - read.firstSequence;
@@ -317,7 +317,9 @@ export class Trim {
     )
       return [EVERYTHING];
     const consumers = states.flatMap(({ filters }) => (filters.length === 0 ? [EVERYTHING] : filters));
-    return cheapestPurges((await this.#stream.subjects()).keys(), consumers, readingCost(read, sequence));
+    const filters = cheapestPurges((await this.#stream.subjects()).keys(), consumers, readingCost(read, sequence));
+    // Checkpoints and the records of transactions must outlast their messages.
+    return filters.toSorted((a, b) => Number(a.includes(".$")) - Number(b.includes(".$")));
   }
 
   /** Resolves to how long it disturbs publishes, milliseconds. */
@@ -325,7 +327,7 @@ export class Trim {
     const began = performance.now();
     await view.trim(sequence);
     // The consumers may still be writing their states.
-    return Math.max(performance.now() - began, (view.consumers.length * CONSUMER_COST_US) / 1_000);
+    return Math.max(performance.now() - began, (view.inNats.length * CONSUMER_COST_US) / 1_000);
   }
 
   /** As {@link #purgeAll}, in steps with pauses, since publishes wait while a purge reads. */

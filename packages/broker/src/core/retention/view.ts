@@ -8,10 +8,11 @@ import { fittedName, forEachConcurrently } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
-import { isVolatile } from "../ports/specs.ts";
-import { checkpointSubject, readCheckpoint } from "../storage/checkpoints.ts";
+import { isVolatile, usesReader } from "../ports/specs.ts";
+import type { RecordedQueue } from "../replicas/reader-states.ts";
+import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
-import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
+import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
 import { outsideOf, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
@@ -19,11 +20,6 @@ import { outsideOf, settledTo, type WantedInterval, wantedBy } from "./removable
 /** Nothing may be deleted now. The message names the reason. */
 export class IncompleteView extends Error {
   override readonly name: string = "IncompleteView";
-}
-
-interface RecordedQueue {
-  readonly queue: Queue;
-  readonly namespace: QueueBindings;
 }
 
 const READ_CONCURRENCY = 16;
@@ -56,8 +52,15 @@ export class RetentionView {
     );
     const consumers: ConsumerState[] = [];
     const lost = new Set<number>();
+    const missing: string[] = [];
     for (const state of await states.read(stream)) {
       const { queue: name, queueId, isLeaderless } = state;
+      const owned = unlisted.get(name);
+      // A conversion has left it, and the leader of its virtual host deletes it.
+      if (usesReader(owned) && (queueId > 0 || (isLeaderless === true && owned?.isConverting === true))) {
+        missing.push(name);
+        continue;
+      }
       const queue = singleCopies.get(fittedName(name));
       if (queue !== undefined && (isLeaderless === true || queueId === queue.id) && isLostCopy(queue, state)) {
         lost.add(queue.id);
@@ -69,11 +72,12 @@ export class RetentionView {
     }
     // Most unlisted queues were deleted while the consumers were read.
     if (unlisted.size > 0) await topology.sync();
-    const missing: string[] = [];
+    const readers = new Map<string, RecordedQueue>();
     await forEachConcurrently(unlisted, READ_CONCURRENCY, async ([name, { id: queueId }]) => {
       const recorded = findQueue(topology, name, queueId);
       if (recorded?.queue.state !== "ready") return;
       const { queue, namespace } = recorded;
+      if (usesReader(queue)) return void readers.set(name, recorded);
       // A consumer in memory may be rebuilt at any moment.
       const state = isVolatile(queue) ? undefined : await jetstream.durableConsumer(name);
       if (state?.queueId === queueId || state?.isLeaderless === true)
@@ -85,6 +89,9 @@ export class RetentionView {
       const position = { ...AT_START, startsAbove, delivered: startsAbove, canPurge };
       consumers.push({ ...position, queue: name, queueId, revision: 0, filters: namespace.filters(queue.name) });
     });
+    const positions = await context.readerStates.read([...readers.values()], stream.lastSequence);
+    for (const [index, queue] of [...readers.keys()].entries())
+      consumers.push({ ...(positions[index] as ConsumerState), queue });
     missing.sort();
     return new RetentionView(context, jetstream, { stream, consumers, missing });
   }
@@ -99,6 +106,22 @@ export class RetentionView {
     this.stream = stream;
     this.consumers = consumers;
     this.missing = missing;
+  }
+
+  /** The present state of one of {@link consumers}. */
+  static async reread(
+    context: RetentionContext,
+    jetstream: TrimmedStream,
+    { queue, queueId, isReader }: ConsumerState,
+  ): Promise<ConsumerState | undefined> {
+    if (isReader !== true) return await jetstream.durableConsumer(queue);
+    const recorded = findQueue(context.topology, queue, queueId);
+    return recorded && (await context.readerStates.of(recorded.namespace, recorded.queue));
+  }
+
+  /** Those of {@link consumers} that a purge can slow down or disturb. */
+  get inNats(): readonly ConsumerState[] {
+    return this.consumers.filter(({ isReader }) => isReader !== true);
   }
 
   /** The same view, limited to the messages up to that sequence. */
@@ -142,6 +165,14 @@ export class RetentionView {
     return checkpointSubject(tenant === undefined ? root : `${root}.@${tenant}`, queue);
   }
 
+  /** Whether the consumer's checkpoint at that sequence makes the earlier ones needless. */
+  async supersedes({ queue, queueId }: ConsumerState, sequence: number): Promise<boolean> {
+    const epoch = findQueue(this.#context.topology, queue, queueId)?.queue.epoch;
+    if (epoch === undefined) return true;
+    const message = await this.#context.jetstream.readMessage(sequence);
+    return message !== undefined && !mayHideOthers(message, epoch);
+  }
+
   /** The sequence up to which the consumer has settled everything, and would have after a rebuild. */
   async safelySettledTo(state: ConsumerState): Promise<number> {
     const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
@@ -165,7 +196,7 @@ export class RetentionView {
       const recorded = findQueue(this.#context.topology, queue, queueId);
       return recorded !== undefined && uncovered(intervalsOf(recorded.namespace, recorded.queue), filters).length > 0;
     };
-    return this.consumers.filter(lacks).map(({ queue }) => queue);
+    return this.inNats.filter(lacks).map(({ queue }) => queue);
   }
 
   /** Whether the consumer may have gained a filter since it was read, or is about to. See `purge-fence.ts`. */

@@ -8,7 +8,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import type { Queue } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
-import { type Checkpoint, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
+import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
 import type { StreamReader, WholeMessage } from "../ports/jetstream.ts";
 import { OWN_STREAM_ROOT } from "./namespace.ts";
 
@@ -19,11 +19,14 @@ const SIGNATURE_LENGTH = 22;
 const MAX_BYTES: number = 1024 * 1024;
 /** A checkpoint that took longer to be stored may have replaced a later owner's. */
 const MAX_TRANSIT_MS = 2_000;
+/** How many of those are read to find one that was on time. */
+const MAX_MERGED = 8;
 
 interface Content {
   /** When it was sent, by NATS's clock. */
   readonly at: number;
   readonly seenUpTo: number;
+  readonly ahead?: number | undefined;
   /** The bounds of the ranges, each as its distance from the one before. */
   readonly settled: readonly number[];
   readonly failures: readonly (readonly [sequence: number, count: number])[];
@@ -42,17 +45,27 @@ export function isCheckpointSubject(subject: string): boolean {
   return SUBJECT.test(subject);
 }
 
-/** A checkpoint that is too large leaves out its highest ranges and counts. */
-export function encodeCheckpoint(checkpoint: Checkpoint, epoch: string, at: number, maxBytes: number): Uint8Array {
+/** A checkpoint that is too large leaves out its highest ranges and counts. `wasCut` is called if it lacks a range. */
+export function encodeCheckpoint(
+  checkpoint: Checkpoint,
+  epoch: string,
+  at: number,
+  maxBytes: number,
+  wasCut?: () => void,
+): Uint8Array {
+  let { ahead } = checkpoint;
   const bounds = checkpoint.settled.flat();
   let settled = bounds.map((bound, index) => bound - (bounds[index - 1] ?? 0));
   let failures = [...checkpoint.failures];
   for (;;) {
-    const text = JSON.stringify({ at, seenUpTo: checkpoint.seenUpTo, settled, failures } satisfies Content);
+    const text = JSON.stringify({ at, seenUpTo: checkpoint.seenUpTo, ahead, settled, failures } satisfies Content);
     const fits = SIGNATURE_LENGTH + text.length <= Math.min(maxBytes, MAX_BYTES);
     if (fits || settled.length + failures.length === 0) return Buffer.from(sign(text, epoch) + text);
     if (failures.length * 2 >= settled.length) failures = failures.slice(0, failures.length >> 1);
-    else settled = settled.slice(0, (settled.length >> 2) * 2);
+    else {
+      [settled, ahead] = [settled.slice(0, (settled.length >> 2) * 2), undefined];
+      wasCut?.();
+    }
   }
 }
 
@@ -75,19 +88,50 @@ export function decodeCheckpoint(
   }
   // It speaks of messages that the stream had lost before it stored this one.
   if (until >= sequence) return invalid;
-  const seenUpTo = time - content.at > MAX_TRANSIT_MS ? sequence : content.seenUpTo;
-  return { settled, seenUpTo, failures: new Map(content.failures) };
+  const known = { settled, failures: new Map(content.failures) };
+  if (time - content.at > MAX_TRANSIT_MS) return { ...known, seenUpTo: sequence };
+  return { ...known, seenUpTo: content.seenUpTo, ...(content.ahead !== undefined && { ahead: content.ahead }) };
+}
+
+/** Whether the checkpoint in that message was late or is invalid, so that the ones before it may know more. */
+export function mayHideOthers(message: Pick<WholeMessage, "body" | "sequence" | "time">, epoch: string): boolean {
+  return decodeCheckpoint(message, epoch).seenUpTo === message.sequence;
 }
 
 /** The queue's last checkpoint; undefined if the stream has none. */
 export async function readCheckpoint(
-  stream: Pick<StreamReader, "lastOn">,
+  stream: Pick<StreamReader, "lastOn" | "messageAbove">,
   root: string,
   { name, epoch }: Pick<Queue, "name" | "epoch">,
 ): Promise<Checkpoint | undefined> {
   if (epoch === undefined) return undefined;
-  const message = await stream.lastOn(checkpointSubject(root, name));
-  return message && decodeCheckpoint(message, epoch);
+  const subject = checkpointSubject(root, name);
+  const last = await stream.lastOn(subject);
+  if (last === undefined || !mayHideOthers(last, epoch)) return last && decodeCheckpoint(last, epoch);
+  let checkpoint = decodeCheckpoint(last, epoch);
+  for (let [before, reads] = [await lastBelow(stream, subject, last.sequence), 1]; before !== undefined; reads++) {
+    checkpoint = merged(decodeCheckpoint(before, epoch), checkpoint);
+    before =
+      reads < MAX_MERGED && mayHideOthers(before, epoch)
+        ? await lastBelow(stream, subject, before.sequence)
+        : undefined;
+  }
+  return checkpoint;
+}
+
+/** NATS searches only forwards, so this bisects. */
+async function lastBelow(
+  stream: Pick<StreamReader, "messageAbove">,
+  subject: string,
+  below: number,
+): Promise<WholeMessage | undefined> {
+  let found: WholeMessage | undefined;
+  for (let [low, high, above] = [0, below - 1, 0]; low < high; above = Math.floor((low + high) / 2)) {
+    const next = await stream.messageAbove(subject, above);
+    if (next === undefined || next.sequence > high) high = above;
+    else [found, low] = [next, next.sequence];
+  }
+  return found;
 }
 
 function sign(text: string, epoch: string): string {

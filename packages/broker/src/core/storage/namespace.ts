@@ -157,8 +157,8 @@ export class NamespacedJetStream implements JetStream {
     this.#jetstream.forgetQueue(this.#prefix + queue);
   }
 
-  openCursor(filters: readonly string[], above: number): Promise<StreamCursor> {
-    return this.#jetstream.openCursor(filters, above);
+  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor> {
+    return this.#jetstream.openCursor(filters, above, isReplaced);
   }
 
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {

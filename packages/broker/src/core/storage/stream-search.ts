@@ -9,6 +9,7 @@
 import { sleep } from "@amqp/jetstream/util";
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
+import { type Checkpoint, isInQueue, NO_CHECKPOINT } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable, type StoredMessage, type StreamReader } from "../ports/jetstream.ts";
 
 /** The part of the topology that knows a queue's bindings. */
@@ -81,14 +82,14 @@ export async function countByScan(
   start: number,
   end: number,
   enough: number = Number.POSITIVE_INFINITY,
+  checkpoint: Checkpoint = NO_CHECKPOINT,
 ): Promise<number> {
   const { name } = queue;
   const filters = topology.filters(name);
   let found = 0;
   for (const { from, until } of withoutPurged([{ from: start, until: end }], queue))
     for await (const batch of scan(jetstream, filters, from, until)) {
-      for (const { subject, sequence } of batch)
-        if (topology.holds(name, subject, sequence) || topology.isUndecided(name, subject, sequence)) found++;
+      for (const message of batch) if (isInQueue(topology, name, checkpoint, message) !== "no") found++;
       if (found >= enough) return found;
     }
   return found;

@@ -14,7 +14,7 @@ import {
   permissionViolationIn,
   probeSubject,
 } from "@amqp/jetstream/internal";
-import { fittedName, retry } from "@amqp/jetstream/util";
+import { fittedName, nextTurn, retry } from "@amqp/jetstream/util";
 import { intersects, isSubset } from "@amqp/translator";
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import type { Permissions } from "../../core/ports/jetstream.ts";
@@ -46,6 +46,7 @@ export class NatsPermissions implements Permissions {
   /** Queues that it may consume from, as of {@link #consumableSince}. */
   readonly #consumable: Set<string> = new Set<string>();
   #consumableSince = 0;
+  #readViolations = 0;
 
   constructor(options: PermissionsOptions) {
     this.#options = options;
@@ -57,7 +58,8 @@ export class NatsPermissions implements Permissions {
     block.set("Nats-Expected-Last-Subject-Sequence", IMPOSSIBLE_SEQUENCE);
     const { domain, bucket } = this.#options;
     const subject = `$KV.${bucket}.${key}`;
-    return await this.#denied(domain === undefined ? subject : `${this.#api}.${subject}`, "", block);
+    const target = domain === undefined ? subject : `${this.#api}.${subject}`;
+    return await this.#denied(target, this.#ask(target, "", block));
   }
 
   async read(queue: string): Promise<string | undefined> {
@@ -68,8 +70,8 @@ export class NatsPermissions implements Permissions {
     if (this.#consumable.has(queue)) return undefined;
     const { stream } = this.#options;
     const denied = await Promise.all([
-      this.#denied(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`, EMPTY_PULL),
-      this.#denied(probeSubject(stream, queue), IN_PROGRESS),
+      this.#deniedRead(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`, EMPTY_PULL),
+      this.#deniedRead(probeSubject(stream, queue), IN_PROGRESS),
     ]);
     const subject = denied.find((each) => each !== undefined);
     if (subject === undefined) this.#consumable.add(queue);
@@ -88,9 +90,31 @@ export class NatsPermissions implements Permissions {
     return isPermitted ? undefined : filter;
   }
 
-  async #denied(subject: string, payload: string, block?: MsgHdrs): Promise<string | undefined> {
+  /** Nobody answers for a queue without a consumer, but the server reports a violation before it answers the next ping. */
+  #deniedRead(subject: string, payload: string): Promise<string | undefined> {
+    const { connection, timeoutMs } = this.#options;
+    const attempt = (): Promise<unknown> => {
+      const before = this.#readViolations;
+      const asking = connection.request(subject, payload, { timeout: ATTEMPT_TIMEOUT_MS });
+      asking.catch((error: unknown) => {
+        if (permissionViolationIn(error) !== undefined) this.#readViolations++;
+      });
+      // The client gives a violation to the oldest request on that subject, which may be an earlier one.
+      const passed = connection
+        .flush()
+        .then(nextTurn)
+        .then(
+          () => (before === this.#readViolations ? undefined : asking),
+          () => asking,
+        );
+      return Promise.race([asking, passed]);
+    };
+    return this.#denied(subject, retry(attempt, { delayMs: 0, timeoutMs, shouldRetry: isTimeout }));
+  }
+
+  async #denied(subject: string, attempt: Promise<unknown>): Promise<string | undefined> {
     try {
-      await this.#ask(subject, payload, block);
+      await attempt;
       return undefined;
     } catch (error) {
       const violation = permissionViolationIn(error);

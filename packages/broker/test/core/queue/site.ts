@@ -16,6 +16,7 @@ import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
+import { Sorter } from "../../../src/core/reader/sorter.ts";
 import { HeaderScan } from "../../../src/core/storage/header-scan.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
 import { silentCodec } from "../codec.ts";
@@ -232,6 +233,7 @@ export class Cursor {
         while ((await site.topology.writeFleet({ handovers })) === "conflict");
       },
       recordSettled: async () => false,
+      recordUnbounded: async () => 0,
       recordCrash: async () => undefined,
       suspectUpTo: async () => 0,
       repair: async () => undefined,
@@ -246,6 +248,7 @@ export class Cursor {
       topology: site.topology,
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
+      sorter: new Sorter(jetstream, QUIET),
       headerScan: new HeaderScan(jetstream),
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       checkpoints: new CheckpointPace(SYSTEM_CLOCK),

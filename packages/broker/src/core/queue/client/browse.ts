@@ -12,6 +12,7 @@ import { isInQueue } from "../../ports/checkpoint.ts";
 import type { PulledMessage, StreamCursor } from "../../ports/jetstream.ts";
 import { Fetch } from "../../ports/jetstream.ts";
 import { type Delivery, ownLifetime } from "../../ports/message.ts";
+import { usesReader } from "../../ports/specs.ts";
 import type { Browser } from "../../ports/virtual-host.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
 import { readConsumerState } from "../../storage/consumer-state.ts";
@@ -111,10 +112,12 @@ export class QueueBrowser implements Browser {
   async #open(): Promise<Reading | undefined> {
     if (this.#source.isDeleted() || this.#isClosed) return undefined;
     if (this.#reading !== undefined) return this.#reading;
-    const { jetstream, peers } = this.#context;
+    const { jetstream, peers, topology } = this.#context;
     this.#isStale = false;
     const view = this.#last === undefined ? await this.#source.view(0, 0) : { first: this.#last + 1 };
-    const state = view && (await readConsumerState(this.#context, this.#name, (name) => peers.repair(name)));
+    const state = usesReader(topology.queue(this.#name))
+      ? { filters: topology.filters(this.#name) }
+      : view && (await readConsumerState(this.#context, this.#name, (name) => peers.repair(name)));
     if (view === undefined || state === undefined) return undefined;
     this.#last ??= view.first - 1;
     const { filters } = state;
@@ -147,7 +150,7 @@ export class QueueBrowser implements Browser {
     const { ttl = Number.POSITIVE_INFINITY } = topology.queue(level)?.policy ?? {};
     return messages.flatMap((stored) => {
       const { sequence, subject, time, format, body, routed } = stored;
-      const [, isRedelivered = false, amended] = arrived.get(sequence) ?? [];
+      const [, isRedelivered = sequence <= (view?.seenUpTo ?? 0), amended] = arrived.get(sequence) ?? [];
       const isReady = view !== undefined && (sequence > view.position || arrived.has(sequence));
       const isInside = isInQueue(topology, level, { settled: view?.settled ?? [] }, stored) !== "no";
       const lifetime = Math.min(ttl, ownLifetime(stored, codec) ?? ttl);

@@ -7,6 +7,7 @@ import type { Queue } from "@amqp/topology";
 import type { Receiver } from "../../../util/stalls.ts";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { ConsumerActivity } from "../../ports/reports.ts";
+import { usesReader } from "../../ports/specs.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
@@ -97,7 +98,7 @@ export class LocalQueue implements OwnerListener {
 
   /** See `JetStream.mayOpenPull`. Asked until the first success. */
   async mayPull(): Promise<boolean> {
-    this.#mayPull ||= (await this.#context.jetstream.mayOpenPull?.()) ?? true;
+    this.#mayPull ||= usesReader(this.record) || ((await this.#context.jetstream.mayOpenPull?.()) ?? true);
     return this.#mayPull;
   }
 
@@ -258,12 +259,13 @@ export class LocalQueue implements OwnerListener {
       this.#changed.add(subscription);
       return { ...subscription.spec, wasActive: subscription.isActive };
     });
-    return {
-      type: "join",
-      origin: this.#context.peers.origin,
-      consumers,
-      ...this.deliveries.unacked.report(),
-    };
+    const report = this.deliveries.unacked.report();
+    const highest = new Map(report.highest);
+    // No consumer remembers what an earlier owner on this gateway has delivered to the clients of others.
+    for (const [level, { checkpoint }] of this.claim.owner === undefined ? this.claim.progress : [])
+      if (usesReader(this.#context.topology.queue(level)))
+        highest.set(level, Math.max(highest.get(level) ?? 0, checkpoint.seenUpTo));
+    return { type: "join", origin: this.#context.peers.origin, consumers, ...report, highest: [...highest] };
   }
 
   left(): void {

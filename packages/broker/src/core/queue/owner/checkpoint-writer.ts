@@ -11,17 +11,22 @@ const RETRY_DELAY_MS = 1_000;
 /** So many unsettled messages, or bytes, cost as much as one small checkpoint. */
 const COST_UNIT = 1_000;
 
+/** Called before each write for a level without a consumer. See `reader/allowance.ts`. */
+type Announce = () => { readonly ahead: number; stored(): void } | undefined;
+
 export class CheckpointWriter {
   readonly #parts: OwnerParts;
   readonly #level: Level;
+  readonly #announce: Announce | undefined;
   #status: TaskStatus | undefined;
   /** The latest write, until it is stored or its retry is due. */
   #latest: { readonly changes: number; readonly isStored: Promise<boolean> } | undefined;
   #bytes = 0;
-  #outcome: PublishOutcome = "stored";
+  #outcome: PublishOutcome | "cut short" = "stored";
   #isDue: boolean = false;
 
-  constructor(parts: OwnerParts, level: Level) {
+  constructor(parts: OwnerParts, level: Level, announce?: Announce) {
+    this.#announce = announce;
     this.#parts = parts;
     this.#level = level;
   }
@@ -50,7 +55,7 @@ export class CheckpointWriter {
   async secure(): Promise<boolean> {
     const { clock, jetstream } = this.#parts;
     for (const deadline = clock.elapsed() + jetstream.outageTimeoutMs; !(await this.settled()); ) {
-      if (this.#isRefused && this.#parts.isActive()) return await this.#storeInRecord();
+      if (this.isRefused && this.#parts.isActive()) return await this.#storeInRecord();
       if (clock.elapsed() > deadline)
         throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(this.#level.name)} was not stored`);
       await pause(clock, RETRY_DELAY_MS / 4);
@@ -59,7 +64,7 @@ export class CheckpointWriter {
     return true;
   }
 
-  get #isRefused(): boolean {
+  get isRefused(): boolean {
     return this.#outcome !== "stored" && this.#outcome !== "unknown";
   }
 
@@ -88,7 +93,7 @@ export class CheckpointWriter {
   /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
   async close(): Promise<void> {
     if (this.#bytes > 0 || this.#level.progress.isUnstored) await this.write(true);
-    if (this.#level.progress.isUnstored && this.#isRefused) await this.#storeInRecord();
+    if (this.#level.progress.isUnstored && this.isRefused) await this.#storeInRecord();
   }
 
   /** `isSynced`: it waits for the disk, where the gateway syncs the store. */
@@ -98,11 +103,23 @@ export class CheckpointWriter {
     const { epoch, changes } = progress;
     if (epoch === undefined) return Promise.resolve(true);
     if (!jetstream.isConnected || !peers.holdsLease) return Promise.resolve(false);
+    const announced = this.#announce?.();
     state.checkpoint(this.#level);
     const { seenUpTo } = progress.checkpoint;
-    const payload = encodeCheckpoint(progress.checkpoint, epoch, clock.now(), jetstream.maxPayload);
+    let isCut = false;
+    const payload = encodeCheckpoint(
+      { ...progress.checkpoint, ahead: announced?.ahead },
+      epoch,
+      clock.now(),
+      jetstream.maxPayload,
+      () => {
+        isCut = true;
+      },
+    );
     this.#bytes = payload.length;
-    const isStored = jetstream.record(checkpointSubject(topology.root, name), payload, isSynced).then((outcome) => {
+    const isStored = jetstream.record(checkpointSubject(topology.root, name), payload, isSynced).then((answer) => {
+      const outcome = isCut && answer === "stored" ? "cut short" : answer;
+      if (outcome === "stored") announced?.stored();
       if (outcome === "stored" && epoch === progress.epoch) progress.wasStored(changes, seenUpTo);
       this.#outcome = outcome;
       void this.#ended(isStored, outcome);

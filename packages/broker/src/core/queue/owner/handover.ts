@@ -17,7 +17,11 @@ export function toHandover(
   stoppedAt: ReadonlyMap<Level, number | undefined>,
   isExact: boolean,
 ): Handover {
-  const marks = new Map<number, Mark>(state.levels.every(({ isSynced }) => isSynced) ? [] : state.marks);
+  const marks = new Map<number, Mark>(
+    [...state.marks].filter(([sequence]) =>
+      state.levels.some(({ isSynced, position }) => !isSynced || position < sequence),
+    ),
+  );
   const seenUpTo = new Map(
     state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
   );

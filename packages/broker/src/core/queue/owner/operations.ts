@@ -112,19 +112,32 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return limits.reserve(gateway, load, { id, reclaim, isWanted });
     },
     view: async ({ level: name, above, upTo }) => {
-      const { ready, position, repeats } = (await storageOf(name)).level;
-      const settled = repeats.filter((each) => each > above && each <= upTo).map((each): Range => [each - 1, each]);
+      const storage = await storageOf(name);
+      const { ready, repeats, progress, flaggedUpTo, highestDelivered } = storage.level;
+      const position = storage.report(0)?.delivered ?? storage.level.position;
+      const ranges = storage.usesReader ? progress.checkpoint.settled : repeats.map((each): Range => [each - 1, each]);
+      const settled = ranges.filter(([from, until]) => until > above && from < upTo);
+      const seenUpTo = storage.usesReader ? Math.max(flaggedUpTo, highestDelivered) : 0;
       const reports: ReadyReport[] = [];
       for (let index = ready.countUpTo(above), end = ready.countUpTo(upTo); index < end; index++) {
         const { sequence, isSeen, properties } = ready.at(index) as Entry;
         reports.push(properties === undefined ? [sequence, isSeen] : [sequence, isSeen, toBase64(properties) ?? ""]);
       }
-      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports, settled };
+      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports, settled, seenUpTo };
+    },
+    position: async ({ level: name }) => {
+      const storage = await storageOf(name);
+      await storage.estimate();
+      return storage.report(0) ?? null;
     },
     held: async ({ level: name }) => {
       // All other messages are about to be deleted, so JetStream has to agree on the number of these.
-      const { level } = await verified(name);
-      return { upTo: level.position, sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence) };
+      const storage = await verified(name);
+      const { level } = storage;
+      return {
+        upTo: storage.report(0)?.delivered ?? level.position,
+        sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence),
+      };
     },
     checkpoint: async ({ level: name }) => {
       const storage = await verified(name);
@@ -134,7 +147,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
         throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(name)} was not stored`);
       const { checkpoint } = level.progress;
       const { position } = level;
-      const isCaughtUp = !(await storage.membership.hasAbove(position, lastSettled(checkpoint)));
+      const isCaughtUp = storage.usesReader || !(await storage.membership.hasAbove(position, lastSettled(checkpoint)));
       return { seenUpTo: checkpoint.seenUpTo, isCaughtUp };
     },
     progress: async () => {

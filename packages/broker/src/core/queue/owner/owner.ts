@@ -12,7 +12,7 @@ import { serves } from "../../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
-import { isVolatile } from "../../ports/specs.ts";
+import { isVolatile, usesReader } from "../../ports/specs.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { Conditions, within } from "../clock.ts";
@@ -29,6 +29,7 @@ import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
 import { Limits } from "./limits.ts";
 import { type OperationParts, toOperations } from "./operations.ts";
+import { ReaderStorage } from "./reader/reader-storage.ts";
 import { Reads } from "./reads.ts";
 import type { LevelStorage, QueueParts } from "./storage.ts";
 
@@ -120,9 +121,20 @@ export class Owner {
     return this.#ordered.some(({ hasInherited }) => hasInherited);
   }
 
+  /** Whether a conversion has given that level another kind of storage, for which this owner has to end. */
+  isOutdatedBy(record: Queue): boolean {
+    return this.#ordered.some(
+      (storage) => storage.level.name === record.name && storage.usesReader !== usesReader(record),
+    );
+  }
+
   /** The record of the queue, or of one of its priority levels. */
   recordChanged(record: Queue): void {
     if (record.state !== "ready") return;
+    if (this.isOutdatedBy(record)) {
+      for (const storage of this.#ordered) void storage.pause();
+      return;
+    }
     if (record.level === undefined) this.state.policyChanged(record.policy);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
     if (!level.progress.holdsFor(record)) {
@@ -167,8 +179,12 @@ export class Owner {
     this.#parts.limits.tick();
     const round = (this.#ticks++ * PROGRESS_PARTS) / PROGRESS_TICKS;
     if (!Number.isInteger(round) || round === 0) return;
-    for (const { sequence, ackSubject } of this.state.ledger.entries.values())
-      if (sequence % PROGRESS_PARTS === round % PROGRESS_PARTS && ackSubject !== undefined)
+    for (const { sequence, ackSubject, level } of this.state.ledger.entries.values())
+      if (
+        sequence % PROGRESS_PARTS === round % PROGRESS_PARTS &&
+        ackSubject !== undefined &&
+        this.#storages.get(level)?.usesReader === false
+      )
         this.#parts.jetstream.settle(ackSubject, "progress");
   }
 
@@ -235,12 +251,23 @@ export class Owner {
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.suspect(flaggedUpTo);
-    const storage = new ConsumerStorage(this.#parts, level, {
-      // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
-      census: (isRequeueing) =>
-        this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile),
-      inherit: (own, state) => inherit(own, state, handovers),
-    });
+    if (usesReader(record))
+      level.flagUpTo(
+        Math.max(
+          0,
+          ...handovers.flatMap(({ levels }) =>
+            levels.map(([name, , seenUpTo]) => (name === level.name ? seenUpTo : 0)),
+          ),
+        ),
+      );
+    const storage: LevelStorage = usesReader(record)
+      ? new ReaderStorage(this.#parts, level, () => this.#gateways.census(true))
+      : new ConsumerStorage(this.#parts, level, {
+          // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
+          census: (isRequeueing) =>
+            this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile),
+          inherit: (own, state) => inherit(own, state, handovers),
+        });
     this.#storages.set(level, storage);
     this.#ordered = this.state.levels.map((each) => this.#storages.get(each) as LevelStorage);
     storage.resync(mayBeDamaged);

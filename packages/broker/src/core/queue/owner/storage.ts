@@ -1,4 +1,6 @@
-/** The owner's one interface to the storage of a priority level. `consumer/` implements it on the level's JetStream consumer. */
+/** The owner's one interface to the storage of a priority level. `consumer/` implements it on the level's JetStream consumer, and `reader/` on the gateway's reader. */
+
+import type { ReaderPosition } from "../../ports/checkpoint.ts";
 import type { Settlement } from "../../ports/jetstream.ts";
 import type { Entry, Level } from "../state/view.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
@@ -16,6 +18,7 @@ export interface QueueParts extends OwnerParts {
 /** It brings the level's messages into the state, in order, and keeps their settlements. */
 export interface LevelStorage {
   readonly level: Level;
+  readonly usesReader: boolean;
   readonly membership: Membership;
   readonly checkpoints: CheckpointWriter;
 
@@ -42,6 +45,8 @@ export interface LevelStorage {
   knownCount(): number | undefined;
   /** Cheaper than a count, and never a reason to drop a message. */
   estimate(): Promise<number>;
+  /** Stands for the state of a consumer, if the level has none. `end`: the stream's end. */
+  report(end: number): ReaderPosition | undefined;
 
   // Recovering and stopping.
 

@@ -131,6 +131,12 @@ export class Level {
     this.progress.settled(sequence, this.isSynced && sequence > this.unknownUpTo);
   }
 
+  /** The level has no further message up to that sequence. */
+  passed(sequence: number): void {
+    this.position = Math.max(this.position, sequence);
+    this.backlog.removeUpTo(sequence);
+  }
+
   inherited(knowsCounts: boolean, seenUpTo: number): void {
     this.knowsCounts = knowsCounts;
     this.flagUpTo(seenUpTo);

@@ -9,6 +9,7 @@ import { CheckpointPace } from "../../../../src/core/queue/checkpoint-pace.ts";
 import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
+import { Sorter } from "../../../../src/core/reader/sorter.ts";
 import { checkpointSubject, decodeCheckpoint } from "../../../../src/core/storage/checkpoints.ts";
 import { HeaderScan } from "../../../../src/core/storage/header-scan.ts";
 import { silentCodec } from "../../codec.ts";
@@ -187,6 +188,7 @@ export class Gateway {
       topology: this.#topology(),
       peers: this.#peers(),
       clock,
+      sorter: new Sorter(this.#jetstream(), console),
       headerScan: new HeaderScan(this.#jetstream()),
       recoveries: new RecoveryBudget(clock),
       checkpoints: new CheckpointPace(clock),
@@ -455,6 +457,7 @@ export class Gateway {
           if (handovers.length > 0) cluster.handovers = JSON.parse(JSON.stringify(handovers));
         }),
       recordSettled: async () => false,
+      recordUnbounded: async () => 0,
       recordCrash: () =>
         this.#call(() => {
           cluster.suspectUpTo = cluster.stream.messages.length;

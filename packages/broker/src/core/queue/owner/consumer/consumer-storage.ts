@@ -16,6 +16,7 @@ import { ConsumerMissing } from "../../../storage/consumer-state.ts";
 import { pause } from "../../clock.ts";
 import type { Entry, Level } from "../../state/view.ts";
 import { CheckpointWriter } from "../checkpoint-writer.ts";
+import { loadEvicted } from "../evicted.ts";
 import { Membership } from "../membership.ts";
 import type { LevelStorage, QueueParts } from "../storage.ts";
 import type { StreamEnd } from "../stream-end.ts";
@@ -30,7 +31,7 @@ const TRANSIT_MS = 500;
 /** A quiet consumer's sequence is compared after so many ticks: first when the pulls of the previous owner have expired. */
 const FIRST_AUDIT_TICKS = 3;
 const AUDIT_INTERVAL_TICKS = 30;
-const LOAD_BATCH = 32;
+
 const COUNTED_MESSAGES = 64;
 /** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
@@ -44,6 +45,7 @@ export interface OwnerSteps {
 
 export class ConsumerStorage implements LevelStorage {
   readonly level: Level;
+  readonly usesReader: boolean = false;
   readonly pendingCount: PendingCount;
   readonly membership: Membership;
   readonly checkpoints: CheckpointWriter;
@@ -67,7 +69,7 @@ export class ConsumerStorage implements LevelStorage {
   #outstanding = 0;
   #isSyncing: boolean = false;
   #needsRepair: boolean = false;
-  #isLoading: boolean = false;
+
   #isAuditDue: boolean = false;
   #quietTicks = 0;
   /** The quiet tick of the latest audit, or of the next one once it has a turn. */
@@ -102,7 +104,7 @@ export class ConsumerStorage implements LevelStorage {
   request(now: number): void {
     const { state, jetstream } = this.#parts;
     const { level } = this;
-    if (level.ready.length > 0 && !this.#isLoading) this.#load();
+    loadEvicted(this.#parts, this);
     const count = state.startPull(level, this.#outstanding, now);
     if (count === 0) return;
     this.#outstanding += count;
@@ -146,6 +148,11 @@ export class ConsumerStorage implements LevelStorage {
 
   knownCount(): number | undefined {
     return this.#count.announced();
+  }
+
+  /** Only a level without a consumer has one. */
+  report(): undefined {
+    return undefined;
   }
 
   async estimate(): Promise<number> {
@@ -283,27 +290,6 @@ export class ConsumerStorage implements LevelStorage {
     const entry = this.#parts.state.arrived(this.level, message, this.membership.holds(message));
     if (entry?.isUndecided === true) this.membership.decide(entry, message.subject);
     this.#parts.changed();
-  }
-
-  /** Reads the first messages whose bodies were not kept. */
-  #load(): void {
-    const { state, jetstream, clock } = this.#parts;
-    if (!state.ledger.hasEvicted) return;
-    const entries = state.unloaded(this.level, LOAD_BATCH);
-    if (entries.length === 0) return;
-    this.#isLoading = true;
-    const load = async (entry: Entry): Promise<void> => {
-      const message = await jetstream.readMessage(entry.sequence);
-      if (!state.ledger.has(entry) || !entry.isReady) return;
-      if (message === undefined) this.unreadable(entry);
-      else state.loaded(entry, message);
-    };
-    void Promise.all(entries.map(load))
-      .catch(() => pause(clock, RETRY_DELAY_MS))
-      .then(() => {
-        this.#isLoading = false;
-        this.#parts.changed();
-      });
   }
 
   async #sync(): Promise<void> {

@@ -1,0 +1,99 @@
+/** Counts the messages that a level has not taken yet. The feed's list is the count, unless the feed is far behind. */
+import { lastSettled } from "../../../ports/checkpoint.ts";
+import { isRejection } from "../../../ports/jetstream.ts";
+import type { Feed } from "../../../reader/feed.ts";
+import { isCheapToSearch } from "../../../reader/seek.ts";
+import { countByConsumers } from "../../../storage/stream-count.ts";
+import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../../../storage/stream-search.ts";
+import type { OwnerParts } from "../parts.ts";
+
+/** A count by NATS costs as much as reading so many messages, or bytes. */
+const COUNT_COST_MESSAGES = 5_000;
+const COUNT_COST_BYTES: number = 32 * 1024 * 1024;
+const QUICK_MAX_AGE_MS = 1_000;
+
+export class FeedCount {
+  readonly #parts: OwnerParts;
+  readonly #feed: Feed;
+  /** The value that `Feed.added` is going to have at that end. */
+  #tally: { readonly added: number; readonly end: number; readonly at: number } | undefined;
+  #version = 0;
+
+  constructor(parts: OwnerParts, feed: Feed) {
+    this.#parts = parts;
+    this.#feed = feed;
+  }
+
+  /** Whether NATS has counted lately, and the feed is still behind that count. */
+  get isRecent(): boolean {
+    const { at = 0, end = 0 } = this.#tally ?? {};
+    return this.#feed.position < end && this.#parts.clock.elapsed() - at < QUICK_MAX_AGE_MS;
+  }
+
+  /** The counted messages that the feed has not listed. */
+  get unlisted(): number {
+    const { added = 0, end = 0 } = this.#tally ?? {};
+    return this.#feed.position < end ? Math.max(0, added - this.#feed.added) : 0;
+  }
+
+  /** Whether the list and {@link unlisted} cover the stream up to there. */
+  covers(end: number): boolean {
+    return this.#parts.sorter.facts.isEmpty(this.#feed.position, end) || (this.#tally?.end ?? 0) >= end;
+  }
+
+  forget(): void {
+    this.#tally = undefined;
+    this.#version++;
+  }
+
+  /** Resolves when the count {@link covers} that end. */
+  async reach(end: number): Promise<void> {
+    const { sorter } = this.#parts;
+    const feed = this.#feed;
+    for (let mayAsk = true; !this.covers(end); ) {
+      await sorter.reach(feed, end, () => mayAsk && this.#isCheaperToAsk(end));
+      if (this.covers(end)) return;
+      await sorter.requests
+        .run(() => this.#ask(end), "low")
+        .catch((error: unknown) => {
+          // NATS has no spare consumer to count with.
+          if (!isRejection(error) || feed.isFull) throw error;
+          mayAsk = false;
+        });
+    }
+  }
+
+  #isCheaperToAsk(end: number): boolean {
+    const { position, owner, lane } = this.#feed;
+    const stream = this.#parts.sorter.facts.latest;
+    // NATS would count settled messages too.
+    if (stream === undefined || position < lastSettled(owner.checkpoint())) return false;
+    const share = (end - position) / Math.max(1, lane?.wanting.size ?? 1);
+    const isFar = share > COUNT_COST_MESSAGES || (share * stream.bytes) / stream.messages > COUNT_COST_BYTES;
+    return isFar && isCheapToSearch(stream, owner.topology.filters(owner.name));
+  }
+
+  async #ask(end: number): Promise<void> {
+    const { sorter, clock } = this.#parts;
+    await sorter.facts.read();
+    if (this.covers(end) || !(this.#feed.isFull || this.#isCheaperToAsk(end))) return;
+    const [{ position, added }, version] = [this.#feed, this.#version];
+    const count = await this.#countBetween(position, end);
+    if (version === this.#version && !this.covers(end))
+      this.#tally = { added: added + count, end, at: clock.elapsed() };
+  }
+
+  /** Too high by the messages that are published between its two counts. */
+  async #countBetween(start: number, end: number): Promise<number> {
+    const { jetstream, topology } = this.#parts;
+    const { name, checkpoint } = this.#feed.owner;
+    const queue = topology.queue(name);
+    if (queue === undefined) return 0;
+    if (isWidened(topology, queue) || start < lastSettled(checkpoint()))
+      return await countByScan(this.#parts, queue, start, end, undefined, checkpoint());
+    const above = (sequence: number): Promise<number> =>
+      countByConsumers(jetstream, topology.filters(name), segmentsAbove(sequence, intervalsOf(topology, queue)));
+    const later = await above(end);
+    return Math.max(0, (await above(start)) - later);
+  }
+}

@@ -1,0 +1,322 @@
+/** Connects one level of the state to the gateway's reader. The level has no consumer, and its checkpoint is its only record. */
+import { lastSettled, type ReaderPosition } from "../../../ports/checkpoint.ts";
+import type { PulledMessage } from "../../../ports/jetstream.ts";
+import { ownLifetime } from "../../../ports/message.ts";
+import { usesReader } from "../../../ports/specs.ts";
+import { Bodies } from "../../../reader/bodies.ts";
+import { Feed } from "../../../reader/feed.ts";
+import type { Entry, Level } from "../../state/view.ts";
+import { CheckpointWriter } from "../checkpoint-writer.ts";
+import { loadEvicted } from "../evicted.ts";
+import type { LevelStorage, QueueParts } from "../storage.ts";
+import type { StreamEnd } from "../stream-end.ts";
+import { Allowance } from "./allowance.ts";
+import { FeedCount } from "./feed-count.ts";
+import { FeedMembership } from "./feed-membership.ts";
+import { type Recovering, takeOver } from "./takeover.ts";
+
+/** A shorter backlog is read by a purge, which then does not count its expired messages. */
+const SKIP_MIN_MESSAGES = 10_000;
+/** Clients compare the count of a short queue exactly. */
+const MIN_ESTIMATED_MESSAGES = 16;
+/** An idle queue writes a checkpoint when that spares its next owner so many messages, and more with each queue of the gateway. */
+const IDLE_MIN_SEQUENCES = 10_000;
+const IDLE_SEQUENCES_PER_FEED = 100;
+
+export class ReaderStorage implements LevelStorage, Recovering {
+  readonly usesReader: boolean = true;
+  readonly level: Level;
+  readonly feed: Feed;
+  readonly membership: FeedMembership;
+  readonly checkpoints: CheckpointWriter;
+  /** An exclusive queue has none, because it ends with its gateway. */
+  readonly allowance: Allowance | undefined;
+  readonly census: () => Promise<void>;
+  readonly unread: number[] = [];
+  readonly missingSince: undefined;
+  readonly mark: undefined;
+  faults: number = 0;
+  arrivals: number = 0;
+  hasInherited: boolean = false;
+  readonly #parts: QueueParts;
+  readonly #count: FeedCount;
+  #bodies: Bodies | undefined;
+  /** How many more messages the state wants. */
+  #demand = 0;
+  #isScheduled: boolean = false;
+  #isSyncing: boolean = false;
+  #isStopped: boolean = false;
+  #head: { readonly sequence: number; readonly expiresAt: number } | undefined;
+
+  /** `census`: see `OwnerSteps`. */
+  constructor(parts: QueueParts, level: Level, census: () => Promise<void>) {
+    this.level = level;
+    this.census = census;
+    this.#parts = parts;
+    this.feed = new Feed(
+      {
+        name: level.name,
+        topology: parts.topology,
+        checkpoint: () => level.progress.checkpoint,
+        grew: () => this.#schedule(),
+        report: (end) => this.report(end),
+      },
+      0,
+    );
+    this.membership = new FeedMembership(parts, level, this.feed);
+    this.#count = new FeedCount(parts, this.feed);
+    this.checkpoints = new CheckpointWriter(parts, level, () => {
+      this.#passOthers();
+      return this.allowance?.announce();
+    });
+    this.allowance = level.progress.epoch === undefined ? undefined : new Allowance(parts, level, this.checkpoints);
+  }
+
+  /** Only then is the feed known to be complete. */
+  get isActive(): boolean {
+    return !this.#isStopped && this.#parts.isActive();
+  }
+
+  resync(): void {
+    this.#parts.state.takeoverNeeded(this.level);
+    this.faults++;
+    void this.#sync();
+  }
+
+  request(now: number): void {
+    const { level } = this;
+    loadEvicted(this.#parts, this);
+    const head = level.ready.at(0);
+    const demand = this.#parts.state.startPull(level, 0, now);
+    this.#demand = head !== undefined && head.message === undefined ? 0 : demand;
+    if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
+    else this.#updateInterest();
+  }
+
+  /** The state has noted it for the next checkpoint. */
+  settle(): void {
+    return;
+  }
+
+  settled(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async skip(upTo: number): Promise<number> {
+    const { state, sorter, clock } = this.#parts;
+    const { level, feed } = this;
+    if (upTo - feed.takenUpTo < SKIP_MIN_MESSAGES) return 0;
+    this.#count.forget();
+    await this.#countUpTo(upTo);
+    const skipped = feed.sequences.countUpTo(upTo) + (feed.position < upTo ? this.#count.unlisted : 0);
+    if (skipped < SKIP_MIN_MESSAGES || !level.isSynced) return 0;
+    state.purgeArrived(level, upTo, clock.now());
+    feed.dropUpTo(upTo);
+    level.passed(upTo);
+    level.progress.changes++;
+    this.allowance?.spend();
+    this.bindingChanged();
+    sorter.relocate(feed);
+    return skipped;
+  }
+
+  bindingChanged(): void {
+    this.#parts.sorter.bindingChanged(this.feed);
+    this.feed.review();
+    this.#count.forget();
+    this.#bodies?.close();
+    this.membership.forget();
+  }
+
+  tick(): void {
+    // After a lease that seemed lapsed and was not.
+    if (!this.level.isSynced) void this.#sync();
+    this.allowance?.tick();
+    if (this.#bodies?.tick() === false) this.#dropBodies();
+    if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
+    this.#moveCheckpoint(IDLE_MIN_SEQUENCES + IDLE_SEQUENCES_PER_FEED * this.#parts.sorter.feeds.size);
+  }
+
+  async count(end: StreamEnd, isQuick: boolean): Promise<number | "expired"> {
+    const last = await end.read();
+    await this.#countUpTo(last);
+    if (!isQuick && (await this.#hasExpiredHead())) return "expired";
+    // A change of the bindings has voided the count meanwhile.
+    if (!this.#count.covers(last)) return await this.count(end, isQuick);
+    return this.level.ready.length + this.feed.sequences.countUpTo(last) + this.#count.unlisted;
+  }
+
+  knownCount(): number | undefined {
+    const { sequences, lane } = this.feed;
+    const pending = sequences.length + this.#count.unlisted;
+    const isFresh = this.#count.isRecent || (lane?.lag === 0 && lane.idleTicks === 0);
+    return isFresh && pending >= MIN_ESTIMATED_MESSAGES ? this.level.ready.length + pending : undefined;
+  }
+
+  async estimate(): Promise<number> {
+    await this.#countUpTo(await this.#parts.jetstream.lastSequence());
+    return this.level.ready.length + this.feed.sequences.length + this.#count.unlisted;
+  }
+
+  report(end: number): ReaderPosition | undefined {
+    const { level, feed } = this;
+    const { state, topology } = this.#parts;
+    if (!level.isSynced || !this.isActive) return undefined;
+    const entries = state.ledger.entriesOf(level);
+    const delivered = feed.takenUpTo;
+    const ackFloor = entries.reduce((min, { sequence }) => Math.min(min, sequence - 1), delivered);
+    // What an earlier owner has settled is known only as ranges.
+    const inherited = Math.max(0, Math.min(level.flaggedUpTo, lastSettled(level.progress.checkpoint)) - ackFloor);
+    return {
+      root: topology.root,
+      queue: level.name,
+      queueId: topology.queue(level.name)?.id ?? 0,
+      ackFloor,
+      delivered,
+      ackPending: entries.length,
+      pending: feed.sequences.length + this.#count.unlisted,
+      settledAbove: Math.min(delivered - ackFloor - entries.length, state.ledger.removed + inherited),
+      isCounted: this.#count.covers(end),
+    };
+  }
+
+  async audit(): Promise<void> {
+    this.feed.lane?.reader.check();
+  }
+
+  unreadable(entry: Entry): void {
+    this.unread.push(entry.sequence);
+    this.#parts.state.unreadable(entry);
+    this.resync();
+  }
+
+  /** The owner is ending. A takeover goes on while the level is still the reader's, so that its last checkpoint is exact. */
+  async pause(): Promise<boolean> {
+    const { sorter, topology } = this.#parts;
+    const record = topology.queue(this.level.name);
+    this.#demand = 0;
+    this.#moveCheckpoint(IDLE_MIN_SEQUENCES / 10);
+    if (!this.#parts.hasEnded() && usesReader(record)) return false;
+    this.#isStopped = true;
+    this.#dropBodies();
+    sorter.remove(this.feed);
+    return false;
+  }
+
+  async finalMark(): ReturnType<LevelStorage["finalMark"]> {
+    return { mark: undefined, isCutOff: false };
+  }
+
+  /** Moves the feed's first message into the state. False if it has to be read first. */
+  takeFirst(): boolean {
+    const { jetstream, sorter, log } = this.#parts;
+    const { feed } = this;
+    const sequence = feed.sequences.first as number;
+    let message = this.#bodies === undefined ? sorter.find(sequence, "take") : undefined;
+    if (message === undefined) {
+      this.#bodies ??= new Bodies(jetstream, sorter, feed, log);
+      message = this.#bodies.take(sequence);
+    }
+    if (message === undefined) return false;
+    feed.sequences.shift();
+    this.arrived(message);
+    return true;
+  }
+
+  arrived(message: PulledMessage): void {
+    const isInside = this.membership.holds(message);
+    this.arrivals++;
+    this.allowance?.take(message.sequence, isInside);
+    const entry = this.#parts.state.arrived(this.level, message, isInside);
+    if (entry?.isUndecided === true) this.membership.decide(entry, message.subject);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#parts.clock.soon(() => this.#supply());
+  }
+
+  #supply(): void {
+    this.#isScheduled = false;
+    const { level, feed, allowance, arrivals } = this;
+    const { sequences, lane } = feed;
+    const { hasMore } = level;
+    if (level.isSynced && this.isActive)
+      while (
+        this.#demand > 0 &&
+        sequences.length > 0 &&
+        allowance?.allows(sequences.first as number) !== false &&
+        this.takeFirst()
+      )
+        this.#demand--;
+    // Only a lane at the stream's end shows that no message of this priority follows.
+    level.announced(sequences.length, this.#parts.state.levels.length === 1 || lane?.lag === 0);
+    this.#updateInterest();
+    if (arrivals !== this.arrivals || hasMore !== level.hasMore || !level.isSynced) this.#parts.changed();
+  }
+
+  /** A single queue paces its lane, and so finds its messages there. */
+  #updateInterest(): void {
+    const { sorter, state } = this.#parts;
+    const { sequences, lane } = this.feed;
+    const isInterested = this.#demand > 0 || state.consumers.size > 0;
+
+    sorter.want(this.feed, isInterested && sequences.length < (lane?.reader.window ?? 1));
+  }
+
+  /** The stream has only other queues' messages between the level's position and the feed's first one. */
+  #passOthers(): void {
+    if (this.level.isSynced && this.isActive) this.level.passed(this.feed.takenUpTo);
+  }
+
+  /** The next owner begins at the checkpoint, or at the stream's first message. */
+  #moveCheckpoint(minSequences: number): void {
+    const { level, feed } = this;
+    const start = Math.max(level.position, this.#parts.sorter.facts.latest?.firstSequence ?? 0);
+    if (feed.takenUpTo - start < minSequences || !level.isSynced || !this.isActive) return;
+    this.#passOthers();
+    level.progress.changes++;
+    this.#parts.changed();
+  }
+
+  async #countUpTo(end: number): Promise<void> {
+    await this.#parts.serving();
+    do {
+      await this.#count.reach(end);
+      await this.membership.decided();
+    } while (!this.#count.covers(end));
+  }
+
+  /** Looks at the first message without taking it, once. */
+  async #hasExpiredHead(): Promise<boolean> {
+    const { jetstream, sorter, codec, clock } = this.#parts;
+    const sequence = this.feed.sequences.first;
+    if (sequence === undefined || this.level.ready.length > 0) return false;
+    if (this.#head?.sequence !== sequence) {
+      const head = sorter.find(sequence, "peek") ?? (await jetstream.readMessage(sequence));
+      // A deleted message leaves the feed as an expired one does.
+      this.#head = {
+        sequence,
+        expiresAt: head === undefined ? 0 : head.time + (ownLifetime(head, codec) ?? Number.POSITIVE_INFINITY),
+      };
+    }
+    if (this.#head.expiresAt >= clock.now()) return false;
+    this.#head = { sequence, expiresAt: Number.POSITIVE_INFINITY };
+    return true;
+  }
+
+  #dropBodies(): void {
+    this.#bodies?.close();
+    this.#bodies = undefined;
+  }
+
+  async #sync(): Promise<void> {
+    if (this.#isSyncing) return;
+    this.#isSyncing = true;
+    // Not within the event that asked for it.
+    await undefined;
+    while (!this.level.isSynced && this.isActive) await takeOver(this.#parts, this);
+    this.#isSyncing = false;
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * Supplies the messages that a feed has listed. A queue that keeps up gets them from its lane. One that is behind reads a dense backlog
+ * through a cursor of its own, and a sparse one by sequence, so it never waits for a search among other queues' subjects.
+ */
+import { TaskStatus } from "@amqp/jetstream/util";
+import type { Log } from "../../logger.ts";
+import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
+import type { Feed } from "./feed.ts";
+import { toPulled } from "./recent.ts";
+import { isCheapToSearch } from "./seek.ts";
+import type { Sorter } from "./sorter.ts";
+
+const MAX_CURSORS = 128;
+/** A shorter backlog is read by sequence, this many messages at a time. */
+const BATCH_MESSAGES = 32;
+const SAMPLE_MESSAGES = 256;
+/** With at most so many sequences for each of its messages, a backlog is read without a filter: always, and where a filter is slow. */
+const DENSE_SPACING = 2;
+const MAX_SPACING = 16;
+/** What all cursors together read ahead, and one of them. */
+const SHARED_BYTES: number = 32 * 1024 * 1024;
+const MAX_BYTES: number = 2 * 1024 * 1024;
+/** Messages are requested by the size of earlier ones. If larger ones fill this much, the rest is read again later. */
+const MAX_LOADED_BYTES: number = 4 * MAX_BYTES;
+const MESSAGE_OVERHEAD_BYTES = 1_024;
+const MAX_IDLE_TICKS = 5;
+
+export class Bodies {
+  readonly #jetstream: JetStream;
+  readonly #sorter: Sorter;
+  readonly #feed: Feed;
+  readonly #log: Log;
+  readonly #loaded: Map<number, PulledMessage> = new Map();
+  readonly #status: TaskStatus;
+  #bytes = 0;
+  #latestBytes: number = MAX_BYTES;
+  #reader: Reader<PulledMessage> | undefined;
+  #isReading: boolean = false;
+  #hasFailed: boolean = false;
+  /** The ticks since the cursor last delivered, and since a message was last asked for. */
+  #silentTicks = 0;
+  #idleTicks = 0;
+
+  constructor(jetstream: JetStream, sorter: Sorter, feed: Feed, log: Log) {
+    this.#jetstream = jetstream;
+    this.#sorter = sorter;
+    this.#feed = feed;
+    this.#log = log;
+    const fields = { queue: shownName(feed.owner.name) };
+    this.#status = new TaskStatus({ name: "recovery", failure: "a queue's backlog cannot be read", fields, log });
+  }
+
+  /** The feed's first message. If it has to be read, the feed's owner hears of its arrival. */
+  take(sequence: number): PulledMessage | undefined {
+    this.#idleTicks = 0;
+    const loaded = this.#loaded.get(sequence);
+    if (loaded !== undefined) {
+      this.#loaded.delete(sequence);
+      this.#bytes -= sizeOf(loaded);
+      this.#reader?.resume();
+      return loaded;
+    }
+    const recent = this.#sorter.find(sequence, "take");
+    if (recent === undefined) this.#load(sequence);
+    return recent;
+  }
+
+  /** Once a second. Returns whether it is still in use. */
+  tick(): boolean {
+    this.#hasFailed = false;
+    if (++this.#silentTicks > MAX_IDLE_TICKS) this.close();
+    return ++this.#idleTicks <= MAX_IDLE_TICKS;
+  }
+
+  /** Gives up the cursor. */
+  close(): void {
+    if (this.#reader === undefined) return;
+    this.#reader.close();
+    this.#reader = undefined;
+    this.#sorter.backlogCursors--;
+  }
+
+  #load(sequence: number): void {
+    if (this.#isReading || this.#hasFailed) return;
+    for (const [each, message] of this.#loaded)
+      if (each < sequence && this.#loaded.delete(each)) this.#bytes -= sizeOf(message);
+    this.#reader ??= this.#open(sequence - 1);
+    this.#reader?.resume();
+    if (this.#reader === undefined || this.#reader.position >= sequence || this.#silentTicks > 1)
+      void this.#readSingly();
+  }
+
+  #open(above: number): Reader<PulledMessage> | undefined {
+    const [sorter, { sequences, owner }] = [this.#sorter, this.#feed];
+    if (sequences.length < BATCH_MESSAGES || sorter.backlogCursors >= MAX_CURSORS) return undefined;
+    const sample = sequences.head(SAMPLE_MESSAGES);
+    const spacing = ((sample.at(-1) as number) - above) / sample.length;
+    const [stream, own] = [sorter.facts.latest, owner.topology.filters(owner.name)];
+    const isFiltered = spacing > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
+    if (!isFiltered && spacing > MAX_SPACING) return undefined;
+    sorter.backlogCursors++;
+    this.#silentTicks = 0;
+    return new Reader<PulledMessage>(
+      {
+        openCursor: (position) => this.#jetstream.openCursor(isFiltered ? own : [">"], position, true),
+        nextAbove: async (position) => sequences.next(position),
+      },
+      above,
+      {
+        room: () => {
+          const share = Math.min(MAX_BYTES, SHARED_BYTES / sorter.backlogCursors);
+          return this.#bytes < share ? share : 0;
+        },
+        message: (message) => this.#received(message, isFiltered),
+      },
+      this.#log,
+    );
+  }
+
+  #received(message: PulledMessage, isFiltered: boolean): void {
+    const { sequences, owner } = this.#feed;
+    this.#silentTicks = 0;
+    this.#keep(message);
+    const next = sequences.next(message.sequence);
+    const isOver = next === undefined || (!isFiltered && next - message.sequence > SAMPLE_MESSAGES * MAX_SPACING);
+    if (isOver || this.#bytes > MAX_LOADED_BYTES) this.close();
+    owner.grew();
+  }
+
+  #keep(message: PulledMessage): void {
+    const { sequence } = message;
+    if (this.#feed.sequences.next(sequence - 1) !== sequence || this.#loaded.has(sequence)) return;
+    this.#loaded.set(sequence, message);
+    this.#latestBytes = sizeOf(message);
+    this.#bytes += this.#latestBytes;
+  }
+
+  async #readSingly(): Promise<void> {
+    const { sequences, owner } = this.#feed;
+    const { requests, facts } = this.#sorter;
+    const count = Math.min(BATCH_MESSAGES, Math.ceil(SHARED_BYTES / MAX_CURSORS / this.#latestBytes));
+    const wanted = sequences.head(count).filter((sequence) => !this.#loaded.has(sequence));
+    const first = wanted[0] as number;
+    this.#isReading = true;
+    try {
+      const messages = await Promise.all(
+        wanted.map((sequence) => requests.run(() => this.#jetstream.readMessage(sequence))),
+      );
+      for (const message of messages) if (message !== undefined) this.#keep(toPulled(message));
+      if (messages[0] === undefined) this.#feed.dropUpTo(await facts.deletedUpTo(first));
+      this.#status.succeeded();
+    } catch (error) {
+      this.#hasFailed = true;
+      this.#status.failed(error);
+    }
+    this.#isReading = false;
+    owner.grew();
+  }
+}
+
+function sizeOf({ body, properties }: PulledMessage): number {
+  return body.length + properties.length + MESSAGE_OVERHEAD_BYTES;
+}

@@ -1,0 +1,110 @@
+/**
+ * The unsettled messages of one queue or priority level that its owner has not taken yet, as a list of sequences.
+ *
+ * The list is complete up to the feed's position, provided that the gateway still has its lease: a binding begins only above the
+ * messages that were stored before all gateways with a lease knew of it (`leader/bindings.ts`).
+ */
+import type { Topology } from "@amqp/topology";
+import {
+  type Checkpoint,
+  isInQueue,
+  merged,
+  NO_CHECKPOINT,
+  type Range,
+  type ReaderPosition,
+} from "../ports/checkpoint.ts";
+import type { StoredMessage } from "../ports/jetstream.ts";
+import type { Lane } from "./lane.ts";
+import { Sequences } from "./sequences.ts";
+
+export interface FeedOwner {
+  readonly name: string;
+  readonly topology: Topology;
+  /** The messages that are known to be settled. */
+  checkpoint(): Checkpoint;
+  /** The list has grown. The owner must not change the feed during this call. */
+  grew(): void;
+  /** For the trim and for reports, which have read the stream's end. Undefined during a takeover. */
+  report(end: number): ReaderPosition | undefined;
+}
+
+export class Feed {
+  readonly owner: FeedOwner;
+  readonly sequences: Sequences = new Sequences();
+  /** Counts the messages that were ever listed. */
+  added: number = 0;
+  /** The following fields belong to the sorter. */
+  lane: Lane<Feed> | undefined;
+  filters: readonly string[] = [];
+  isWanted: boolean = false;
+  waiters: number = 0;
+  /** The list takes too much memory, and grows again when the owner has taken most of it. */
+  isFull: boolean = false;
+  #position: number;
+  /** Listed messages whose binding was opening or closing. */
+  #undecided: StoredMessage[] = [];
+
+  constructor(owner: FeedOwner, above: number) {
+    this.owner = owner;
+    this.#position = above;
+  }
+
+  get position(): number {
+    return Math.max(this.#position, this.lane?.position ?? 0);
+  }
+
+  /** No message up to this sequence is left to take. */
+  get takenUpTo(): number {
+    return (this.sequences.first ?? this.position + 1) - 1;
+  }
+
+  /** Whether it has found no message above that sequence, and has none left. */
+  isStarvingSince(sequence: number): boolean {
+    return this.sequences.length === 0 && this.#position <= sequence;
+  }
+
+  /** Gets the messages on its filters, in order. Returns whether it has listed this one. */
+  offer(message: StoredMessage): boolean {
+    const { sequence, subject } = message;
+    if (sequence <= this.#position) return false;
+    const verdict = this.#judge(message);
+    if (verdict === "no") return false;
+    if (verdict === "undecided") this.#undecided.push({ sequence, subject });
+    this.#position = sequence;
+    this.sequences.push(sequence);
+    this.added++;
+    this.owner.grew();
+    return true;
+  }
+
+  /** The stream has nothing more to list up to that sequence. */
+  moveTo(sequence: number): void {
+    this.#position = Math.max(this.#position, sequence);
+  }
+
+  /** The messages up to that sequence were purged or deleted. */
+  dropUpTo(sequence: number): void {
+    this.sequences.remove([[0, sequence]]);
+    this.moveTo(sequence);
+  }
+
+  /** Removes the messages that the records or the checkpoint have ruled out since they were listed. */
+  review(): void {
+    const { topology, name } = this.owner;
+    const { from = 0, purged } = topology.queue(name) ?? {};
+    const verdicts = Map.groupBy(this.#undecided, (message) => this.#judge(message));
+    const no = verdicts.get("no") ?? [];
+    this.#undecided = verdicts.get("undecided") ?? [];
+    const settled: Range[] = [
+      [0, from],
+      ...(purged?.gaps ?? []),
+      ...no.map(({ sequence }): Range => [sequence - 1, sequence]),
+    ];
+    this.sequences.remove(merged(this.owner.checkpoint(), { ...NO_CHECKPOINT, settled }).settled);
+  }
+
+  #judge(message: StoredMessage): ReturnType<typeof isInQueue> {
+    const { owner } = this;
+    return isInQueue(owner.topology, owner.name, owner.checkpoint(), message);
+  }
+}

@@ -1,0 +1,97 @@
+/** The latest messages that a lane has read. Queues that keep up take their bodies from here, so a stalled queue holds none. */
+import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
+import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
+
+const MAX_MESSAGES = 8_192;
+const MAX_BYTES: number = 32 * 1024 * 1024;
+/** For all lanes of the process together, apart from a minimum for each. */
+const MAX_SHARED_BYTES: number = 96 * 1024 * 1024;
+const MIN_BYTES: number = 1024 * 1024;
+/** A queue has the message itself, and may have freed its body. */
+const TAKEN = -1;
+
+let sharedBytes = 0;
+
+/** A message that came without a cursor. Others may follow it. */
+export function toPulled(message: WholeMessage): PulledMessage {
+  return { ...message, attempts: 1, deliverySequence: 0, ackSubject: "", pending: 1 };
+}
+
+export class RecentMessages {
+  /** It has every message above this sequence, up to its lane's position. */
+  above: number;
+  readonly #messages: PulledMessage[] = [];
+  readonly #sizes: number[] = [];
+  /** How many queues want each large message. A connection frees such a body when it is acknowledged, so all but the last get a copy. */
+  readonly #takers: Map<number, number> = new Map();
+  #bytes = 0;
+
+  constructor(above: number) {
+    this.above = above;
+  }
+
+  add(message: PulledMessage): void {
+    const { length } = this.#messages;
+    const maxBytes = sharedBytes > MAX_SHARED_BYTES ? MIN_BYTES : MAX_BYTES;
+    if (length >= MAX_MESSAGES || this.#bytes > maxBytes) this.#drop(Math.ceil(length / 2));
+    const bytes = message.body.length + message.properties.length;
+    this.#messages.push(message);
+    this.#sizes.push(bytes);
+    this.#bytes += bytes;
+    sharedBytes += bytes;
+    if (bytes >= MIN_FREED_BYTES) this.#takers.set(message.sequence, 0);
+  }
+
+  /** One more queue has that message. */
+  expect(sequence: number): void {
+    const takers = this.#takers.get(sequence) ?? TAKEN;
+    if (takers !== TAKEN) this.#takers.set(sequence, takers + 1);
+  }
+
+  /** The result is valid only in this tick. */
+  peek(sequence: number): PulledMessage | undefined {
+    if (sequence <= this.above) return undefined;
+    const message = this.#messages[this.#countUpTo(sequence) - 1];
+    return message?.sequence === sequence && this.#takers.get(sequence) !== TAKEN ? message : undefined;
+  }
+
+  take(sequence: number): PulledMessage | undefined {
+    const message = this.peek(sequence);
+    const takers = this.#takers.get(sequence);
+    if (message === undefined || takers === undefined) return message;
+    this.#takers.set(sequence, takers > 1 ? takers - 1 : TAKEN);
+    if (takers <= 1) return message;
+    return toPulled({ ...message, body: Buffer.from(message.body), properties: Buffer.from(message.properties) });
+  }
+
+  since(above: number): readonly Pick<PulledMessage, "sequence" | "subject">[] {
+    return this.#messages.slice(this.#countUpTo(above));
+  }
+
+  dropUpTo(sequence: number): void {
+    this.#drop(this.#countUpTo(sequence));
+  }
+
+  #drop(count: number): void {
+    const dropped = this.#messages.splice(0, count);
+    this.above = dropped.at(-1)?.sequence ?? this.above;
+    if (this.#takers.size > 0) for (const { sequence } of dropped) this.#takers.delete(sequence);
+    const bytes = this.#sizes.splice(0, count).reduce((sum, each) => sum + each, 0);
+    this.#bytes -= bytes;
+    sharedBytes -= bytes;
+  }
+
+  #countUpTo(sequence: number): number {
+    const messages = this.#messages;
+    // The stream's end has no gaps.
+    if (sequence > this.above && messages[sequence - this.above - 1]?.sequence === sequence)
+      return sequence - this.above;
+    let [low, high] = [0, messages.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((messages[middle] as PulledMessage).sequence > sequence) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}

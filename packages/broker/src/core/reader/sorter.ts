@@ -1,0 +1,309 @@
+/**
+ * Reads a stream once for all queues without a consumer that this gateway owns, and sorts its messages into their feeds.
+ *
+ * Feeds at about the same position share a lane. Lanes merge when they meet, so usually there is one, at the stream's end.
+ */
+import { atMost, forEachConcurrently, Lifetime, Limiter } from "@amqp/jetstream/util";
+import { FilterIndex } from "@amqp/translator";
+import type { Log } from "../../logger.ts";
+import type { ReaderPosition } from "../ports/checkpoint.ts";
+import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";
+import type { Feed } from "./feed.ts";
+import { Lane } from "./lane.ts";
+import { seek } from "./seek.ts";
+import { StreamFacts } from "./stream-facts.ts";
+
+const MAX_LANES = 8;
+/** A feed waits for a lane that is at most so far behind it. */
+const NEAR_SEQUENCES = 2_000;
+/** A search for a feed's next message costs as much as reading so many. */
+const SEEK_COST_MESSAGES = 200;
+const TICK_MS = 1_000;
+/** Less than the time after which NATS deletes an unused cursor. */
+const MAX_IDLE_TICKS = 20;
+/** The runs of sequences in all feeds together, at 16 bytes each, apart from a minimum for each feed. */
+const MAX_RUNS = 4_000_000;
+const MIN_RUNS = 1_024;
+const FIRST_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 320;
+/** How long a report waits for the lane at the stream's end. */
+const REPORT_WAIT_MS = 500;
+const REQUEST_CONCURRENCY = 32;
+
+export class Sorter {
+  readonly facts: StreamFacts;
+  /** For the reads and counts of single queues. */
+  readonly requests: Limiter = new Limiter(REQUEST_CONCURRENCY);
+  /** The cursors with which single queues read their backlogs. */
+  backlogCursors: number = 0;
+  readonly feeds: Set<Feed> = new Set();
+  readonly #jetstream: JetStream;
+  readonly #log: Log;
+  readonly #index: FilterIndex<Feed> = new FilterIndex();
+  /** The feeds whose filters have changed, and those that look for a lane. */
+  readonly #unindexed: Set<Feed> = new Set();
+  readonly #unplaced: Set<Feed> = new Set();
+  readonly #checks: Set<() => void> = new Set();
+  /** Ascending after each step. */
+  #lanes: Lane<Feed>[] = [];
+  #matched: { readonly subject: string; readonly feeds: ReadonlySet<Feed> } | undefined;
+  /** Ends with the last feed. */
+  #lifetime: Lifetime | undefined;
+  #isScheduled: boolean = false;
+  #isSeeking: boolean = false;
+
+  constructor(jetstream: JetStream, log: Log) {
+    this.#jetstream = jetstream;
+    this.#log = log;
+    this.facts = new StreamFacts(jetstream);
+  }
+
+  add(feed: Feed): void {
+    if (this.feeds.size === 0) {
+      this.#lifetime = new Lifetime();
+      this.#lifetime.every(TICK_MS, () => this.#tick());
+    }
+    this.feeds.add(feed);
+    this.#unindexed.add(feed);
+    this.#unplaced.add(feed);
+    this.#changed();
+  }
+
+  remove(feed: Feed): void {
+    if (!this.feeds.delete(feed)) return;
+    this.#detach(feed);
+    this.#unplaced.delete(feed);
+    this.#unindexed.delete(feed);
+    this.#setFilters(feed, []);
+    if (this.feeds.size === 0) this.#lifetime?.end();
+    this.#changed();
+  }
+
+  bindingChanged(feed: Feed): void {
+    if (this.feeds.has(feed)) this.#unindexed.add(feed);
+  }
+
+  /** Whether the feed's owner would take more messages than the feed has. */
+  want(feed: Feed, isWanted: boolean): void {
+    feed.isWanted = isWanted;
+    feed.isFull &&= feed.sequences.runs > MIN_RUNS / 2;
+    const { lane } = feed;
+    if (!needsLane(feed)) lane?.wanting.delete(feed);
+    else if (lane === undefined) this.relocate(feed);
+    else if (!lane.wanting.has(feed) && lane.wanting.add(feed).size === 1) lane.reader.resume();
+  }
+
+  /** Finds the feed a lane at its position. */
+  relocate(feed: Feed): void {
+    if (!this.feeds.has(feed) || feed.isFull) return;
+    this.#detach(feed);
+    this.#unplaced.add(feed);
+    this.#changed();
+  }
+
+  /** A recent message. See `RecentMessages`. */
+  find(sequence: number, use: "peek" | "take"): PulledMessage | undefined {
+    for (const { recent } of this.#lanes) {
+      const message = recent[use](sequence);
+      if (message !== undefined) return message;
+    }
+    return undefined;
+  }
+
+  /** Resolves when the feed has listed the messages up to `end` or is full, or as soon as `isEnough`. */
+  async reach(feed: Feed, end: number, isEnough?: () => boolean): Promise<void> {
+    const isOver = (): boolean =>
+      this.facts.isEmpty(feed.position, end) || feed.isFull || !this.feeds.has(feed) || isEnough?.() === true;
+    feed.waiters++;
+    try {
+      for (
+        let pauseMs = FIRST_PAUSE_MS, since = performance.now();
+        !isOver();
+        pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)
+      ) {
+        this.want(feed, feed.isWanted);
+        const before = feed.lane?.position ?? feed.position;
+        await this.#until(isOver, pauseMs);
+        if (isOver() || before !== (feed.lane?.position ?? feed.position)) since = performance.now();
+        else if (performance.now() - since < this.#jetstream.outageTimeoutMs)
+          await this.facts.search(feed.position, end);
+        else throw new JetStreamUnavailable("JetStream does not deliver the stream's messages");
+      }
+    } finally {
+      feed.waiters--;
+      this.want(feed, feed.isWanted);
+    }
+    if (!this.feeds.has(feed)) throw new JetStreamUnavailable("the queue's owner has ended");
+  }
+
+  /** The positions of the feeds, by default of all virtual hosts. Those that follow the stream's end have passed `end`. */
+  async positions(end: number, root?: string, queue?: string): Promise<ReaderPosition[]> {
+    const [leading] = this.#lanes.at(-1)?.wanting ?? [];
+    const deadline = performance.now() + REPORT_WAIT_MS;
+    if (leading !== undefined)
+      await atMost(
+        REPORT_WAIT_MS,
+        this.reach(leading, end, () => performance.now() > deadline),
+      );
+    return [...this.feeds].flatMap(({ owner }) => {
+      const isMeant = (root ?? owner.topology.root) === owner.topology.root && (queue ?? owner.name) === owner.name;
+      return (isMeant && owner.report(end)) || [];
+    });
+  }
+
+  async #until(condition: () => boolean, timeoutMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const check = (): void => {
+      if (condition()) resolve();
+    };
+    this.#checks.add(check);
+    await atMost(timeoutMs, promise);
+    this.#checks.delete(check);
+  }
+
+  #changed(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      if (this.#unplaced.size > 0) this.#place();
+      for (const lane of this.#lanes)
+        if (lane.feeds.size === 0) this.#close(lane);
+        else if (!this.#isSeeking && lane.work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * lane.wanting.size)
+          void this.#seek(lane);
+      if (this.#lanes.length > 1) this.#merge();
+      for (const check of this.#checks) check();
+    });
+  }
+
+  #matching({ subject }: StoredMessage): ReadonlySet<Feed> {
+    if (this.#unindexed.size > 0) {
+      for (const feed of this.#unindexed) this.#setFilters(feed, feed.owner.topology.filters(feed.owner.name));
+      this.#unindexed.clear();
+    }
+    if (this.#matched?.subject !== subject) this.#matched = { subject, feeds: this.#index.collect(subject, new Set()) };
+    return this.#matched.feeds;
+  }
+
+  #setFilters(feed: Feed, filters: readonly string[]): void {
+    for (const filter of feed.filters) this.#index.remove(filter, feed);
+    for (const filter of filters) this.#index.add(filter, feed);
+    feed.filters = filters;
+    this.#matched = undefined;
+  }
+
+  #place(): void {
+    const feeds = [...this.#unplaced].sort((a, b) => a.position - b.position);
+    this.#unplaced.clear();
+    const byLane = Map.groupBy(feeds, (feed) => {
+      const isNear = ({ recent, position }: Lane<Feed>): boolean =>
+        recent.above <= feed.position && feed.position <= position + NEAR_SEQUENCES;
+      return this.#lanes.findLast(isNear) ?? (needsLane(feed) ? this.#open(feed.position) : undefined);
+    });
+    for (const [lane, joining] of byLane) if (lane !== undefined) this.#join(lane, joining);
+    this.#merge();
+  }
+
+  #open(above: number): Lane<Feed> {
+    const sort = (message: PulledMessage): void => {
+      for (const feed of this.#matching(message))
+        if (feed.lane === lane && feed.offer(message)) lane.recent.expect(message.sequence);
+      this.#changed();
+    };
+    const lane: Lane<Feed> = new Lane(this.#jetstream, above, sort, this.#log);
+    this.#lanes.push(lane);
+    return lane;
+  }
+
+  /** The feeds have no lane, and this one still has the messages that they lack. */
+  #join(lane: Lane<Feed>, feeds: readonly Feed[]): void {
+    const joining = new Set(feeds);
+    for (const message of lane.recent.since(
+      feeds.reduce((min, { position }) => Math.min(min, position), lane.position),
+    ))
+      for (const feed of this.#matching(message))
+        if (joining.has(feed) && feed.offer(message)) lane.recent.expect(message.sequence);
+    for (const feed of feeds) {
+      feed.lane = lane;
+      lane.feeds.add(feed);
+      if (needsLane(feed)) lane.wanting.add(feed);
+    }
+  }
+
+  #detach(feed: Feed): void {
+    feed.moveTo(feed.position);
+    feed.lane?.feeds.delete(feed);
+    feed.lane?.wanting.delete(feed);
+    feed.lane = undefined;
+  }
+
+  /** Returns its feeds. */
+  #close(lane: Lane<Feed>): readonly Feed[] {
+    const feeds = [...lane.feeds];
+    for (const feed of feeds) this.#detach(feed);
+    this.#lanes = this.#lanes.filter((each) => each !== lane);
+    lane.close();
+    return feeds;
+  }
+
+  /** If there are too many lanes, the feeds of one wait for the next lane behind them, but never those of the first. */
+  #merge(): void {
+    for (;;) {
+      const lanes = this.#lanes.sort((a, b) => a.position - b.position);
+      const pairs = lanes.slice(1).map((front, index) => ({ rear: lanes[index] as Lane<Feed>, front }));
+      const met = pairs.find(({ rear, front }) => rear.position >= front.recent.above);
+      const distance = ({ rear, front }: (typeof pairs)[number]): number => front.position - rear.position;
+      const pair =
+        met ?? (lanes.length > MAX_LANES ? pairs.slice(0, -1).sort((a, b) => distance(a) - distance(b))[0] : undefined);
+      if (pair === undefined) break;
+      const { rear, front } = pair;
+      if (met !== undefined && rear.feeds.size <= front.feeds.size) this.#join(front, this.#close(rear));
+      else this.#join(rear, this.#close(front));
+    }
+    for (const { reader } of this.#lanes) reader.resume();
+  }
+
+  /** A search is made only after the lane has read for as long as the search takes, without finding anything for those feeds. */
+  async #seek(lane: Lane<Feed>): Promise<void> {
+    const { reviewedAt, position, work, lag = 0 } = lane;
+    [lane.work, lane.reviewedAt] = [0, position];
+    if (lag < Math.min(work, position - reviewedAt)) return;
+    const starving = [...lane.wanting].filter((feed) => feed.isStarvingSince(reviewedAt));
+    if (starving.length === 0) return;
+    this.#isSeeking = true;
+    try {
+      const stream = await this.facts.read();
+      await forEachConcurrently(starving, REQUEST_CONCURRENCY, async (feed) => {
+        const found = await seek(this.#jetstream, stream, feed);
+        if (found <= feed.position) return;
+        feed.moveTo(found);
+        this.relocate(feed);
+      });
+    } catch (err) {
+      this.#log.debug({ err }, "searching for a queue's next message failed");
+    }
+    this.#isSeeking = false;
+  }
+
+  #tick(): void {
+    this.facts.forgetGaps();
+    const isGrowing = (this.#lanes.at(-1)?.position ?? 0) > (this.facts.latest?.lastSequence ?? 0);
+    if (isGrowing && this.#jetstream.isConnected) void this.facts.read().catch(() => undefined);
+    for (const lane of this.#lanes) {
+      lane.tick();
+      if (lane.idleTicks > MAX_IDLE_TICKS) this.#close(lane);
+    }
+    let runs = 0;
+    for (const { sequences } of this.feeds) runs += sequences.runs;
+    if (runs <= MAX_RUNS) return;
+    for (const feed of this.feeds) {
+      feed.isFull ||= feed.sequences.runs > MIN_RUNS;
+      if (feed.isFull) this.#detach(feed);
+    }
+    this.#changed();
+  }
+}
+
+function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
+  return (isWanted || waiters > 0) && !isFull;
+}
