@@ -28,7 +28,7 @@ async function request<T>({ connection }: NatsCluster, verb: string, body: objec
 
 it.for(["is stopped", "runs"])("lowering the stream's replicas loses nothing while the gateway %s", async (state) => {
   const cluster = await startCluster();
-  const first = await openGateway(cluster);
+  const first = await openGateway(cluster, { AMQP_CLASSIC_QUEUES: "consumers" });
   const queues = await spreadQueues(cluster, first.channel);
   await settleThird(first.channel, queues.keys());
   if (state === "is stopped") await first.gateway.stop();

@@ -40,6 +40,17 @@ export async function spreadQueues(cluster: NatsCluster, channel: ConfirmChannel
   return queues;
 }
 
+/** Deletes the cursor of the gateway's reader until NATS has placed its successor on that server. */
+export async function moveReader(cluster: NatsCluster, server: ClusterServer): Promise<void> {
+  await until(async () => {
+    const names = await cluster.ask<{ consumers: string[] | null }>("CONSUMER.NAMES.AMQP");
+    const cursor = names?.consumers?.find((name) => name.startsWith("$cursor-"));
+    const leader = cursor && (await cluster.consumer("AMQP", cursor)).leader;
+    if (leader && leader !== server.name) await cluster.ask(`CONSUMER.DELETE.AMQP.${cursor}`);
+    return leader === server.name;
+  });
+}
+
 export async function makeLeader(cluster: NatsCluster, stream: string, { name }: ClusterServer): Promise<void> {
   await until(async () => {
     const { leader } = await cluster.stream(stream);

@@ -41,14 +41,19 @@ export function lastSettled({ settled }: Checkpoint): number {
   return settled.at(-1)?.[1] ?? 0;
 }
 
-export function isSettled({ settled }: Pick<Checkpoint, "settled">, sequence: number): boolean {
+export function isSettled(checkpoint: Pick<Checkpoint, "settled">, sequence: number): boolean {
+  return isAnySettled(checkpoint, sequence - 1, sequence);
+}
+
+/** Whether a sequence above `above`, up to `until`, is settled. */
+export function isAnySettled({ settled }: Pick<Checkpoint, "settled">, above: number, until: number): boolean {
   let [low, high] = [0, settled.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if ((settled[middle] as Range)[1] < sequence) low = middle + 1;
+    if ((settled[middle] as Range)[1] <= above) low = middle + 1;
     else high = middle;
   }
-  return (settled[low]?.[0] ?? sequence) < sequence;
+  return (settled[low]?.[0] ?? until) < until;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Connects one level of the state to the gateway's reader. The level has no consumer, and its checkpoint is its only record. */
-import { lastSettled, type ReaderPosition } from "../../../ports/checkpoint.ts";
+import { isAnySettled, lastSettled, type ReaderPosition } from "../../../ports/checkpoint.ts";
 import type { PulledMessage } from "../../../ports/jetstream.ts";
 import { ownLifetime } from "../../../ports/message.ts";
 import { usesReader } from "../../../ports/specs.ts";
@@ -225,9 +225,12 @@ export class ReaderStorage implements LevelStorage, Recovering {
 
   arrived(message: PulledMessage): void {
     const isInside = this.membership.holds(message);
+    const { level } = this;
+    // The feed has left settled messages out. The next checkpoint needs a range for them, which it omits between neighbours.
+    if (isAnySettled(level.progress.checkpoint, level.position, message.sequence)) level.passed(message.sequence - 1);
     this.arrivals++;
     this.allowance?.take(message.sequence, isInside);
-    const entry = this.#parts.state.arrived(this.level, message, isInside);
+    const entry = this.#parts.state.arrived(level, message, isInside);
     if (entry?.isUndecided === true) this.membership.decide(entry, message.subject);
   }
 
