@@ -7,6 +7,7 @@ import type { ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { makeLeader, openGateway, serverOf, spreadQueues, startCluster } from "./site.ts";
 
+const CONSUMERS = { AMQP_CLASSIC_QUEUES: "consumers" };
 const LEFT = ["a", "b", "d"];
 
 /** Acknowledges only the third of four messages in each queue. */
@@ -28,7 +29,7 @@ async function request<T>({ connection }: NatsCluster, verb: string, body: objec
 
 it.for(["is stopped", "runs"])("lowering the stream's replicas loses nothing while the gateway %s", async (state) => {
   const cluster = await startCluster();
-  const first = await openGateway(cluster, { AMQP_CLASSIC_QUEUES: "consumers" });
+  const first = await openGateway(cluster, CONSUMERS);
   const queues = await spreadQueues(cluster, first.channel);
   await settleThird(first.channel, queues.keys());
   if (state === "is stopped") await first.gateway.stop();
@@ -51,14 +52,14 @@ it.for(["is stopped", "runs"])("lowering the stream's replicas loses nothing whi
       await cluster.connection.request(`$JS.ACK.AMQP.${queue}.1.${sequence}.3.0.0`, "+ACK", { timeout: PATIENCE });
   }
   await first.gateway.stop();
-  const { channel } = await openGateway(cluster, { AMQP_STREAM_REPLICAS: "1" });
+  const { channel } = await openGateway(cluster, { ...CONSUMERS, AMQP_STREAM_REPLICAS: "1" });
   for (const queue of queues.keys()) expect(await drain(channel, queue), queue).toEqual(LEFT);
 });
 
 it("an idle queue outlives a silent server to which an operator has moved its consumer", async () => {
   const cluster = await startCluster();
   const meta = cluster.server(await until(async () => (await cluster.server("n1").metaLeader()) ?? false));
-  const { channel } = await openGateway(cluster, { NATS_URL: meta.url });
+  const { channel } = await openGateway(cluster, { ...CONSUMERS, NATS_URL: meta.url });
   const queues = await spreadQueues(cluster, channel);
   for (const stream of ["AMQP", "KV_amqp"]) await makeLeader(cluster, stream, meta);
   await cluster.observeFrom(meta);
@@ -79,7 +80,7 @@ it("an idle queue outlives a silent server to which an operator has moved its co
 
 it("the trim passes the checkpoint of a closed virtual host's queue whose server is down, and keeps its messages", async () => {
   const cluster = await startCluster();
-  const first = await openGateway(cluster, { AMQP_VHOSTS: "*" });
+  const first = await openGateway(cluster, { ...CONSUMERS, AMQP_VHOSTS: "*" });
   const tenant = await first.open("idle");
   await tenant.assertQueue("q");
   await first.channel.assertQueue("work", { arguments: { "x-queue-type": "quorum" } });
@@ -89,7 +90,7 @@ it("the trim passes the checkpoint of a closed virtual host's queue whose server
   const victim = await serverOf(cluster, "idle@q");
   const other = cluster.servers.find((server) => server !== victim) as ClusterServer;
   await cluster.observeFrom(other);
-  const { channel, open } = await openGateway(cluster, { AMQP_VHOSTS: "*", NATS_URL: other.url });
+  const { channel, open } = await openGateway(cluster, { ...CONSUMERS, AMQP_VHOSTS: "*", NATS_URL: other.url });
   await victim.kill("SIGTERM");
   expect(await drain(channel, "work")).toEqual(["head"]);
   await expect

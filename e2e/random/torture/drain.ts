@@ -151,6 +151,9 @@ export async function deleteAll(
   for (const exchange of [...Object.keys(EXCHANGES), ...RELAYED_QUEUES.map(relayOf), DELETED])
     await deleteExchange(world, peer, exchange);
   peer.destroy();
+  // As an operator would, ends the pause that follows a rollback.
+  if (processes.logs().some(({ text }) => text.includes("the trim pauses")))
+    for (let number = 0; number < live; number++) await processes.restart(number);
   for (let looks = 0; looks < 60; looks++) {
     if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, natsClient, processes);
     world.history.leftovers = await look(natsClient, live, world.namespace.tenant);

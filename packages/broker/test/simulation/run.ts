@@ -25,6 +25,10 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
     link.stalledUntil = time.now + ms;
     return sleep(ms);
   },
+  "slow bucket": (_, { link }, ms) => {
+    link.publishing.holdBack(ms);
+    return sleep(ms);
+  },
   cut: (_, { link }, ms) => {
     link.disconnect(ms);
     return sleep(ms);

@@ -20,7 +20,7 @@ import { at, freeze, sleep, time } from "./time.ts";
 export const EXCHANGE = "amq.topic";
 
 export interface Settings
-  extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues" | "keepsClassicConsumers"> {
+  extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues" | "keepsClassicConsumers" | "flaggedUpTo"> {
   readonly servers?: number;
   readonly tenants?: readonly string[];
 }

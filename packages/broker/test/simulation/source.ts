@@ -34,6 +34,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "client/memory-budget.ts": { freeBytes: [] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },
+  "storage/checkpoints.ts": { MAX_BYTES: [] },
   "storage/stream-search.ts": { SCAN_BATCH_MESSAGES: [3] },
   "storage/header-scan.ts": { MAX_SEARCHED_SUBJECTS: [0], BATCH_MESSAGES: [5, 20], MAX_MATCHES: [1, 3] },
   "retention/trim.ts": { FILTERED_PURGE_MIN_CONSUMERS: [1] },

@@ -262,6 +262,7 @@ export class Replica {
           ...(flaggedUpTo > 0 && { suspect: flaggedUpTo, unbounded: flaggedUpTo }),
         });
       replica.#checkOlder();
+      if ((options.flaggedUpTo ?? 0) > 0) replica.leader.rolledBack();
       if (!visits) {
         await logWait(log, "the election of the topology leader", replica.#election.campaign());
         await logWait(log, "the topology leader to check the queues", replica.leaderClient.call("ready", null));

@@ -148,6 +148,11 @@ export class Leader {
     return queue?.level === undefined ? consumer : consumer?.replace(queue.name, queue.level.queue);
   }
 
+  /** See {@link Trim.keepAfterRollback}. */
+  rolledBack(): void {
+    if (this.#context.replicas.wantReader) this.#trim?.keepAfterRollback();
+  }
+
   /** The update may be a former leader's, which has taken newer filters from the consumer. */
   consumerUpdated(state: ConsumerState): void {
     if (state.revision <= (this.#queueOf(state.queue)?.extendedAt ?? -1)) this.#trim?.awaitRepair();

@@ -33,6 +33,7 @@ const MAX_PURGE_STALL_MS = 10;
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
 const REPAIR_PAUSE_MS = 10_000;
+const ROLLBACK_PAUSE_MS = 600_000;
 const DEFAULT_LATE_COMMIT_MS = 60_000;
 
 export interface TrimOptions {
@@ -65,6 +66,7 @@ export class Trim {
   #missing: string = "";
   /** Resolves to the pause after the latest check. */
   #checking: Promise<number> = Promise.resolve(CHECK_INTERVAL_MS);
+  #keptUntil: number = Number.NEGATIVE_INFINITY;
   #pausedUntil: number = Number.NEGATIVE_INFINITY;
 
   constructor(context: RetentionContext, options: TrimOptions, filters: ConsumerFilters) {
@@ -94,6 +96,15 @@ export class Trim {
   /** A consumer may have skipped messages, although its state no longer shows that. They must stay until it is rebuilt. */
   awaitRepair(): void {
     this.#pausedUntil = performance.now() + REPAIR_PAUSE_MS;
+  }
+
+  /** NATS may have lost the record of a queue, whose messages no consumer protects. An operator gets time to save them. */
+  keepAfterRollback(): void {
+    this.#keptUntil = performance.now() + ROLLBACK_PAUSE_MS;
+    this.#context.log.warn(
+      { minutes: ROLLBACK_PAUSE_MS / 60_000 },
+      "the trim pauses, because NATS may have lost the records of queues; back up now to keep their messages",
+    );
   }
 
   async idle(): Promise<void> {
@@ -146,7 +157,7 @@ export class Trim {
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
     // A deposed leader would report that no consumer needs the latest messages.
     if (stream.mayHaveDeposedLeader === true) return false;
-    if (this.#filters.isRedelivering && !this.#pace.isFull) return false;
+    if ((this.#filters.isRedelivering || began < this.#keptUntil) && !this.#pace.isFull) return false;
     if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
     let view: RetentionView;
     let floor: Floor;

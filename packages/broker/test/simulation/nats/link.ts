@@ -25,6 +25,11 @@ export class Connection {
     this.#send("down", task);
   }
 
+  /** Nothing reaches the gateway for that long. */
+  holdBack(ms: number) {
+    this.#latest.down = Math.max(this.#latest.down, time.now + ms);
+  }
+
   #send(way: "up" | "down", task: () => void) {
     const link = this.#link;
     const { generation } = link;

@@ -35,6 +35,8 @@ export class Nats {
   last = 0;
   revision = 0;
   isFull = false;
+  /** The publishes that never arrive. */
+  loses: (subject: string) => boolean = () => false;
   /** How long a route holds back a call between gateways. */
   delayOf: (question: string) => number = () => 0;
 
@@ -89,6 +91,7 @@ export class Nats {
 
   store(messages: readonly Omit<WholeMessage, "sequence" | "time">[]) {
     if (this.isFull) return "full";
+    if (messages.some(({ subject }) => this.loses(subject))) return "unknown";
     for (const message of messages) this.messages.push({ ...message, sequence: ++this.last, time: Date.now() });
     this.#serve();
     return "stored";
