@@ -3,79 +3,69 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type ConfirmChannel, connect } from "amqplib";
 import { releaseAll } from "../../e2e/harness/owned.ts";
-import { cpuSeconds } from "../processes.ts";
-import { startOurs, startReference, type Target } from "../targets.ts";
+import { cpuSeconds, residentKib } from "../processes.ts";
+import { type Broker, startOurs, startReference } from "./brokers.ts";
+import { Bystander, EXCHANGE, HEALTHY } from "./bystander.ts";
 import { SHAPES, type Shape } from "./shapes.ts";
 
-const HEALTHY = 200;
 const BODY: Buffer = Buffer.alloc(200, "x");
-const PROBE_INTERVAL_MS = 50;
-const REST_MS = 15_000;
-const EXCHANGE = "amq.topic";
+
+const REST_MS = 10_000;
 
 async function measure(
-  target: Target,
+  target: Broker,
   { deep, live, holdsFirst, keyOf }: Shape,
   messages: number,
   type: string,
 ): Promise<void> {
-  const connections = await Promise.all(
-    [0, 1, 2].map(() => connect(`amqp://127.0.0.1:${target.port}`, { noDelay: true })),
-  );
-  const [sender, bystander, worker] = (await Promise.all(connections.map((each) => each.createConfirmChannel()))) as [
-    ConfirmChannel,
-    ConfirmChannel,
-    ConfirmChannel,
-  ];
-  const declared: string[] = [];
+  const open = async (): Promise<ConfirmChannel> =>
+    (await connect(target.url(), { noDelay: true })).on("error", () => undefined).createConfirmChannel();
+  let [sender, worker, bystander] = [await open(), await open(), new Bystander(await open())];
   const declare = async (queue: string, ...keys: string[]): Promise<void> => {
-    declared.push((await sender.assertQueue(queue, { arguments: { "x-queue-type": type } })).queue);
+    await sender.assertQueue(queue, { arguments: { "x-queue-type": type } });
     for (const key of keys) await sender.bindQueue(queue, EXCHANGE, key);
   };
-
-  const sentAt = new Map<string, number>();
-  let [probes, longestMs, worked] = [0, 0, 0];
-  await bystander.prefetch(20);
-  for (let index = 0; index < HEALTHY; index++) {
+  for (let index = 0; index < HEALTHY; index++)
     await declare(`healthy${index}`, `order.*.step${index}`, `invoice.kind${index}.#`);
-    await bystander.consume(`healthy${index}`, (message) => {
-      if (message === null) return;
-      bystander.ack(message);
-      longestMs = Math.max(
-        longestMs,
-        performance.now() - (sentAt.get(`${message.content}`) ?? Number.POSITIVE_INFINITY),
-      );
-      sentAt.delete(`${message.content}`);
-    });
-  }
   for (const [queue, key] of Object.entries({ ...deep, ...(live && { live }) })) await declare(queue, key);
-  await worker.prefetch(500);
-  const work = (queue: string): Promise<unknown> =>
-    worker.consume(queue, (message) => {
-      if (message !== null && (worked++ > 0 || holdsFirst !== true)) worker.ack(message);
+  let worked = 0;
+  const work = async (queue: string): Promise<void> => {
+    const channel = worker;
+    await channel.prefetch(500);
+    await channel.consume(queue, (message) => {
+      if (message !== null && (worked++ > 0 || holdsFirst !== true)) channel.ack(message);
     });
+  };
   const untilWorked = async (count: number): Promise<void> => {
     while (worked < count) await sleep(20);
   };
-  if (live !== undefined) await work("live");
-  const probing = setInterval(() => {
-    sentAt.set(`${++probes}`, performance.now());
-    bystander.publish(EXCHANGE, `order.eu.step${probes % HEALTHY}`, Buffer.from(`${probes}`), { persistent: true });
-  }, PROBE_INTERVAL_MS);
-
-  const step = async (name: string, run: () => Promise<unknown>): Promise<void> => {
-    const [start, cpu] = [performance.now(), cpuSeconds(target.pids())];
-    longestMs = 0;
-    await run();
-    const end = performance.now();
-    const [oldest = end] = sentAt.values();
-    const [took, used, waited] = [
-      (end - start) / 1_000,
-      cpuSeconds(target.pids()) - cpu,
-      Math.max(longestMs, end - oldest) / 1_000,
-    ].map((each) => each.toFixed(2));
-    console.log(`${target.name} ${name}: ${took} s, ${used} s of CPU time; a healthy queue waited ${waited} s`);
+  const restart = async (signal: "SIGTERM" | "SIGKILL"): Promise<void> => {
+    bystander.stop();
+    await target.restart(signal);
+    [sender, worker, bystander] = [await open(), await open(), new Bystander(await open())];
+    const backlogs = [...Object.keys(deep), ...(live === undefined ? [] : ["live"])];
+    await Promise.all([bystander.start(), ...backlogs.map((queue) => worker.get(queue))]);
+    worker.nackAll();
   };
+  const step = async (name: string, run: () => Promise<unknown>): Promise<void> => {
+    const [start, [pid], cpu] = [performance.now(), target.pids(), cpuSeconds(target.pids())];
+    bystander.takeLongest();
+    await run();
+    const pids = target.pids();
+    const seconds = [
+      (performance.now() - start) / 1_000,
+      cpuSeconds(pids) - (pids[0] === pid ? cpu : 0),
+      bystander.takeLongest() / 1_000,
+    ];
+    const [took, used, waited] = seconds.map((each) => each.toFixed(2));
+    const mib = Math.round(pids.reduce((sum, each) => sum + residentKib(each), 0) / 1024);
+    console.log(
+      `${target.name} ${name}: ${took} s, ${used} s of CPU time, ${mib} MiB; a healthy queue waited ${waited} s`,
+    );
+  };
+
+  if (live !== undefined) await work("live");
+  await bystander.start();
   await step("fill", async () => {
     let created = 0;
     for (let index = 1; index <= messages; index++) {
@@ -91,11 +81,10 @@ async function measure(
   await step("count", async () => {
     for (const queue of Object.keys(deep)) total += (await sender.checkQueue(queue)).messageCount;
   });
+  await step("restart", () => restart("SIGTERM"));
+  await step("crash", () => restart("SIGKILL"));
   await step("drain", () => Promise.all([...Object.keys(deep).map(work), untilWorked(total)]));
-  clearInterval(probing);
-  // RabbitMQ keeps its data for the next run.
-  if (target.name === "rabbitmq") for (const queue of declared) await sender.deleteQueue(queue);
-  await Promise.all(connections.map((each) => each.close()));
+  bystander.stop();
 }
 
 const flag = { type: "boolean" } as const;
@@ -109,10 +98,9 @@ const {
 const shape = SHAPES[name];
 if (shape === undefined || !(Number(count) > 0))
   throw new Error(`name a shape (${Object.keys(SHAPES).join(", ")}) and a number of messages`);
-const env = { AMQP_PROFILE: hip ? "hip" : "rabbitmq", AMQP_SYNC: "interval" };
+const env = { AMQP_PROFILE: hip ? "hip" : "rabbitmq", AMQP_SYNC: "interval", LOG_LEVEL: "info" };
 const target = reference
-  ? startReference()
+  ? await startReference()
   : await startOurs({ env, ...(bin && { program: [process.execPath, bin] }) });
-if (typeof target === "string") throw new Error(target);
-await measure(target, shape, Number(count), quorum ? "quorum" : "classic").finally(() => target.stop());
-await releaseAll();
+
+await measure(target, shape, Number(count), quorum ? "quorum" : "classic").finally(releaseAll);

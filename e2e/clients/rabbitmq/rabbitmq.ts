@@ -1,5 +1,6 @@
 // A real RabbitMQ on loopback, from the folder that ../install.sh fills.
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,7 +27,13 @@ export async function startRabbitMqWith(
   conf: string,
   managementPort: number | undefined,
   plugins: readonly string[],
-): Promise<{ readonly url: string; readonly env: NodeJS.ProcessEnv }> {
+  erlangFlags = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+): Promise<{
+  readonly url: string;
+  readonly env: NodeJS.ProcessEnv;
+  pid(): number;
+  restart(signal: NodeJS.Signals): Promise<void>;
+}> {
   const folder = temporaryFolder("rabbitmq");
   const [port, distribution, epmd] = await freePorts(3);
   writeFileSync(
@@ -51,18 +58,29 @@ export async function startRabbitMqWith(
     RABBITMQ_MNESIA_BASE: folder,
     RABBITMQ_LOG_BASE: folder,
     RABBITMQ_PID_FILE: join(folder, "pid"),
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: erlangFlags,
   };
   // Otherwise RabbitMQ starts an epmd that outlives it.
   own(spawn("epmd", [], { env, stdio: "ignore" }));
-  const server = spawn("rabbitmq-server", [], { env, cwd: folder, stdio: "ignore" });
-  own(server);
   const url = `amqp://guest:guest@127.0.0.1:${port}`;
-  const connection = await until(() => {
-    if (server.exitCode !== null) throw new Error(`RabbitMQ exited with ${server.exitCode}; see ${folder}`);
-    return connect(url).catch(() => sleep(200, false as const));
-  }, 2 * PATIENCE);
-  ownOrphan(Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8")));
-  await connection.close();
-  return { url, env };
+  const pid = () => Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8"));
+  const start = async () => {
+    const server = spawn("rabbitmq-server", [], { env, cwd: folder, stdio: "ignore" });
+    own(server);
+
+    const connection = await until(() => {
+      if (server.exitCode !== null) throw new Error(`RabbitMQ exited with ${server.exitCode}; see ${folder}`);
+      return connect(url).catch(() => sleep(200, false as const));
+    }, 2 * PATIENCE);
+    ownOrphan(pid());
+    await connection.close();
+    return server;
+  };
+  let running = await start();
+  const restart = async (signal: NodeJS.Signals) => {
+    process.kill(pid(), signal);
+    await once(running, "exit");
+    running = await start();
+  };
+  return { url, env, pid, restart };
 }

@@ -23,7 +23,8 @@ it("names every stalled queue, late message and unavailable stream, and nothing 
   onTestFinished(() => gateway.stop());
   const alarms = async () => [...(await scrape(opsPort(gateway))).keys()].filter((name) => ALARM.test(name)).sort();
   const channel = await channelOn(gateway);
-  for (const queue of ["stuck", "idle", "no-credit", "no-consumer"]) await channel.assertQueue(queue);
+  await channel.assertQueue("stuck", { arguments: { "x-queue-type": "quorum" } });
+  for (const queue of ["idle", "no-credit", "no-consumer"]) await channel.assertQueue(queue);
   for (const queue of ["log", "silent"]) await channel.assertQueue(queue, STREAM);
   await channel.assertQueue("full", { maxLength: 1, overflow: "reject-publish" });
   await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });

@@ -21,9 +21,9 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
       client.gateway.link.publishing.holdBack(500);
       const binding = connect().bind("work", "new");
       const isOpen = () =>
-        [...site.nats.entries].some(
-          ([key, { value = [] }]) => key.includes(".knew") && !`${Buffer.from(value)}`.includes("until"),
-        );
+        [...site.nats.entries].filter(
+          ([key, { value = [] }]) => key.startsWith("b.work.") && !`${Buffer.from(value)}`.includes("until"),
+        ).length === 2;
       ok(await until(isOpen, 5_000));
       const { id } = await connect().publish(EXCHANGE, "new");
       await binding;
