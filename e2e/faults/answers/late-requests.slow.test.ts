@@ -126,7 +126,9 @@ it.for([{ durable: true }, { durable: false }, { exclusive: true }])(
   "an idle owner does not take a message that a late update has skipped for a settled one: %o",
   async (options) => {
     const nats = await startNats();
-    const gateway = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
+    const gateway = await startGateway({
+      env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", AMQP_CLASSIC_QUEUES: "consumers" },
+    });
     const natsClient = await openNats(nats.url);
     const channel = await openChannel(gateway.url);
     await channel.assertQueue("work", options);

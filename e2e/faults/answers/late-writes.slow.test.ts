@@ -98,7 +98,7 @@ it.for(["queue", "exchange"])("a bind of one more %s keeps its auto-delete excha
   await channel.bindQueue("leaving", "events", "");
   if (kind === "exchange") await channel.bindQueue("joining", "amq.fanout", "");
   if (kind === "exchange") tap.hold(/^\$KV\./, "destinationId");
-  else tap.hold(/CONSUMER\.CREATE\.AMQP\.joining/);
+  else tap.hold(/^\$KV\.amqp\.b\.joining\./);
   const binding =
     kind === "queue" ? binder.bindQueue("joining", "events", "") : binder.bindExchange("amq.fanout", "events", "");
   await until(() => tap.heldCount > 0);

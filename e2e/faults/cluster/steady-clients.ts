@@ -11,7 +11,7 @@ import { connectionString, entityFile } from "../../harness/servicebus/entity-fi
 const ENTITY = "orders";
 const PUBLISH_INTERVAL_MS = 20;
 const FANOUT = "amq.fanout";
-/** Enough for each server to keep some consumers. */
+
 const TRANSIENT_QUEUES = 8;
 
 export interface Flow {

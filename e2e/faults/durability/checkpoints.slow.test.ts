@@ -293,7 +293,7 @@ it("a command counts a queue after a restart of NATS, although no gateway runs",
 });
 
 it("the backlog of a queue whose record was lost stays while NATS has its consumer", async () => {
-  const site = await startSite();
+  const site = await startSite(CONSUMERS);
   const first = await site.gateway();
   const channel = await first.channel();
   await channel.assertQueue("lost");

@@ -8,7 +8,8 @@ it("charts all virtual hosts, without listing the stream's consumers once for ea
   const vhosts = Array.from({ length: 22 }, (_, index) => `v${index}`);
   await using broker = await startTestBroker({ args: ["--profile=rabbitmq", `--vhosts=${vhosts}`] });
   const http = new Http(broker.managementUrl ?? "");
-  for (const vhost of vhosts) await http.ask("PUT", `queues/${vhost}/jobs`, {});
+  for (const vhost of vhosts)
+    await http.ask("PUT", `queues/${vhost}/jobs`, { arguments: { "x-queue-type": "quorum" } });
   const message = { routing_key: "jobs", payload: "m", payload_encoding: "string", properties: {} };
   await http.ask("POST", "exchanges/v21/amq.default/publish", message);
   const nats = await connect({ servers: broker.natsUrl });

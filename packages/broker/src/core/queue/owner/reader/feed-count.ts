@@ -18,6 +18,7 @@ export class FeedCount {
   /** The value that `Feed.added` is going to have at that end. */
   #tally: { readonly added: number; readonly end: number; readonly at: number } | undefined;
   #version = 0;
+  #asking: Promise<void> | undefined;
 
   constructor(parts: OwnerParts, feed: Feed) {
     this.#parts = parts;
@@ -53,13 +54,16 @@ export class FeedCount {
     for (let mayAsk = true; !this.covers(end); ) {
       await sorter.reach(feed, end, () => mayAsk && this.#isCheaperToAsk(end));
       if (this.covers(end)) return;
-      await sorter.requests
+      this.#asking ??= sorter.requests
         .run(() => this.#ask(end), "low")
-        .catch((error: unknown) => {
-          // NATS has no spare consumer to count with.
-          if (!isRejection(error) || feed.isFull) throw error;
-          mayAsk = false;
+        .finally(() => {
+          this.#asking = undefined;
         });
+      await this.#asking.catch((error: unknown) => {
+        // NATS has no spare consumer to count with.
+        if (!isRejection(error) || feed.isFull) throw error;
+        mayAsk = false;
+      });
     }
   }
 
