@@ -8,7 +8,6 @@ import { isDeepStrictEqual } from "node:util";
 import { serviceBusStream } from "@amqp/broker/internal";
 import { streamNames } from "@amqp/jetstream";
 import { retryUnanswered } from "@amqp/jetstream/internal";
-import type { NatsConnection } from "@nats-io/nats-core";
 import { hasTenants } from "../config/auth/tenants.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { featuresIn, PROFILE_FILE, type StoredFeatures, withFeatures } from "../config/stored-features.ts";
@@ -24,7 +23,7 @@ const REQUEST_TIMEOUT_MS = 2_000;
 /** Undefined if the account has no broker yet, or the settings leave nothing open. */
 export async function withStoredFeatures(
   config: ConfigOnNats,
-  connection: NatsConnection,
+  connection: NatsConnections["publishing"],
   log: Logger,
 ): Promise<ConfigOnNats | undefined> {
   const mayServeEntities = !config.serviceBus && config.storedServiceBus !== "off" && !hasTenants(config.auth.kind);
@@ -101,7 +100,7 @@ async function adoptServiceBus(
 export async function storeFeatures(
   config: ConfigOnNats,
   hasUsers: boolean,
-  connection: NatsConnection,
+  connection: NatsConnections["publishing"],
   log: Logger,
 ): Promise<void> {
   const { profile, serviceBus, nats } = config;
