@@ -1,9 +1,11 @@
 /** The administrators' view: users and their permissions, virtual hosts, and definitions. */
+
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Action } from "./action.tsx";
 import { checkIsNew, get, pathOf, send } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
+import { download } from "./download.ts";
 import { Checks, Field } from "./fields.tsx";
 import { useLive } from "./live.ts";
 import { Limits, TopicPermissions } from "./restrictions.tsx";
@@ -213,11 +215,8 @@ function VirtualHosts({ vhosts, isEditable }: { vhosts: readonly string[]; isEdi
 
 function Definitions(): JSX.Element {
   const [error, setError] = useState<string>();
-  const download = async (): Promise<void> => {
-    const text = JSON.stringify(await get("definitions"), undefined, 2);
-    const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
-    Object.assign(document.createElement("a"), { href, download: "definitions.json" }).click();
-    URL.revokeObjectURL(href);
+  const save = async (): Promise<void> => {
+    download("definitions.json", JSON.stringify(await get("definitions"), undefined, 2));
     setError(undefined);
   };
   return (
@@ -225,7 +224,7 @@ function Definitions(): JSX.Element {
       <h2>Definitions</h2>
       <p>Exchanges, queues, bindings, policies and users in RabbitMQ's file format, without messages.</p>
       <div class="actions">
-        <button type="button" onClick={() => void download().catch(({ message }: Error) => setError(message))}>
+        <button type="button" onClick={() => void save().catch(({ message }: Error) => setError(message))}>
           Export
         </button>
         <Action

@@ -1,4 +1,4 @@
-/** A chart of the last minutes. Screen readers skip it, since the same values are shown as figures beside it. */
+/** A chart over time. Screen readers skip it, since the same values are shown as figures beside it. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";

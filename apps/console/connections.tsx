@@ -1,7 +1,9 @@
 /** The lists of connections and channels, and one connection with its channels. */
+
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Channel, type Connection, pathOf, send } from "./api.ts";
+import { IN_AND_OUT, isOfAll, rateColumn, vhostColumn } from "./columns.tsx";
 import { useLive } from "./live.ts";
 import { linkTo, type Route } from "./route.ts";
 import { type Column, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
@@ -16,22 +18,23 @@ export function Connections({ route, vhost }: ListedProps): JSX.Element {
   return (
     <List
       route={route}
-      path={`vhosts/${pathOf(vhost)}/connections`}
+      path={isOfAll(route) ? "connections" : `vhosts/${pathOf(vhost)}/connections`}
       what="connections"
       columns={[
         {
           title: "Name",
           sort: "name",
-          cell: ({ name, user_provided_name: given }) => (
+          cell: ({ name, vhost, user_provided_name: given }: Connection) => (
             <>
               {given !== undefined && <div>{given}</div>}
               <ConnectionLink vhost={vhost} name={name} />
             </>
           ),
         },
+        ...vhostColumn(route),
         ...CONNECTIONS,
       ]}
-      none={`No client is connected to virtual host ${vhost}.`}
+      none={`No client is connected${isOfAll(route) ? "" : ` to virtual host ${vhost}`}.`}
     />
   );
 }
@@ -73,6 +76,7 @@ const CONNECTIONS: readonly Column<Connection>[] = [
     isNumber: true,
     cell: (connection) => count(connection.messages_unacknowledged),
   },
+  ...IN_AND_OUT,
   {
     title: "Connected for",
     sort: "connected_at",
@@ -85,20 +89,24 @@ export function Channels({ route, vhost }: ListedProps): JSX.Element {
   return (
     <List
       route={route}
-      path={`vhosts/${pathOf(vhost)}/channels`}
+      path={isOfAll(route) ? "channels" : `vhosts/${pathOf(vhost)}/channels`}
       what="channels"
       columns={[
         {
           title: "Name",
           sort: "name",
-          cell: ({ name, connection_details: connection }) => (
-            <ConnectionLink vhost={vhost} name={connection.name} text={name} />
+          cell: ({ name, vhost, user_provided_name: given, connection_details: connection }: Channel) => (
+            <>
+              {given !== undefined && <div>{given}</div>}
+              <ConnectionLink vhost={vhost} name={connection.name} text={name} />
+            </>
           ),
         },
+        ...vhostColumn(route),
         { title: "User", sort: "user", cell: ({ user }) => user },
         ...CHANNEL,
       ]}
-      none={`No channel is open in virtual host ${vhost}.`}
+      none={`No channel is open${isOfAll(route) ? "" : ` in virtual host ${vhost}`}.`}
     />
   );
 }
@@ -131,6 +139,8 @@ const CHANNEL: readonly Column<Channel>[] = [
     isNumber: true,
     cell: (channel) => (channel.confirm ? count(channel.messages_unconfirmed) : ""),
   },
+  ...IN_AND_OUT,
+  rateColumn("Acks/s", "ack"),
 ];
 
 export function ConnectionPage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {

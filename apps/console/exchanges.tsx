@@ -1,7 +1,9 @@
 /** The exchanges of a virtual host, and one exchange with its bindings and a routing key tester. */
+
 import type { JSX } from "preact";
 import { type Binding, type Exchange, type Page, pathOf } from "./api.ts";
 import { Badges } from "./badges.tsx";
+import { ChooseVhost, isOfAll, rateColumn, vhostColumn } from "./columns.tsx";
 import { Delayed } from "./delayed.tsx";
 import { useLive } from "./live.ts";
 import { ExchangeLink } from "./queues.tsx";
@@ -18,13 +20,25 @@ interface ExchangesProps {
 
 export function Exchanges({ route, vhost }: ExchangesProps): JSX.Element {
   const columns: readonly Column<Exchange>[] = [
-    { title: "Name", sort: "name", cell: ({ name }) => <ExchangeLink vhost={vhost} name={name} /> },
+    { title: "Name", sort: "name", cell: ({ name, vhost }) => <ExchangeLink vhost={vhost} name={name} /> },
+    ...vhostColumn(route),
     { title: "Type", sort: "type", cell: ({ type }) => type },
-    { title: "Features", cell: (exchange) => <Badges flags={flagsOf(exchange)} values={exchange.arguments} /> },
+    rateColumn("In/s", "publish_in"),
+    {
+      title: "Features",
+      isWide: true,
+      cell: (exchange) => <Badges flags={flagsOf(exchange)} values={exchange.arguments} />,
+    },
   ];
   return (
-    <List route={route} path={pathOf("exchanges", vhost)} what="exchanges" columns={columns} none="">
-      <DeclareExchange vhost={vhost} />
+    <List
+      route={route}
+      path={isOfAll(route) ? "exchanges" : pathOf("exchanges", vhost)}
+      what="exchanges"
+      columns={columns}
+      none=""
+    >
+      {isOfAll(route) ? <ChooseVhost /> : <DeclareExchange vhost={vhost} />}
     </List>
   );
 }

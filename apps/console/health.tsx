@@ -1,5 +1,6 @@
 /** The troubles of `amqp-gateway status`: their count in the header, and a block for each that links to its cause. */
-import type { JSX } from "preact";
+import { type Context, createContext, type JSX } from "preact";
+import { useContext } from "preact/hooks";
 import type { Trouble as Finding, Status } from "./api.ts";
 import { type Live, useLive } from "./live.ts";
 import { linkTo } from "./route.ts";
@@ -14,6 +15,26 @@ type Link = readonly [text: string, address: string];
 
 export function useHealth(isOffered: boolean): Live<Status> {
   return useLive<Status>(isOffered ? "status" : undefined, POLL_INTERVAL_MS);
+}
+
+export const TroublesContext: Context<readonly Finding[]> = createContext<readonly Finding[]>([]);
+
+/** A badge for each kind of trouble that the object with these labels has or causes. */
+export function TroubleMarks({ of }: { readonly of: Finding["labels"] }): JSX.Element {
+  const isOwn = (labels: Finding["labels"]): boolean => Object.keys(of).every((key) => labels[key] === of[key]);
+  const marks = useContext(TroublesContext).flatMap(({ kind, labels, causes }) =>
+    isOwn(labels) ? titleOf(kind) : causes?.some(isOwn) ? "fills the storage" : [],
+  );
+  return (
+    <>
+      {[...new Set(marks)].map((mark) => [
+        " ",
+        <span key={mark} class="badge warn">
+          {mark}
+        </span>,
+      ])}
+    </>
+  );
 }
 
 export function HealthCount({ health: { data, error } }: { readonly health: Live<Status> }): JSX.Element | null {
@@ -105,7 +126,12 @@ function Block({ trouble, here }: { readonly trouble: Finding; readonly here: st
 
 const titleOf = (kind: string): string => kind.replaceAll("-", " ").replace(/^nats/, "NATS");
 
-function linksOf({ kind, labels, connection }: Finding): readonly Link[] {
+/** A connection's name begins with its address and a space. */
+export function linkToPeer(vhost: string, peer: string): string {
+  return `${linkTo("connections", vhost)}?${new URLSearchParams({ name: `${peer} ` })}`;
+}
+
+function linksOf({ kind, labels, connection, causes = [] }: Finding): readonly Link[] {
   const { vhost = "/", queue, exchange, entity, shovel, user } = labels;
   const links: Link[] = [];
   if (queue !== undefined) links.push([`Queue ${queue}`, linkTo("queues", vhost, queue)]);
@@ -115,13 +141,14 @@ function linksOf({ kind, labels, connection }: Finding): readonly Link[] {
       `Entity ${entity}`,
       linkTo("servicebus", entity) + (kind === "dead-letters-growing" ? "?part=dead" : ""),
     ]);
+  for (const { vhost = "/", queue, entity } of causes) {
+    if (queue !== undefined) links.push([`Queue ${queue}`, linkTo("queues", vhost, queue)]);
+    if (entity !== undefined) links.push([`Entity ${entity}`, linkTo("servicebus", entity)]);
+  }
   if (shovel !== undefined) links.push([`Shovel ${shovel}`, linkTo("shovels", vhost)]);
   if (user !== undefined) links.push([`User ${user}`, linkTo("admin")]);
-  if (connection !== undefined) {
-    // A connection's name begins with its address and a space.
-    const filter = new URLSearchParams({ name: `${connection.peer} ` });
-    links.push([`Connection ${connection.peer}`, `${linkTo("connections", connection.vhost)}?${filter}`]);
-  }
+  if (connection !== undefined)
+    links.push([`Connection ${connection.peer}`, linkToPeer(connection.vhost, connection.peer)]);
   if (/^(storage|stream|copies)-/.test(kind)) links.push(["Storage", linkTo("storage")]);
   if (kind === "replicated-queues")
     links.push(["Longest queues", `${linkTo("queues", vhost)}?all=1&sort=messages_ready&down=1`]);

@@ -1,10 +1,12 @@
 /** One message in full: why it died, its properties and headers, and its payload. */
+
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { Message } from "./api.ts";
+import { get, type Message } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
+import { download } from "./download.ts";
 import { formatJson } from "./format-json.ts";
-import { useLive } from "./live.ts";
+import { failureOf, useLive } from "./live.ts";
 import type { Source } from "./move.tsx";
 import { Repair } from "./repair.tsx";
 import { type Column, Pairs, Table, Trouble } from "./table.tsx";
@@ -119,7 +121,29 @@ function Payload({ preview, source }: { preview: Message; source: Source }): JSX
             : `Show the whole payload${isEditable ? ", to edit it" : ""}`}
         </button>
       )}
-      {!isCut && isEditable && <Repair message={message} source={source} />}
+      {!isCut && isEditable && <Repair message={message} source={source} />}{" "}
+      <Download path={source.path} sequence={preview.sequence} />
     </div>
+  );
+}
+
+/** Saves the whole body as it was published. */
+function Download({ path, sequence }: { readonly path: string; readonly sequence: number }): JSX.Element {
+  const [error, setError] = useState<string>();
+  const save = async (): Promise<undefined> => {
+    const [message] = await get<readonly Message[]>(`${path}/peek?encoding=base64&sequences=${sequence}`);
+    if (message === undefined) throw new Error("The message has left the queue.");
+    download(
+      `message-${sequence}.bin`,
+      Uint8Array.from(atob(message.payload), (each) => each.charCodeAt(0)),
+    );
+  };
+  return (
+    <>
+      <button type="button" onClick={() => void save().catch(failureOf).then(setError)}>
+        Download
+      </button>
+      <Trouble error={error} />
+    </>
   );
 }

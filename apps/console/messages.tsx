@@ -139,7 +139,13 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               <Row message={message} source={source} />
             </li>
           ))}
-          {page.length === 0 && <li class="none">{EMPTY_LIST[state]}</li>}
+          {page.length === 0 && (
+            <li class="none">
+              {state === "done" && source.unacked
+                ? "No ready messages. Clients hold the unacknowledged ones."
+                : EMPTY_LIST[state]}
+            </li>
+          )}
         </ul>
       </section>
     </>

@@ -10,6 +10,8 @@ export interface Source {
   /** Its path in the API. */
   readonly path: string;
   readonly isServiceBus: boolean;
+  /** The messages that clients hold, which a queue does not list. */
+  readonly unacked?: number;
   /** Its messages can only be read: a stream queue, or a topic. */
   readonly isFixed: boolean;
   /** The link to a queue or entity that has dead-lettered a message. */

@@ -4,13 +4,15 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Entity, GatewayNode, Overview as OverviewData, Point, Refusal } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { Chart, type Series } from "./chart.tsx";
-import { DEPTH, History } from "./history.tsx";
+import { DEPTH, History, lastSpan, useSpan } from "./history.tsx";
 import { useLive } from "./live.ts";
 import { type Column, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { count, duration, octets, rate } from "./words.ts";
 
 const POLL_INTERVAL_MS = 2_000;
-const SHOWN_MS = 600_000;
+/** The page's own points reach back further than the gateway's history can be old. */
+const LIVE_MS = 120_000;
+const HISTORY_INTERVAL_MS = 60_000;
 
 /** Each with what it counts in the API's `message_stats`. */
 const RATES: readonly (Series & { readonly of: readonly string[] })[] = [
@@ -37,9 +39,9 @@ function ratesOf({ message_stats: stats }: OverviewData): Point {
 const sum = (values: readonly (number | undefined)[]): number =>
   values.reduce<number>((all, value = 0) => all + value, 0);
 
-/** The gateway's history of the last minutes, continued with each new answer. */
+/** The gateway's history, continued with each new answer. */
 function usePoints(data: OverviewData | undefined, entities: Point | undefined): readonly Point[] {
-  const { data: earlier = [] } = useLive<readonly Point[]>("overview/history", 0);
+  const { data: earlier = [] } = useLive<readonly Point[]>("overview/history", HISTORY_INTERVAL_MS);
   const [live, setLive] = useState<readonly Point[]>([]);
   const answers = useRef(0);
   useEffect(() => {
@@ -52,10 +54,10 @@ function usePoints(data: OverviewData | undefined, entities: Point | undefined):
       ...(++answers.current > 1 && ratesOf(data)),
       ...entities,
     };
-    setLive((points) => [...points.filter(({ time = 0 }) => time > point.time - SHOWN_MS), point]);
+    setLive((points) => [...points.filter(({ time = 0 }) => time > point.time - LIVE_MS), point]);
   }, [data]);
-  const [start, end] = [Date.now() - SHOWN_MS, live[0]?.time ?? Date.now()];
-  return [...earlier.filter(({ time = 0 }) => time > start && time < end), ...live];
+  const end = live[0]?.time ?? Date.now();
+  return [...earlier.filter(({ time = 0 }) => time < end), ...live];
 }
 
 export function Overview(): JSX.Element {
@@ -68,8 +70,13 @@ export function Overview(): JSX.Element {
   const held = (state: "active" | "scheduled" | "dead_letters"): number =>
     sum(entities?.map((entity) => entity[state]) ?? []);
   const points = usePoints(data, entities && { active: held("active"), dead_letters: held("dead_letters") });
+  const [spanMs, spanButtons] = useSpan(86_400_000);
   if (data === undefined) return <Waiting error={error} />;
-  const having = (name: string): readonly Point[] => points.filter((point) => name in point);
+  const having = (name: string): readonly Point[] =>
+    lastSpan(
+      points.filter((point) => name in point),
+      spanMs,
+    );
   const rated = having("publish");
   const rates = RATES.map(({ of }) => rated.map((point) => sum(of.map((name) => point[name]))));
   const { queue_totals: messages, object_totals: things } = data;
@@ -101,6 +108,7 @@ export function Overview(): JSX.Element {
         </section>
       )}
       <section>
+        {spanButtons}
         <h2>Messages a second</h2>
         <div class="rates">
           <Chart series={RATES} data={[rated.map(({ time = 0 }) => time / 1000), ...rates]} />

@@ -1,4 +1,5 @@
 /** The page: logs its user in, and shows the view that the address names. build.mjs makes one file of it and its libraries. */
+
 import { type JSX, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Dialogs } from "./action.tsx";
@@ -6,9 +7,10 @@ import { Admin } from "./admin.tsx";
 import { type Capabilities, isLoggedIn, logIn, logOut, shareLogin } from "./api.ts";
 import { CapabilitiesContext, NO_CAPABILITIES } from "./capabilities.ts";
 import { Check } from "./check.tsx";
+import { isOfAll } from "./columns.tsx";
 import { Channels, ConnectionPage, Connections } from "./connections.tsx";
 import { ExchangePage, Exchanges } from "./exchanges.tsx";
-import { Health, HealthCount, useHealth } from "./health.tsx";
+import { Health, HealthCount, TroublesContext, useHealth } from "./health.tsx";
 import { onLeave, useLive } from "./live.ts";
 import { Overview } from "./overview.tsx";
 import { Policies } from "./policies.tsx";
@@ -144,6 +146,11 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
   // Undefined until the user's virtual hosts are known.
   const vhost = chosen ?? last ?? vhosts?.[0]?.name ?? ((vhosts ?? error) === undefined ? undefined : "/");
   useEffect(() => setLast((before) => chosen ?? before), [chosen]);
+  // The lists begin with all virtual hosts, as the overview's totals do, and then follow the last list that was shown.
+  const [wantsAll, setWantsAll] = useState(true);
+  const listsAll = hasVhost && name === undefined ? isOfAll(route) : wantsAll;
+  useEffect(() => setWantsAll(listsAll), [listsAll]);
+  const scope = listsAll && vhosts !== undefined && vhosts.length > 1 ? "?all=1" : "";
 
   const title = name === undefined ? all : `${one} ${name}`;
   const heading = useRef<HTMLHeadingElement>(null);
@@ -167,7 +174,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
             ({ path, title: text, ...entry }) => (
               <a
                 key={path}
-                href={entry.hasVhost && vhost !== undefined ? linkTo(path, vhost) : linkTo(path)}
+                href={entry.hasVhost && vhost !== undefined ? linkTo(path, vhost) + scope : linkTo(path)}
                 aria-current={path === view ? "page" : undefined}
               >
                 {text}
@@ -199,13 +206,15 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
         {vhost === undefined && hasVhost ? (
           <Waiting error={undefined} />
         ) : (
-          <View
-            key={place}
-            route={route}
-            vhost={vhost ?? "/"}
-            vhosts={vhosts?.map((each) => each.name) ?? []}
-            name={name}
-          />
+          <TroublesContext.Provider value={health.data?.troubles ?? []}>
+            <View
+              key={place}
+              route={route}
+              vhost={vhost ?? "/"}
+              vhosts={vhosts?.map((each) => each.name) ?? []}
+              name={name}
+            />
+          </TroublesContext.Provider>
         )}
         <Dialogs />
       </main>
@@ -227,12 +236,12 @@ function VhostMenu({ route, vhost, vhosts }: Omit<ViewProps, "name">): JSX.Eleme
     <label>
       Virtual host{" "}
       <select
-        value={view === "queues" && route.query.has("all") ? "" : vhost}
+        value={isOfAll(route) ? "" : vhost}
         onChange={({ currentTarget: { value } }) => {
           location.hash = value === "" ? `${linkTo(view, vhost)}?all=1` : linkTo(view, value);
         }}
       >
-        {view === "queues" && <option value="">(all)</option>}
+        <option value="">(all)</option>
         {vhosts.map((each) => (
           <option key={each}>{each}</option>
         ))}
@@ -265,9 +274,9 @@ function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {
     case "servicebus":
       return name === undefined ? <Entities route={route} /> : <EntityPage route={route} name={name} />;
     case "policies":
-      return <Policies vhost={vhost} />;
+      return <Policies route={route} vhost={vhost} />;
     case "shovels":
-      return <Shovels vhost={vhost} />;
+      return <Shovels route={route} vhost={vhost} />;
     case "storage":
       return <Storage />;
     case "check":

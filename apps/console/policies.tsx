@@ -1,16 +1,20 @@
 /** The policies and operator policies of a virtual host. */
+
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { checkIsNew, pathOf, send } from "./api.ts";
+import { ChooseVhost, isOfAll, vhostColumn } from "./columns.tsx";
 import { Entries } from "./entries.tsx";
 import { Field } from "./fields.tsx";
 import { OPERATOR_POLICY_KEYS, POLICY_KEYS } from "./keys.ts";
 import { useLive } from "./live.ts";
+import type { Route } from "./route.ts";
 import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 import { named } from "./words.ts";
 
 interface Policy {
+  readonly vhost: string;
   readonly name: string;
   readonly pattern: string;
   readonly "apply-to": string;
@@ -23,13 +27,13 @@ interface Kind {
   readonly isOperator: boolean;
 }
 
-export function Policies({ vhost }: { readonly vhost: string }): JSX.Element {
+export function Policies({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   return (
     <>
-      <PolicyTable vhost={vhost} isOperator={false} />
+      <PolicyTable route={route} vhost={vhost} isOperator={false} />
       <section>
         <h2>Operator policies</h2>
-        <PolicyTable vhost={vhost} isOperator />
+        <PolicyTable route={route} vhost={vhost} isOperator />
       </section>
     </>
   );
@@ -41,11 +45,13 @@ function describe({ vhost, isOperator }: Kind): { path: string; noun: string; ta
     : { path: pathOf("policies", vhost), noun: "policy", tag: "policymaker" };
 }
 
-function PolicyTable(kind: Kind): JSX.Element {
+function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.Element {
   const { path, noun, tag } = describe(kind);
-  const { data, error } = useLive<readonly Policy[]>(path, 10_000);
+  const [list = ""] = path.split("/");
+  const { data, error } = useLive<readonly Policy[]>(isOfAll(route) ? list : path, 10_000);
   const columns: readonly Column<Policy>[] = [
     { title: "Name", cell: ({ name }) => name },
+    ...vhostColumn(route),
     { title: "Pattern", cell: ({ pattern }) => <code>{pattern}</code> },
     { title: "Applies to", cell: (policy) => policy["apply-to"] },
     { title: "Priority", isNumber: true, cell: ({ priority }) => priority },
@@ -55,17 +61,15 @@ function PolicyTable(kind: Kind): JSX.Element {
       isAction: true,
       cell: (policy) => (
         <div class="actions">
-          <EditPolicy kind={kind} policy={policy} />
-          <Remove what={`the ${noun} ${policy.name}`} path={`${path}/${pathOf(policy.name)}`} tag={tag} />
+          <EditPolicy kind={{ ...kind, vhost: policy.vhost }} policy={policy} />
+          <Remove what={`the ${noun} ${policy.name}`} path={pathOf(list, policy.vhost, policy.name)} tag={tag} />
         </div>
       ),
     },
   ];
   return (
     <>
-      <div class="tools">
-        <EditPolicy kind={kind} />
-      </div>
+      <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <EditPolicy kind={kind} />}</div>
       <Trouble error={error} />
       <Table
         caption={`Each ${noun}`}

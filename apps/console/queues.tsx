@@ -1,17 +1,21 @@
 /** The queues of a virtual host, and one of them with its history, messages, bindings and consumers. */
+
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Binding, type Consumer, pathOf, type Queue, type QueueDetails, send } from "./api.ts";
 import { Badges } from "./badges.tsx";
+import { AGE, ChooseVhost, IN_AND_OUT, isOfAll, NameLink, SIZE, sizeOf, vhostColumn } from "./columns.tsx";
 import { ConnectionLink } from "./connections.tsx";
 import { Delayed } from "./delayed.tsx";
+import { TroubleMarks } from "./health.tsx";
 import { QueueHistory } from "./history.tsx";
+import { Holders } from "./holders.tsx";
 import { useLive } from "./live.ts";
 import { Messages } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
 import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Bind, DeclareQueue, Publish, Remove, Unbind } from "./topology-actions.tsx";
-import { count, duration, json, messages, named, rate } from "./words.ts";
+import { count, duration, json, messages, named } from "./words.ts";
 
 type Listed = Queue & { readonly message_age?: number };
 
@@ -19,29 +23,19 @@ function age(seconds: number | null | undefined): string {
   return typeof seconds === "number" ? duration(Date.now() - 1000 * seconds) : "";
 }
 
-function rateColumn(title: string, of: string): Column<Listed> {
-  const cell = ({ message_stats: stats }: Listed): string => {
-    const details = stats?.[`${of}_details`];
-    return typeof details === "object" ? rate(details.rate) : "";
-  };
-  return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
-}
-
-const VHOST: Column<Listed> = {
-  title: "Virtual host",
-  sort: "vhost",
-  cell: ({ vhost }) => <span class="whole">{vhost}</span>,
-};
-
 export function Queues({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
-  const isOfAll = route.query.has("all");
   const columns: readonly Column<Listed>[] = [
     {
       title: "Name",
       sort: "name",
-      cell: (queue) => <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>,
+      cell: (queue) => (
+        <>
+          <NameLink href={linkTo("queues", queue.vhost, queue.name)} name={queue.name} />
+          <TroubleMarks of={{ vhost: queue.vhost, queue: queue.name }} />
+        </>
+      ),
     },
-    ...(isOfAll ? [VHOST] : []),
+    ...vhostColumn(route),
     { title: "Ready", sort: "messages_ready", isNumber: true, cell: (queue) => count(queue.messages_ready) },
     {
       title: "Unacknowledged",
@@ -50,32 +44,27 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
       cell: (queue) => count(queue.messages_unacknowledged),
     },
     { title: "Consumers", sort: "consumers", isNumber: true, cell: ({ consumers }) => count(consumers) },
-    rateColumn("In/s", "publish"),
-    rateColumn("Out/s", "deliver_get"),
-    {
-      title: "Oldest message",
-      sort: "message_age",
-      isNumber: true,
-      cell: ({ message_age: age }) => (age === undefined ? "" : duration(1000 * age)),
-    },
-    { title: "Features", cell: (queue) => <Features queue={queue} /> },
+    SIZE,
+    ...IN_AND_OUT,
+    AGE,
+    { title: "Features", isWide: true, cell: (queue) => <Features queue={queue} /> },
   ];
   return (
     <List
       route={route}
-      path={isOfAll ? "queues" : pathOf("queues", vhost)}
+      path={isOfAll(route) ? "queues" : pathOf("queues", vhost)}
       what="queues"
       columns={columns}
       fields={FIELDS}
-      none={`There are no queues${isOfAll ? "" : ` in virtual host ${vhost}`} yet: clients declare them.`}
+      none={`There are no queues${isOfAll(route) ? "" : ` in virtual host ${vhost}`} yet: clients declare them.`}
     >
-      {!isOfAll && <DeclareQueue vhost={vhost} />}
+      {isOfAll(route) ? <ChooseVhost /> : <DeclareQueue vhost={vhost} />}
     </List>
   );
 }
 
 const FIELDS =
-  "name,vhost,type,durable,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition,overruled_settings,messages_ready,messages_unacknowledged,consumers,message_stats,message_age";
+  "name,vhost,type,durable,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition,overruled_settings,messages_ready,messages_unacknowledged,consumers,message_stats,message_age,message_bytes";
 
 /** The declared arguments and the values that a policy gives the queue: those that apply, or the others. */
 function settingsOf(queue: Queue, isApplied: boolean = true): readonly (readonly [string, unknown])[] {
@@ -105,6 +94,7 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
     ["Ready", count(data.messages_ready)],
     ["Unacknowledged", count(data.messages_unacknowledged)],
     ["Consumers", count(data.consumers)],
+    ["Size", sizeOf(data)],
     ["Oldest message", age(data.head_message_timestamp) || "none"],
   ];
   return (
@@ -147,10 +137,12 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
         source={{
           path,
           isServiceBus: false,
+          unacked: data.messages_unacknowledged,
           isFixed: data.type === "stream",
           linkToOrigin: (origin) => linkTo("queues", vhost, origin),
         }}
       />
+      {data.holders.length > 0 && <Holders vhost={vhost} holders={data.holders} />}
       <Delayed path={path} />
       <section>
         <div class="tools">
@@ -172,6 +164,7 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
           columns={consumerColumns(vhost)}
           items={data.consumer_details}
           none="Nobody consumes this queue: its messages wait."
+          isStacked
         />
       </section>
       {settings.length > 0 && (
@@ -214,6 +207,6 @@ function consumerColumns(vhost: string): readonly Column<Consumer>[] {
     },
     { title: "Unacknowledged", isNumber: true, cell: (consumer) => count(consumer.messages_unacknowledged) },
     { title: "Prefetch", isNumber: true, cell: ({ prefetch_count: most }) => (most === 0 ? "unlimited" : count(most)) },
-    { title: "Acknowledges", cell: ({ ack_required: acknowledges }) => (acknowledges ? "yes" : "no") },
+    { title: "Acknowledgement", cell: ({ ack_required: acknowledges }) => (acknowledges ? "manual" : "automatic") },
   ];
 }

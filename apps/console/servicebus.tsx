@@ -1,4 +1,5 @@
 /** Service Bus: the list of entities, and one of them with its messages, subscriptions, rules and sessions. */
+
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import {
@@ -6,12 +7,15 @@ import {
   type EntityDetails,
   type Page,
   pathOf,
+  type Receiver,
   type Rule,
   type Session,
   type SubscriptionMatch,
 } from "./api.ts";
+import { AGE, IN_AND_OUT, NameLink, SIZE, sizeOf } from "./columns.tsx";
 import { Form } from "./fields.tsx";
-import { History } from "./history.tsx";
+import { linkToPeer, TroubleMarks } from "./health.tsx";
+import { DepthAndRates } from "./history.tsx";
 import { SERVICE_BUS_PROPERTIES } from "./keys.ts";
 import { failureOf, useLive } from "./live.ts";
 import { filterOf, Messages, showOnly } from "./messages.tsx";
@@ -28,12 +32,21 @@ import {
 } from "./servicebus-actions.tsx";
 import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
-import { count, plain } from "./words.ts";
+import { count, duration, plain } from "./words.ts";
 
 const linkToEntity = (name: string): string => linkTo("servicebus", name);
 
 const ENTITIES: readonly Column<Entity>[] = [
-  { title: "Name", sort: "name", cell: ({ name }) => <a href={linkToEntity(name)}>{name}</a> },
+  {
+    title: "Name",
+    sort: "name",
+    cell: ({ name }) => (
+      <>
+        <NameLink href={linkToEntity(name)} name={name} />
+        <TroubleMarks of={{ entity: name }} />
+      </>
+    ),
+  },
   { title: "Kind", sort: "kind", cell: ({ kind }) => kind },
   {
     title: "Active",
@@ -55,7 +68,31 @@ const ENTITIES: readonly Column<Entity>[] = [
         kind !== "topic" && "0"
       ),
   },
-  { title: "Features", cell: (entity) => <span class="long">{features(entity)}</span> },
+  { title: "Receivers", sort: "receivers", isNumber: true, cell: ({ receivers }) => receivers },
+  SIZE,
+  ...IN_AND_OUT,
+  AGE,
+  { title: "Features", isWide: true, cell: (entity) => <span class="words">{features(entity)}</span> },
+];
+
+const FIELDS =
+  "name,kind,active,scheduled,dead_letters,transfer_dead_letters,properties,receivers,message_bytes,message_stats,message_age";
+
+const RECEIVERS: readonly Column<Receiver>[] = [
+  { title: "Client", cell: ({ client }) => client },
+  {
+    title: "Connection",
+    cell: ({ peer }) => (
+      <a class="whole" href={linkToPeer("/", peer)}>
+        {peer}
+      </a>
+    ),
+  },
+  { title: "Locked", isNumber: true, cell: ({ locked }) => count(locked) },
+  {
+    title: "Held longest",
+    cell: ({ sequence, held_ms: heldMs }) => heldMs !== undefined && `#${sequence}, for ${duration(heldMs)}`,
+  },
 ];
 
 function features({ properties, transfer_dead_letters: stuck }: Entity): string {
@@ -83,6 +120,7 @@ export function Entities({ route }: { readonly route: Route }): JSX.Element {
       path="servicebus"
       what="entities"
       one="entity"
+      fields={FIELDS}
       columns={ENTITIES}
       none="There are no entities yet."
     >
@@ -147,7 +185,20 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
           )}
         </div>
       </div>
-      <Totals totals={totals.map(([title, value]) => [title, count(value)])} />
+      <Totals
+        totals={[
+          ...totals.map(([title, value]) => [title, count(value)] as const),
+          ["Size", sizeOf(data)],
+          ...(isTopic
+            ? []
+            : [
+                [
+                  "Oldest message",
+                  data.message_age === undefined ? "none" : duration(1000 * data.message_age),
+                ] as const,
+              ]),
+        ]}
+      />
       {isTopic && (
         <section>
           <div class="tools">
@@ -159,6 +210,7 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
             columns={ENTITIES}
             items={data.subscriptions}
             none="There are none: messages are dropped."
+            isStacked
           />
         </section>
       )}
@@ -166,8 +218,20 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
       {(!isTopic || data.scheduled > 0) && <EntityMessages route={route} name={name} isTopic={isTopic} />}
       {properties.RequiresSession?.toLowerCase() === "true" && <Sessions route={route} path={path} />}
       {kind === "subscription" && <Rules entity={data} isEditable={isEditable} />}
+      {!isTopic && (
+        <section>
+          <h2>Receivers</h2>
+          <Table
+            caption="Receivers"
+            columns={RECEIVERS}
+            items={data.receiver_details}
+            none="No receiver is attached."
+            isStacked
+          />
+        </section>
+      )}
+      {!isTopic && <DepthAndRates depth={DEPTH} points={data.history} />}
       <section class="pair">
-        {!isTopic && <History title="Depth" lines={DEPTH} points={data.history} />}
         <div>
           <h2>Properties</h2>
           <Pairs pairs={Object.entries(properties).map(([key, value]) => [key, describeProperty(value)])} />

@@ -1,18 +1,22 @@
 /** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
+
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { checkIsNew, pathOf, send } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
+import { ChooseVhost, isOfAll, vhostColumn } from "./columns.tsx";
 import { Entries } from "./entries.tsx";
 import { Field } from "./fields.tsx";
 import { SHOVEL_KEYS } from "./keys.ts";
 import { useLive } from "./live.ts";
+import type { Route } from "./route.ts";
 import { type Column, Table, Trouble } from "./table.tsx";
 import { Remove } from "./topology-actions.tsx";
 
 type Value = Readonly<Record<string, unknown>>;
 
 type Shovel = {
+  readonly vhost: string;
   readonly name: string;
   readonly state: string;
   readonly reason?: string;
@@ -22,17 +26,19 @@ type Shovel = {
 const TAG = "policymaker";
 const POLL_INTERVAL_MS = 2_000;
 
-export function Shovels({ vhost }: { readonly vhost: string }): JSX.Element {
+export function Shovels({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   const { tags } = useCapabilities();
-  const path = pathOf("parameters", "shovel", vhost);
+  const pathIn = (...vhosts: readonly string[]): string => pathOf("parameters", "shovel", ...vhosts);
+  const chosen = isOfAll(route) ? [] : [vhost];
   const mayEdit = tags.includes(TAG) || tags.includes("administrator");
-  const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", vhost), POLL_INTERVAL_MS);
-  const stored = useLive<readonly { readonly name: string; readonly value: Value }[]>(
-    mayEdit ? path : undefined,
+  const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", ...chosen), POLL_INTERVAL_MS);
+  const stored = useLive<readonly { readonly vhost: string; readonly name: string; readonly value: Value }[]>(
+    mayEdit ? pathIn(...chosen) : undefined,
     POLL_INTERVAL_MS,
   );
   const columns: readonly Column<Shovel>[] = [
     { title: "Name", cell: ({ name }) => name },
+    ...vhostColumn(route),
     {
       title: "State",
       cell: ({ state, reason }) => (
@@ -47,8 +53,9 @@ export function Shovels({ vhost }: { readonly vhost: string }): JSX.Element {
     {
       title: "Actions",
       isAction: true,
-      cell: ({ name }) => {
-        const value = stored.data?.find((each) => each.name === name)?.value;
+      cell: ({ name, vhost }) => {
+        const path = pathIn(vhost);
+        const value = stored.data?.find((each) => each.name === name && each.vhost === vhost)?.value;
         return (
           <div class="actions">
             {value !== undefined && <EditShovel path={path} name={name} value={value} />}
@@ -61,9 +68,7 @@ export function Shovels({ vhost }: { readonly vhost: string }): JSX.Element {
   ];
   return (
     <>
-      <div class="tools">
-        <NewShovel path={path} vhost={vhost} />
-      </div>
+      <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <NewShovel path={pathIn(vhost)} vhost={vhost} />}</div>
       <Trouble error={error} />
       <Table caption="Each shovel" columns={columns} items={data} none="There are none." />
     </>

@@ -1,6 +1,8 @@
-/** The deployment's streams: their size against their limit, their replicas, and the queue that holds back each trim. */
+/** The deployment's streams: their size against their limit, their replicas, and the queues that take their space. */
+
 import type { JSX } from "preact";
-import type { Stream } from "./api.ts";
+import type { Keeper, Stream } from "./api.ts";
+import { NameLink } from "./columns.tsx";
 import { useLive } from "./live.ts";
 import { linkTo } from "./route.ts";
 import { type Column, noneOf, Table, Trouble } from "./table.tsx";
@@ -16,14 +18,44 @@ export function Storage(): JSX.Element {
         columns={STREAMS}
         items={data ?? []}
         none={noneOf({ data, error }, "NATS lists no stream.")}
+        isStacked
       />
-      <p class="faint">
-        To free space, consume the queues with the most bytes. The longest queue, and the one with the oldest message,
-        may take very little. A message stays until no queue needs it.
-      </p>
+      <section>
+        <h2>What takes the space</h2>
+        <Table
+          caption="What takes the space"
+          columns={KEEPERS}
+          items={data?.flatMap(({ largest }) => largest).sort((one, other) => other.bytes - one.bytes) ?? []}
+          none={noneOf({ data, error }, "No queue or entity with messages has been measured.")}
+          isStacked
+        />
+        <p class="faint">
+          To free space, consume from the top of this list. A message is stored once, and stays until the last queue or
+          NATS consumer that keeps it is done with it.
+        </p>
+      </section>
     </>
   );
 }
+
+function KeeperName({ kind, vhost, name }: Pick<Keeper, "kind" | "vhost" | "name">): JSX.Element {
+  if (kind === "consumer") return <span>NATS consumer {name}</span>;
+  return <NameLink href={kind === "queue" ? linkTo("queues", vhost, name) : linkTo("servicebus", name)} name={name} />;
+}
+
+const KEEPERS: readonly Column<Keeper>[] = [
+  { title: "Name", cell: (keeper) => <KeeperName {...keeper} /> },
+  { title: "In", cell: ({ kind, vhost }) => ({ queue: vhost, entity: "Service Bus", consumer: "NATS" })[kind] },
+  { title: "Stored", isNumber: true, cell: ({ bytes }) => octets(bytes) },
+  { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
+  {
+    title: "Also kept by",
+    cell: ({ vhost, sharers, shared_with: others }) => [
+      others.map((other, place) => [place > 0 && ", ", <KeeperName key={other.name} vhost={vhost} {...other} />]),
+      sharers > others.length && ` and ${count(sharers - others.length)} more`,
+    ],
+  },
+];
 
 const STREAMS: readonly Column<Stream>[] = [
   {
@@ -49,11 +81,11 @@ const STREAMS: readonly Column<Stream>[] = [
       </>
     ),
   },
-  { title: "Size", cell: (stream) => <Size stream={stream} /> },
+  { title: "Size", isWide: true, cell: (stream) => <Size stream={stream} /> },
   { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
   { title: "Oldest", isNumber: true, cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)) },
   {
-    title: "Trim held back by",
+    title: "Oldest is in",
     cell: ({ held_by: queue }) =>
       queue !== null && <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>,
   },

@@ -8,10 +8,12 @@ import { plain } from "./words.ts";
 
 export interface Column<T> {
   readonly title: string;
-  readonly cell: (item: T) => ComponentChildren;
+  readonly cell: (item: T, place: number) => ComponentChildren;
   readonly isNumber?: boolean;
   /** It is left out on a read-only page. */
   readonly isAction?: boolean;
+  /** It takes a whole line of a stacked row. */
+  readonly isWide?: boolean;
   /** The field that the API sorts by. */
   readonly sort?: string;
 }
@@ -29,15 +31,17 @@ interface TableProps<T> {
   /** Shown where there are no items. */
   readonly none: string;
   readonly sorting?: Sorting;
+  /** On a phone, each row becomes a block of labelled values. */
+  readonly isStacked?: boolean;
 }
 
-export function Table<T>({ caption, columns: all, items, none, sorting }: TableProps<T>): JSX.Element {
+export function Table<T>({ caption, columns: all, items, none, sorting, isStacked }: TableProps<T>): JSX.Element {
   const { read_only: isReadOnly } = useCapabilities();
   const columns = all.filter(({ isAction }) => !(isAction && isReadOnly));
   return (
     // A scrolling area must be reachable by keyboard.
     <section class="scroll" aria-label={caption} tabindex={0}>
-      <table>
+      <table class={isStacked ? "stacked" : undefined}>
         <caption class="hidden">{caption}</caption>
         <thead>
           <tr>
@@ -49,9 +53,13 @@ export function Table<T>({ caption, columns: all, items, none, sorting }: TableP
         <tbody>
           {items.map((item, place) => (
             <tr key={place}>
-              {columns.map(({ title, isNumber, isAction, cell }) => (
-                <td key={title} class={isNumber ? "number" : isAction ? "action" : undefined}>
-                  {cell(item)}
+              {columns.map(({ title, isNumber, isAction, isWide, cell }) => (
+                <td
+                  key={title}
+                  data-title={title}
+                  class={isNumber ? "number" : isAction ? "action" : isWide ? "line" : undefined}
+                >
+                  {[cell(item, place)].filter((content) => content !== "")}
                 </td>
               ))}
             </tr>
@@ -173,6 +181,7 @@ export function List<T>({ route, path, what, columns, fields, none, one, childre
           items={data.items}
           none={name === "" ? none : `No ${what} have that in their name.`}
           sorting={{ by, isReversed, choose }}
+          isStacked
         />
       )}
     </>

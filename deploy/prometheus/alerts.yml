@@ -130,8 +130,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: {{ or $labels.client `a consumer` }} acknowledges nothing"
+          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: {{ or $labels.client `a consumer` }} does not acknowledge its messages"
           description: "Restart that client or close its connection, which requeues its messages. For long jobs, raise AMQP_QUEUE_TROUBLE_AFTER."
+
+      - alert: AmqpBacklogGrowing
+        expr: max by (job, namespace, vhost, queue, entity) (amqp_trouble{kind="backlog-growing"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: messages arrive faster than the consumers settle them"
+          description: "Add consumers or raise their prefetch. amqp-gateway status says when the storage will be full."
 
       - alert: AmqpRedeliveryLoop
         expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="redelivery-loop"})

@@ -19,6 +19,9 @@ function follow(read: (step: number) => Partial<Reading>, steps: number = 12): r
 }
 
 const working = (count: number): Partial<Reading> => ({ delivered: count, acknowledged: count, settled: count });
+const holding = (count: number, step: number, oldest: number = 0): Partial<Reading> => ({
+  holders: [{ key: `${oldest}`, client, count, heldMs: 10_000 * step }],
+});
 const requeuing = (count: number): Partial<Reading> => ({ delivered: count, redelivered: count, settled: count });
 
 it.each<[string, string, (step: number) => Partial<Reading>]>([
@@ -31,6 +34,18 @@ it.each<[string, string, (step: number) => Partial<Reading>]>([
     (step) => ({ unacked: step, delivered: step, consumers: 1 }),
   ],
   ["a consumer that gives no credit", "consumers-stuck", (step) => ({ ready: step, consumers: 1 })],
+  [
+    "a hung consumer beside a healthy one",
+    "consumers-stuck",
+    (step) => ({ unacked: 1, consumers: 2, ...working(50 * step), ...holding(1, step) }),
+  ],
+  ["a large batch that nobody reads", "consumers-missing", (step) => ({ ready: step === 0 ? 0 : 5_000 })],
+  [
+    "a slow consumer",
+    "backlog-growing",
+    (step) => ({ ready: 480 * step, unacked: 1, consumers: 1, ...working(20 * step) }),
+  ],
+  ["a client that polls too rarely", "backlog-growing", (step) => ({ ready: 10 * step, ...working(step) })],
   ["a consumer that requeues", "redelivery-loop", (step) => ({ unacked: 1, consumers: 1, ...requeuing(step) })],
   ["a consumer that crashes", "redelivery-loop", (step) => ({ ready: 1, consumers: step % 2, ...requeuing(2 * step) })],
 ])("reports %s after the period, and not before", (_, kind, read) => {
@@ -42,9 +57,17 @@ it.each<[string, string, (step: number) => Partial<Reading>]>([
 it.each<[string, (step: number) => Partial<Reading>]>([
   ["an idle consumer", () => ({ consumers: 1 })],
   ["old messages that nobody has ever consumed", () => ({ ready: 100 })],
-  ["a slow consumer", (step) => ({ ready: 100 * step, unacked: 1, consumers: 1, ...working(step) })],
-  ["a client that polls", (step) => ({ ready: 10 * step, ...working(step) })],
-  ["a long job behind which nothing waits", () => ({ unacked: 1, consumers: 1, delivered: 1 })],
+  ["one waiting message in a new queue", (step) => ({ ready: Math.min(step, 1) })],
+  ["a backlog that shrinks slowly", (step) => ({ ready: 100 - step, unacked: 1, consumers: 1, ...working(step) })],
+  [
+    "a slow consumer with a large prefetch",
+    (step) => ({ unacked: 500, consumers: 1, ...working(step), ...holding(500, step, step) }),
+  ],
+  ["a client that polls", (step) => ({ ready: 10, ...working(step) })],
+  [
+    "a long job behind which nothing waits",
+    (step) => ({ unacked: 1, consumers: 1, delivered: 1, ...holding(1, step) }),
+  ],
   ["a retry or dead-letter queue", (step) => ({ ready: step, isParking: true })],
   ["dead letters that a tool has read", (step) => ({ ready: step, isParking: true, consumers: step === 1 ? 1 : 0 })],
   [

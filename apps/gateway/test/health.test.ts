@@ -52,6 +52,6 @@ it("sums the history of only those virtual hosts that a user may see", () => {
     entities: { active: 4 },
   });
   expect(history.of(["a"], false)).toEqual([{ time: 1, ready: 1 }]);
-  expect(history.of(["a", "b"], true)).toEqual([{ time: 1, ready: 3, active: 4 }]);
-  expect(history.of(["a", "unread"], true)).toEqual([]);
+  expect(history.of(["a", "b"], true)).toEqual([{ time: 1, ready: 3, active: 4, dead_letters: 0 }]);
+  expect(history.of(["unread"], true)).toEqual([]);
 });

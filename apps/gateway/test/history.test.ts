@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { QueueHistory, type Reading } from "../src/http/management/reports/history.ts";
+import { TotalsHistory } from "../src/http/management/reports/totals.ts";
 
 function reading(at: number, ready: number, removed: number): Reading {
   return {
@@ -21,10 +22,10 @@ it("takes the publish rate from the growth of a queue and what has left it", () 
   expect(history.samples("q")).toEqual([]);
 });
 
-it("keeps two samples of an idle stretch, and none older than ten minutes", () => {
+it("keeps two samples of an idle stretch, and none older than an hour", () => {
   const history = new QueueHistory();
-  for (let at = 0; at <= 3_600_000; at += 5_000) history.record(reading(at, 1, 0));
-  expect(history.samples("q").map(({ time }) => time)).toEqual([3_000_000, 3_600_000]);
+  for (let at = 0; at <= 7_200_000; at += 5_000) history.record(reading(at, 1, 0));
+  expect(history.samples("q").map(({ time }) => time)).toEqual([3_600_000, 7_200_000]);
 });
 
 it("has no negative rate and no falling total, whatever the counters do", () => {
@@ -42,4 +43,34 @@ it("has no negative rate and no falling total, whatever the counters do", () => 
     for (const { rates = {} } of history.samples("q")) expect(Math.min(0, ...Object.values<number>(rates))).toBe(0);
   });
   fc.assert(property, { seed: 1 });
+});
+
+const NOW = Date.UTC(2026, 0, 1);
+
+it("keeps an hour of a busy queue in about 120 samples, whose rates still add up to a short burst", () => {
+  const history = new QueueHistory();
+  for (let step = 0; step <= 1_440; step++) history.record(reading(NOW + 5_000 * step, step, step > 800 ? 6_000 : 0));
+  const samples = history.samples("q");
+  expect([samples[0]?.time, samples.at(-2)?.time]).toEqual([NOW + 3_600_000, NOW + 7_195_000]);
+  expect(samples.length).toBeLessThanOrEqual(122);
+  const acks = samples.map(
+    ({ time, rates }, index) => (Number(rates?.ack) * (time - (samples[index - 1]?.time ?? time))) / 1000,
+  );
+  expect(acks.reduce((sum, each) => sum + each)).toBeCloseTo(6_000, 0);
+});
+
+it("keeps a day of the totals, also when a virtual host is added or closed", () => {
+  const totals = new TotalsHistory();
+  for (let minute = 0; minute <= 1_500; minute++) {
+    const vhosts = new Map([["/", { ready: minute, unacked: 0, publish: 1 }]]);
+    if (minute >= 1_400 && minute < 1_500) vhosts.set("shop", { ready: 10_000, unacked: 0, publish: 2 });
+    totals.record({ time: NOW + 60_000 * minute, vhosts, entities: {} });
+  }
+  const points = totals.of(["/", "shop"], false);
+  expect(points[0]).toMatchObject({ time: NOW + 3_600_000, publish: 1 });
+  expect(points.slice(-2)).toMatchObject([
+    { ready: 11_499, publish: 3 },
+    { ready: 11_500, publish: 1 },
+  ]);
+  expect(totals.of(["shop"], false)[0]).toMatchObject({ time: NOW + 60_000 * 1_400, ready: 10_000 });
 });

@@ -214,6 +214,11 @@ describe("the command line", () => {
     writeFileSync(file, JSON.stringify({ exchanges: [{ name: "sales", type: "topic", durable: true }] }));
     await done("definitions", "import", file, "--vhost", "shop");
     expect(await done("topology", "--vhost", "shop")).toContain("sales");
+    const exported = async (...args: string[]): Promise<unknown> =>
+      JSON.parse(await done("definitions", "export", ...args)).exchanges;
+    const sales = expect.objectContaining({ vhost: "shop", name: "sales" });
+    expect(await exported()).toContainEqual(sales);
+    expect(await exported("--vhost", "/")).not.toContainEqual(sales);
   });
 
   it("finds the gateway that runs on a data folder, whatever ports it has", async () => {

@@ -460,7 +460,14 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const page = await open("queues/%2F/dead", {}, http.url);
     await page.getByText("read-only").waitFor();
     await page.getByRole("button", { name: "rejected" }).waitFor();
-    expect(await page.getByRole("button").allInnerTexts()).toEqual(["Log out", "rejected", "Search", "Refresh"]);
+    expect(await page.getByRole("button").allInnerTexts()).toEqual([
+      "Log out",
+      "10 minutes",
+      "1 hour",
+      "rejected",
+      "Search",
+      "Refresh",
+    ]);
     await page.close();
   });
 });

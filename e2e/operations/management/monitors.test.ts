@@ -150,7 +150,7 @@ it("each series of RabbitMQ's published alerts and dashboard exists, or the manu
     );
     const names = (await Promise.all(pages)).flatMap((page) => [...page.keys()].map((key) => key.replace(/\{.*/, "")));
     return PUBLISHED_SERIES.filter(
-      (name) => !names.includes(`rabbitmq_${name}`) && !manual.includes(`| \`rabbitmq_${name}\` |`),
+      (name) => !names.includes(`rabbitmq_${name}`) && !manual.includes(`| \`rabbitmq_${name}\` `),
     );
   };
   await expect.poll(missing, { interval: 500 }).toEqual([]);

@@ -1,4 +1,5 @@
 // Causes the everyday incidents of clients on two gateways, and follows each from the page to its cause.
+import { readFileSync } from "node:fs";
 import { connect as connectTo } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { burst, MIB } from "../../faults/environments/site.ts";
@@ -94,7 +95,7 @@ it.skipIf(withoutTools)(
       ["consumers-missing", "queue orphan in vhost / has \\d+ ready", "AmqpConsumersMissing"],
       ["consumers-missing", "entity unread", "AmqpConsumersMissing"],
       ["consumers-stuck", "queue hung .* client <b>billing</b> .user admin, 127", "AmqpConsumersStuck"],
-      ["consumers-stuck", "entity held .* 1 unacknowledged.* client .*127", "AmqpConsumersStuck"],
+      ["consumers-stuck", "entity held .*1 unacknowledged.* client .*127", "AmqpConsumersStuck"],
       ["redelivery-loop", "queue poison .* client mailer", "AmqpRedeliveryLoop"],
       ["redelivery-loop", "entity abandoned .* client .*127", "AmqpRedeliveryLoop"],
       ["publishers-blocked", "client shop .* queue bounded .* length limit", "AmqpPublishersBlocked"],
@@ -122,6 +123,15 @@ it.skipIf(withoutTools)(
     await expect
       .poll(() => page.getByRole("article").allTextContents())
       .toEqual([expect.stringContaining("queue hung")]);
+    await expect
+      .poll(() => page.getByRole("region", { name: "Held by clients" }).textContent())
+      .toMatch(/<b>billing<\/b>.*#\d+ hung/s);
+    await page.locator("li summary").first().click();
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      page.getByRole("button", { name: "Download" }).click(),
+    ]);
+    expect(readFileSync(await download.path())).toEqual(Buffer.alloc(1));
     await screenshot(page, "incident-queue-phone");
     await page.getByRole("link", { name: /^Connection 127/ }).click();
     await expect
@@ -144,6 +154,11 @@ it.skipIf(withoutTools)(
     await page.getByRole("row", { name: /importer.* blocked / }).waitFor();
     await page.getByRole("link", { name: /^\d+ critical, \d+ warnings$/ }).waitFor();
     await screenshot(page, "incident-blocked");
+    await page.getByRole("navigation").getByRole("link", { name: "Storage" }).click();
+    const largest = page.getByRole("region", { name: "What takes the space" }).getByRole("link").first();
+    await expect.poll(() => largest.textContent()).toBe("orphan");
+    await page.getByRole("link", { name: "Queues" }).click();
+    await page.getByRole("row", { name: /^orphan .*fills the storage/ }).waitFor();
 
     await Promise.all([sending.close(), receiving.close()]);
     for (const queue of Object.keys(queues))

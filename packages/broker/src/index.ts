@@ -27,7 +27,16 @@ export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
 export type { PublishOutcome } from "./core/ports/jetstream.ts";
 export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/ports/message.ts";
 export type { Profile } from "./core/ports/profile.ts";
-export type { BlockedPublisher, FullTarget, QueueCounters, QueueReport } from "./core/ports/reports.ts";
+export type {
+  BlockedPublisher,
+  FullTarget,
+  HeldReport,
+  QueueCounters,
+  QueueLength,
+  QueueReport,
+  QueueSize,
+  StorageUse,
+} from "./core/ports/reports.ts";
 export type { QueueSpec } from "./core/ports/specs.ts";
 export type { Keep } from "./core/retention/trim-pace.ts";
 export {
@@ -82,3 +91,4 @@ export type PlaceOptions = BrokerOptions;
 export type { OAuthOptions } from "./auth/users/oauth.ts";
 export type { Scopes } from "./auth/users/scopes.ts";
 export type { CertificateLogin } from "./server/certificate-name.ts";
+export type { FlowReport, Metered } from "./util/meter.ts";

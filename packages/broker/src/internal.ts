@@ -59,10 +59,14 @@ export type {
   ExchangeReport,
   GatewayReport,
   Gathered,
+  HeldReport,
   Inspector,
   QueueDetails,
+  QueueLength,
   QueueListOptions,
+  QueueSize,
   RefusalReport,
+  StorageUse,
   WaitingMessage,
 } from "./core/ports/reports.ts";
 export type { PolicyKind, SettingsChange } from "./core/ports/settings-change.ts";
@@ -170,3 +174,4 @@ export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
 export type { RestMessaging } from "./servicebus/rest/messaging.ts";
 export { isLocal } from "./util/is-local.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
+export type { FlowReport, Metered } from "./util/meter.ts";

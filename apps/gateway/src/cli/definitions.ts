@@ -1,8 +1,9 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
+
 import { readFileSync } from "node:fs";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { exportDefinitions } from "../admin/definitions/export.ts";
+import { type Exported, exportDefinitions, globalParameters } from "../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
 import { type Plan, phasesOf, planImport, runImport } from "../admin/definitions/import.ts";
 import type { Step } from "../admin/definitions/step.ts";
@@ -15,9 +16,9 @@ import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
 import { writePrivateFile } from "./private-file.ts";
 
-/** To a file, or standard output. */
+/** To a file, or standard output. Without `vhost` it writes the whole broker, and `management` is that of `/`. */
 export async function writeDefinitions(
-  vhost: string,
+  vhost: string | undefined,
   management: Management,
   file: string | undefined,
   broker: RunningBroker,
@@ -25,9 +26,24 @@ export async function writeDefinitions(
 ): Promise<void> {
   const { users } = broker;
   const root = (await broker.manage("/")) as Management;
-  const exported = await exportDefinitions(vhost, management, root, hasSecrets).finally(() => root.close());
+  const names =
+    vhost === undefined
+      ? [...new Set(["/", ...(root.settings?.vhosts ?? []), ...(await broker.virtualHosts())])]
+      : [vhost];
+  const parts: Exported[] = [];
+  await withVirtualHosts(broker, async (manage) => {
+    for (const name of names) {
+      const opened = vhost === undefined ? await manage(name) : management;
+      if (opened !== undefined) parts.push(await exportDefinitions(name, opened, root, hasSecrets));
+    }
+  }).finally(() => root.close());
+  const kinds = Object.keys(parts[0] ?? {}) as (keyof Exported)[];
+  const exported = {
+    ...Object.fromEntries(kinds.map((kind) => [kind, parts.flatMap((part): readonly object[] => part[kind])])),
+    ...(vhost === undefined && { global_parameters: globalParameters(root) }),
+  };
   const about = { product_name: "amqp-gateway", product_version: readVersion() };
-  const text = JSON.stringify({ ...about, ...(await exportUsers(users, [vhost])), ...exported }, undefined, 2);
+  const text = JSON.stringify({ ...about, ...(await exportUsers(users, names)), ...exported }, undefined, 2);
   if (file === undefined) print(text);
   else writePrivateFile(file, `${text}\n`);
 }

@@ -36,8 +36,9 @@ export function addEntities(group: Command, machine: Machine, examples: (...line
     "list",
     async (explorer, { json }) => {
       const entities = (await explorer.entities()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
-      if (json) printJson(entities.map(entityToJson));
-      else printEntities(entities);
+      const sizes = await explorer.sizes();
+      if (json) printJson(entities.map((each) => toJson(each, sizes)));
+      else printEntities(entities, sizes);
     },
   );
   add(
@@ -81,11 +82,15 @@ async function show(explorer: ServiceBusExplorer, { json }: Options, path: strin
   const [entities, sessions] = [await explorer.entity(path), await explorer.sessions(path)];
   const [entity, ...subscriptions] = entities;
   if (entity === undefined) return;
+  const sizes = await explorer.sizes();
   if (json) {
-    const parts = { subscriptions: subscriptions.map(entityToJson), sessions: sessions.map(sessionToJson) };
-    return printJson({ ...entityToJson(entity), ...parts });
+    const parts = {
+      subscriptions: subscriptions.map((each) => toJson(each, sizes)),
+      sessions: sessions.map(sessionToJson),
+    };
+    return printJson({ ...toJson(entity, sizes), ...parts });
   }
-  printEntities(entities);
+  printEntities(entities, sizes);
   const section = (heads: readonly string[], rows: readonly (readonly (string | number)[])[]): void => {
     if (rows.length === 0) return;
     print("");
@@ -111,9 +116,15 @@ async function show(explorer: ServiceBusExplorer, { json }: Options, path: strin
   );
 }
 
-function printEntities(entities: readonly ExploredEntity[]): void {
+type Sizes = Awaited<ReturnType<ServiceBusExplorer["sizes"]>>;
+
+function toJson(entity: ExploredEntity, sizes: Sizes): object {
+  return { ...entityToJson(entity), message_bytes: sizes.get(entity.path)?.bytes };
+}
+
+function printEntities(entities: readonly ExploredEntity[], sizes: Sizes): void {
   printTable(
-    ["entity", "kind", "active", "scheduled", "dead letters", "transfer dead letters"],
+    ["entity", "kind", "active", "scheduled", "dead letters", "transfer dead letters", "bytes"],
     entities.map((each) => [
       each.path,
       each.kind,
@@ -121,6 +132,7 @@ function printEntities(entities: readonly ExploredEntity[]): void {
       each.scheduled,
       each.deadLetter,
       each.transferDeadLetter,
+      sizes.get(each.path)?.bytes ?? 0,
     ]),
   );
 }

@@ -163,11 +163,17 @@ function addTopology(line: Command): void {
 function addDefinitions(line: Command): void {
   const group = line.command("definitions").description("export and import RabbitMQ's definitions file");
   addPlace(group.command("export [file]").option("--secrets", "include the passwords of shovels"))
-    .description("write exchanges, queues and bindings of a virtual host, to standard output without a file")
+    .description("write the definitions of all virtual hosts or of --vhost, to standard output without a file")
     .addHelpText("after", examples("amqp-gateway definitions export definitions.json"))
     .action((file: string | undefined, { vhost, secrets }: Vhost & { readonly secrets?: true }, command: Command) =>
       manage(command, machine, (management, broker) =>
-        writeDefinitions(vhost, management, file, broker, secrets === true),
+        writeDefinitions(
+          command.getOptionValueSource("vhost") === "default" ? undefined : vhost,
+          management,
+          file,
+          broker,
+          secrets === true,
+        ),
       ),
     );
   const importing = group.command("import <file>").option("--dry-run", "show what would change, and change nothing");

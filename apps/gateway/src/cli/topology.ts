@@ -1,11 +1,12 @@
 /** `amqp-gateway topology` and `queue list`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
 
-import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
+import { type JsonObject, type Management, type QueueSize, queuePolicy } from "@amqp/broker/internal";
 import { listedBindings } from "../admin/definitions/bindings.ts";
+import { toByteFields } from "../admin/queue-bytes.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 
-type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number];
+type QueueItem = Awaited<ReturnType<Management["queues"]>>["items"][number] & { readonly size: QueueSize | undefined };
 
 export async function showTopology(management: Management, isJson: boolean): Promise<void> {
   const exchanges = [...management.exchanges()].sort(byName);
@@ -50,7 +51,8 @@ export async function showQueues(management: Management, isJson: boolean): Promi
 async function readQueues(management: Management): Promise<readonly QueueItem[]> {
   const { items, missing } = await management.queues({ allowUncounted: true });
   warnOfMissing(missing);
-  return items.toSorted(byName);
+  const sizes = await management.inspector.sizes?.(items);
+  return items.map((queue) => ({ ...queue, size: sizes?.get(queue.name) })).sort(byName);
 }
 
 /** The settings in force that differ from the queue's arguments, by the names of arguments. */
@@ -81,12 +83,13 @@ function queueToJson(queue: QueueItem): object {
     messages_ready: queue.ready,
     messages_unacknowledged: queue.unacked,
     consumers: queue.consumers,
+    ...toByteFields(queue.size),
   };
 }
 
 function printQueues(queues: readonly QueueItem[]): void {
   printTable(
-    ["name", "ready", "unacked", "consumers", "features"],
+    ["name", "ready", "unacked", "consumers", "bytes", "features"],
     queues.map((queue) => {
       const { name, ready, unacked, consumers } = queue;
       return [
@@ -94,6 +97,7 @@ function printQueues(queues: readonly QueueItem[]): void {
         Number.isNaN(ready) ? "unknown" : ready,
         unacked,
         consumers,
+        toByteFields(queue.size).message_bytes ?? "unknown",
         features(queue, { ...queue.arguments, ...appliedSettings(queue) }),
       ];
     }),

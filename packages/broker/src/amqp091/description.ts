@@ -1,10 +1,12 @@
 /** The fields of an AMQP 0-9-1 connection that the management API shows. */
+
 import type { FieldTable } from "@amqp/codec";
 import type { DescribedConnection, VirtualHost } from "../core/ports/virtual-host.ts";
 import { tableToJson } from "../message/json.ts";
 import { type Refusal, refuseByOperator } from "../refusals.ts";
 import type { Transport } from "../server/transport.ts";
 import type { Traffic } from "../traffic.ts";
+import { readFlow } from "../util/meter.ts";
 import type { Channel } from "./channel/channel.ts";
 import type { Tuning } from "./handshake.ts";
 
@@ -41,16 +43,19 @@ export function describing(connection: Describable, transport: Transport): Descr
     }),
     close: (reason) => connection.fail(refuseByOperator(reason)),
     channels: () =>
-      connection.openChannels.map(({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers }) => ({
-        number,
-        globalPrefetch: prefetch.count,
-        prefetch: prefetchCount,
-        unacked: unacked.size,
-        confirms: confirms.selected,
-        transactional: transaction !== undefined,
-        unconfirmed: confirms.outstanding,
-        consumers: consumers.size,
-      })),
+      connection.openChannels.map(
+        ({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers, flow }) => ({
+          number,
+          globalPrefetch: prefetch.count,
+          prefetch: prefetchCount,
+          unacked: unacked.size,
+          confirms: confirms.selected,
+          transactional: transaction !== undefined,
+          unconfirmed: confirms.outstanding,
+          consumers: consumers.size,
+          flow: readFlow(flow),
+        }),
+      ),
     consumers: () =>
       connection.openChannels.flatMap(({ number, consumers }) =>
         [...consumers.values()].map((consumer) => {

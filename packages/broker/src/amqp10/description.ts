@@ -1,11 +1,13 @@
 // Describes an AMQP 1.0 connection for the management API. Sessions appear as channels, and links that receive from queues as
 // consumers.
+
 import { typed } from "@amqp/codec10";
 import type { Engine, Sender, Session } from "@amqp/engine10";
 import type { ConnectionDescription, DescribedConnection } from "../core/ports/virtual-host.ts";
 import { toField } from "../message/convert.ts";
 import { tableToJson } from "../message/json.ts";
 import type { Traffic } from "../traffic.ts";
+import { flowOf, readFlow } from "../util/meter.ts";
 import type { OutgoingLink } from "./link-connection.ts";
 import { Consumer } from "./links/consumer.ts";
 
@@ -51,6 +53,7 @@ export function describing(
           confirms: true,
           unconfirmed: session.links.reduce((all, link) => all + (link.role ? link.unsettled : 0), 0),
           consumers: consuming.length,
+          flow: readFlow(flowOf(traffic, session)),
         };
       }),
     consumers: () =>

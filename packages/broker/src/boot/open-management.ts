@@ -51,7 +51,12 @@ export interface BrokerManagement {
   /** A virtual host, for the operator's own programs: nobody logs in. Undefined: there is none of that name. */
   manage(virtualHost: string): Promise<Management | undefined>;
   /** The virtual hosts that are open now, without keeping them open. A root is that of a whole NATS account. */
-  inspectors(): readonly { readonly vhost: string; readonly isRoot: boolean; readonly inspector: Inspector }[];
+  inspectors(): readonly {
+    readonly vhost: string;
+    readonly stream?: string;
+    readonly isRoot: boolean;
+    readonly inspector: Inspector;
+  }[];
   /** Logs a user in as a connection would, with the same delays after failed logins from the same address. */
   logIn(credentials: Credentials): Promise<ManagementUser | LoginRefused>;
 }
@@ -65,8 +70,9 @@ export function toBrokerManagement(
   return {
     users,
     inspectors: () =>
-      monitored.virtualHosts.map(({ vhost, isWhole, isTenant, virtualHost: { inspector } }) => ({
+      monitored.virtualHosts.map(({ vhost, stream, isWhole, isTenant, virtualHost: { inspector } }) => ({
         vhost,
+        stream,
         isRoot: isWhole && !isTenant,
         inspector,
       })),

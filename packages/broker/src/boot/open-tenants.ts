@@ -55,7 +55,9 @@ export class Tenants {
   async names(open: readonly string[]): Promise<readonly string[]> {
     const { root } = this.#options;
     await root.sync();
-    const inUse = [...root.tenants].filter(([, records]) => !records.queues()[Symbol.iterator]().next().done);
+    const inUse = [...root.tenants].filter(([, records]) =>
+      [records.queues(), records.exchanges()].some((all) => !all[Symbol.iterator]().next().done),
+    );
     return [...new Set([...open, ...inUse.map(([org]) => toName(org))])].sort();
   }
 
@@ -110,8 +112,8 @@ export class Tenants {
     const own = await retryUnanswered(() => placement.of(tenancy), natsTimeout, log);
     const leases = this.#leases.within(namespace.keyPrefix);
     const purgeFence = this.#options.root.purgeFence.within(namespace.consumerPrefix);
-    const { gatewayLeases } = this.#options.root;
-    const onSharedStream = { ...inNamespace(shared, namespace), leases, purgeFence, gatewayLeases };
+    const { gatewayLeases, sizeScan } = this.#options.root;
+    const onSharedStream = { ...inNamespace(shared, namespace), leases, purgeFence, gatewayLeases, sizeScan };
     const { virtualHost, storage, close } =
       own === undefined
         ? { ...(await openVirtualHost(onSharedStream)), storage: undefined }

@@ -318,6 +318,13 @@ export class Management {
     return this.#virtualHost.sync();
   }
 
+  /** Whether this login may read the messages of that queue. */
+  async mayRead(queue: string): Promise<boolean> {
+    const browser = await this.#virtualHost.browse(this.#client, queue);
+    if (!isRefusal(browser)) browser.close();
+    return !isRefusal(browser);
+  }
+
   /** Browses and moves the messages of a queue. */
   explore(queue: string): QueueExplorer {
     return new AmqpQueueExplorer(this.#virtualHost, this.#client, queue);

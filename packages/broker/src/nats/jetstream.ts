@@ -95,6 +95,8 @@ const DEFAULT_TIMEOUT_MS = 2_500;
 const MAX_DRAIN_MS = 500;
 /** How long a stream is missing before it counts as deleted: a server that has just started may not know it yet. */
 const MISSING_STREAM_GRACE_MS = 1_000;
+/** The fixed part of a message's record in JetStream's files. */
+const RECORD_OVERHEAD_BYTES = 30;
 
 /** Checks the server, and opens or creates the stream. Throws `BootError` with one line that names the remedy. */
 export async function openJetStream(options: JetStreamOptions): Promise<NatsJetStream> {
@@ -396,10 +398,14 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
   }
 
   async list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
-    return (await this.stream.consumers.list(filters, above, count)).map(({ subject, sequence }) => ({
-      subject,
-      sequence,
-    }));
+    return (await this.stream.consumers.list(filters, above, count)).map(({ subject, sequence, headers }) => {
+      let [bytes, overheadBytes] = [0, RECORD_OVERHEAD_BYTES + subject.length];
+      for (const [name, values] of headers ?? []) {
+        if (name === "Nats-Msg-Size") bytes = Number(values.at(-1));
+        else for (const value of values) overheadBytes += name.length + value.length + ": \r\n".length;
+      }
+      return { subject, sequence, bytes, overheadBytes };
+    });
   }
 
   async remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void> {

@@ -91,3 +91,11 @@ export async function exportDefinitions(
     bindings,
   };
 }
+
+export function globalParameters({
+  settings,
+}: Management): readonly { readonly name: string; readonly value: unknown }[] {
+  return (
+    settings?.parameters?.filter(({ component }) => component === "").map(({ name, value }) => ({ name, value })) ?? []
+  );
+}

@@ -1,6 +1,12 @@
 /** Reads the queues of the virtual hosts that this gateway leads, for their {@link Backlog}s. The leader of `/` also has Service Bus. */
 import type { EntityUse, QueueReport, RunningBroker } from "@amqp/broker";
-import { type ConnectionReport, type Inspector, toName } from "@amqp/broker/internal";
+import {
+  type ConnectionReport,
+  type Inspector,
+  type QueueSize,
+  type ServiceBusExplorer,
+  toName,
+} from "@amqp/broker/internal";
 import { Backlog, type Reading } from "./backlog.ts";
 import { toClient } from "./clients.ts";
 import { type Trouble, trouble } from "./troubles.ts";
@@ -9,14 +15,18 @@ export const ENTITY_USES_TOPIC = "entity-uses";
 /** One dead service can leave thousands of queues without a consumer. Only the longest are named. */
 const MAX_NAMED_QUEUES = 50;
 
-type Broker = Pick<RunningBroker, "inspectors" | "entities">;
+type Broker = Pick<RunningBroker, "inspectors" | "entities" | "serviceBus">;
 /** A queue that cannot be read now has no reading. */
-type Read = readonly [Trouble["labels"], Omit<Reading, "at"> | undefined];
+type Read = readonly [Trouble["labels"], Omit<Reading, "at"> | undefined, Weigh?];
+/** Finds the stream of a queue, and the average bytes of its messages. Absent for a queue whose growth has a limit. */
+type Weigh = () => Promise<{ readonly stream: string | undefined; readonly bytes: number }>;
 
 export class Backlogs {
   readonly #periodMs: number;
   /** By virtual host, and then by labels. */
   readonly #followed: Map<string, ReadonlyMap<string, Backlog>> = new Map();
+  /** Of the backlogs that grow. */
+  readonly #growths: WeakMap<Backlog, Pick<Trouble, "stream" | "growth">> = new WeakMap();
 
   constructor(periodMs: number) {
     this.#periodMs = periodMs;
@@ -26,7 +36,7 @@ export class Backlogs {
     const longestFirst = [...this.#followed.values()]
       .flatMap((queues) => [...queues.values()].filter((each) => each.trouble !== undefined))
       .sort((one, other) => other.depth - one.depth)
-      .flatMap((each) => each.trouble ?? []);
+      .flatMap((each) => (each.trouble === undefined ? [] : { ...each.trouble, ...this.#growths.get(each) }));
     return [...Map.groupBy(longestFirst, ({ kind }) => kind)].flatMap(([kind, all]) => {
       const more = all.length - MAX_NAMED_QUEUES;
       return more <= 0
@@ -43,24 +53,25 @@ export class Backlogs {
   /** Never rejects: a stream that cannot be read is a trouble of its own. */
   async read(broker: Broker): Promise<void> {
     const unled = new Set(this.#followed.keys());
-    for (const { vhost, inspector } of broker.inspectors()) {
+    for (const { vhost, stream, inspector } of broker.inspectors()) {
       if (inspector.leads !== true) continue;
       unled.delete(vhost);
       let gathering: Promise<readonly ConnectionReport[]> | undefined;
       const connections = (): Promise<readonly ConnectionReport[]> =>
         (gathering ??= inspector.connections().then(({ items }) => items));
       const parts = await Promise.all([
-        ofQueues(vhost, inspector, connections).catch(() => []),
+        ofQueues(vhost, stream, inspector, connections).catch(() => []),
         vhost === "/" ? ofEntities(broker, inspector, connections).catch(() => []) : [],
       ]);
-      this.#record(vhost, parts.flat());
+      await this.#record(vhost, parts.flat());
     }
     for (const vhost of unled) this.#followed.delete(vhost);
   }
 
-  #record(vhost: string, all: readonly Read[]): void {
+  async #record(vhost: string, all: readonly Read[]): Promise<void> {
+    const growing: (readonly [Backlog, number, Weigh])[] = [];
     const [before, followed, at] = [this.#followed.get(vhost), new Map<string, Backlog>(), performance.now()];
-    for (const [labels, reading] of all) {
+    for (const [labels, reading, weigh] of all) {
       const key = JSON.stringify(labels);
       let backlog = before?.get(key);
       if (reading !== undefined) {
@@ -68,15 +79,22 @@ export class Backlogs {
         const first = { ...reading, at, ...(before?.size && { ready: 0, unacked: 0 }) };
         backlog ??= new Backlog(labels, this.#periodMs, first);
         backlog.record({ ...reading, at });
+        if (backlog.gain === undefined || weigh === undefined) this.#growths.delete(backlog);
+        else growing.push([backlog, backlog.gain, weigh]);
       }
       if (backlog !== undefined) followed.set(key, backlog);
     }
     this.#followed.set(vhost, followed);
+    for (const [backlog, gain, weigh] of growing) {
+      const { stream, bytes = 0 } = (await weigh().catch(() => undefined)) ?? {};
+      this.#growths.set(backlog, { stream, growth: gain * bytes });
+    }
   }
 }
 
 async function ofQueues(
   vhost: string,
+  stream: string | undefined,
   inspector: Inspector,
   readConnections: () => Promise<readonly ConnectionReport[]>,
 ): Promise<readonly Read[]> {
@@ -84,10 +102,12 @@ async function ofQueues(
   const queues = (await inspector.queues({ allowUncounted: true, isSample: true })).items.filter(
     ({ type }) => type !== "stream",
   );
-  const isConsumed = queues.some(({ consumers }) => consumers > 0);
-  const [consumers, connections] = isConsumed
-    ? await Promise.all([inspector.consumers().then(({ items }) => items), readConnections()])
+  const isConsumed = queues.some(({ consumers, unacked }) => consumers + unacked > 0);
+  const [consumers, connections, held] = isConsumed
+    ? await Promise.all([inspector.consumers().then(({ items }) => items), readConnections(), inspector.held?.()])
     : [[], []];
+  const heldIn = Map.groupBy(held?.items ?? [], ({ queue }) => queue);
+  let sizes: Promise<ReadonlyMap<string, QueueSize>> | undefined;
   const byId = new Map(connections.map((connection) => [connection.id, connection]));
   const byQueue = Map.groupBy(consumers, ({ queue }) => queue);
   const isParking = parkingIn(inspector, queues);
@@ -104,7 +124,33 @@ async function ofQueues(
       .map(({ connection }) => toClient(connection));
     const { delivered, redelivered, acknowledged } = counters;
     const totals = { delivered, redelivered, acknowledged, settled: delivered - unacked };
-    return [labels, { ready, unacked, consumers: queue.consumers, ...totals, clients, isParking: isParking(queue) }];
+    const holders = (heldIn.get(name) ?? []).flatMap(
+      ({ connection: id = "", channel, tag, count, oldest: [first] }) => {
+        const connection = byId.get(id);
+        if (connection === undefined || first === undefined) return [];
+        return {
+          key: `${id} ${channel} ${tag} ${first.sequence}`,
+          client: toClient(connection),
+          count,
+          heldMs: first.heldMs,
+        };
+      },
+    );
+    const reading = {
+      ready,
+      unacked,
+      consumers: queue.consumers,
+      ...totals,
+      clients,
+      holders,
+      isParking: isParking(queue),
+    };
+    const weigh: Weigh = async () => {
+      sizes ??= inspector.sizes?.(queues);
+      return { stream, bytes: ((await sizes)?.get(name)?.storedBytes ?? 0) / (ready + unacked) };
+    };
+    const { maxLength, maxBytes, ttl } = queue.policy ?? {};
+    return (maxLength ?? maxBytes ?? ttl) === undefined ? [labels, reading, weigh] : [labels, reading];
   });
 }
 
@@ -141,11 +187,12 @@ async function ofEntities(
   const connections = items.some(({ receivers }) => receivers.length > 0) ? await readConnections() : [];
   const byPeer = new Map(connections.map((connection) => [connection.peer, connection]));
   const byPath = Map.groupBy(items, ({ path }) => path);
-  return entities.map(({ path, active }) => {
+  let sizes: ReturnType<ServiceBusExplorer["sizes"]> | undefined;
+  return entities.map(({ path, active, scheduled, deadLetter }) => {
     const labels = { entity: path };
     if (missing.length > 0) return [labels, undefined];
     const uses = byPath.get(path) ?? [];
-    const sum = (name: Exclude<keyof EntityUse, "path" | "receivers">): number =>
+    const sum = (name: Exclude<keyof EntityUse, "path" | "receivers" | "holders">): number =>
       uses.reduce((all, use) => all + use[name], 0);
     const peers = uses.flatMap(({ receivers }) => receivers);
     const clients = peers
@@ -159,9 +206,23 @@ async function ofEntities(
       acknowledged: sum("completed"),
       settled: sum("settled"),
     };
+    const holders = uses
+      .flatMap((use) => use.holders ?? [])
+      .flatMap(({ peer, count, sequence, heldMs }) => {
+        const connection = byPeer.get(peer);
+        return connection === undefined
+          ? []
+          : { key: `${peer} ${sequence}`, client: toClient(connection), count, heldMs };
+      });
+    const weigh: Weigh = async () => {
+      sizes ??= broker.serviceBus?.explorer.sizes();
+      const { stream, bytes = 0 } = (await sizes)?.get(path) ?? {};
+      return { stream, bytes: bytes / (active + scheduled + deadLetter) };
+    };
     return [
       labels,
-      { ready: active - unacked, unacked, consumers: peers.length, ...totals, clients, isParking: false },
+      { ready: active - unacked, unacked, consumers: peers.length, ...totals, clients, holders, isParking: false },
+      weigh,
     ];
   });
 }

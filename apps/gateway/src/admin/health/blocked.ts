@@ -18,12 +18,12 @@ export class BlockedPublishers {
   /** `isStorageFull`: without that, earlier refusals by the storage are over. */
   troubles(isStorageFull: boolean): readonly Trouble[] {
     const oldest = performance.now() - this.#periodMs;
-    return this.#broker.inspectors().flatMap(({ vhost, inspector }) => {
+    return this.#broker.inspectors().flatMap(({ vhost, stream, inspector }) => {
       const recent = (inspector.blockedPublishers?.() ?? [])
         .filter(({ at, queue, entity }) => at > oldest && (isStorageFull || (queue ?? entity) !== undefined))
         .sort((one, other) => toClient(one.client).name.localeCompare(toClient(other.client).name));
       const byTarget = Map.groupBy(recent, ({ queue, entity }) => JSON.stringify([queue, entity]));
-      return [...byTarget.values()].map((publishers) => this.#report(vhost, publishers));
+      return [...byTarget.values()].map((publishers) => ({ ...this.#report(vhost, publishers), stream }));
     });
   }
 

@@ -1,7 +1,10 @@
 /** Finds the troubles of a whole deployment. It keeps no state, so a command gets the same answer as a gateway. */
+
 import type { BrokerStatistics, RunningBroker, StreamStorage } from "@amqp/broker";
 import type { GatewayReport, Gathered } from "@amqp/broker/internal";
 import { SHOVEL, type ShovelStatus } from "../../shovels/store.ts";
+import { readLargest } from "./largest.ts";
+import { isOfStorage, withStorageCauses } from "./storage-causes.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
 export const HEALTH_TOPIC = "health";
@@ -51,7 +54,10 @@ export async function readHealth(broker: Broker): Promise<Health> {
     ...gateway,
     ...processes.find(({ clients }) => clients?.host === gateway.host && clients.pid === gateway.pid)?.clients,
   }));
-  return { ...health, gateways, troubles: ordered([...unready(problems), ...health.troubles, ...shared]) };
+  const troubles = [...unready(problems), ...health.troubles, ...shared];
+  const streams = health.streams.map((stream) => processes.reduce(withLimitsOf, stream));
+  const keepers = troubles.some(isOfStorage) ? await readLargest(broker, "/", streams) : [];
+  return { ...health, gateways, troubles: ordered(withStorageCauses(troubles, streams, keepers)) };
 }
 
 export function unready(problems: readonly string[]): readonly Trouble[] {

@@ -18,6 +18,7 @@ const KINDS = {
     "warning",
     "restart that client or close its connection, which requeues its messages; for long jobs, raise AMQP_QUEUE_TROUBLE_AFTER",
   ],
+  "backlog-growing": ["warning", "add consumers or raise their prefetch, or slow the publishers down"],
   "redelivery-loop": [
     "warning",
     "read that client's log for the message that fails; let the client dead-letter it, or set a delivery limit",
@@ -57,6 +58,11 @@ export interface Trouble {
   readonly remedy: string;
   /** The connection of the first client that the text names, if it is still open. `peer` is its address and port. */
   readonly connection?: { readonly vhost: string; readonly peer: string } | undefined;
+  /** The labels of the queues, entities and NATS consumers that a remedy for the storage names. */
+  readonly causes?: readonly Trouble["labels"][];
+  /** Only between gateways, for `withStorageCauses`: the stream of its messages, and the bytes that a backlog adds each second. */
+  readonly stream?: string | undefined;
+  readonly growth?: number;
 }
 
 export function trouble(kind: TroubleKind, text: string, labels: Trouble["labels"] = {}): Trouble {
@@ -73,4 +79,11 @@ export function ordered(troubles: readonly Trouble[]): readonly Trouble[] {
 /** Names an object by its labels: `queue orders in vhost /`. */
 export function nameOf({ vhost, ...object }: Trouble["labels"]): string {
   return `${Object.entries(object).flat().join(" ")}${vhost === undefined ? "" : ` in vhost ${vhost}`}`;
+}
+
+export function toDuration(milliseconds: number): string {
+  const seconds = Math.floor(milliseconds / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;
 }

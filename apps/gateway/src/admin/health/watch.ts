@@ -1,4 +1,5 @@
 /** Finds the troubles that only this gateway process can see, or that need a memory of the last minutes, and shares them. */
+
 import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
@@ -14,6 +15,7 @@ import { DeadLetters } from "./dead-letters.ts";
 import { ofDefaultPasswords } from "./default-passwords.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
+import { LARGEST_TOPIC, Largest } from "./largest.ts";
 import { OutageWatch } from "./outage.ts";
 import { Rise } from "./rise.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
@@ -56,6 +58,7 @@ export class HealthWatch {
   readonly #deadLetters: DeadLetters = new DeadLetters();
   readonly #backlogs: Backlogs;
   readonly #blocked: BlockedPublishers;
+  readonly #largest: Largest;
   readonly #intervalMs: number;
   #reading: Promise<readonly Trouble[]> | undefined;
   #latest: { readonly startedAt: number; readonly troubles: readonly Trouble[] } | undefined;
@@ -73,6 +76,7 @@ export class HealthWatch {
     this.outage = new OutageWatch(broker, config.nats);
     this.#backlogs = new Backlogs(queueTroubleAfterMs);
     this.#blocked = new BlockedPublishers(broker, queueTroubleAfterMs);
+    this.#largest = new Largest(broker);
     this.#intervalMs = Math.min(INTERVAL_MS, queueTroubleAfterMs / MIN_READINGS);
     void this.#run();
   }
@@ -144,6 +148,8 @@ export class HealthWatch {
         const known = this.#defaultPasswords;
         this.#defaultPasswords = await ofDefaultPasswords(this.#broker, this.#config).catch(() => known);
         await this.#deadLetters.count(this.#broker);
+        // A deep backlog takes a while to measure, so that begins before an operator asks.
+        if (this.#broker.statistics().fullStreams?.length) void this.#largest.refresh();
       }
       const pauseMs = Math.min(
         MAX_PAUSE_INTERVALS * this.#intervalMs,
@@ -159,6 +165,11 @@ export class HealthWatch {
       const isVisible = ({ kind, labels }: Trouble): boolean =>
         account === "/" || ((labels.account ?? labels.vhost ?? account) === account && kind !== "stream-unavailable");
       if (account === "/") inspector.share?.(ENTITY_USES_TOPIC, () => this.#broker.entityUses?.() ?? []);
+      inspector.share?.(
+        LARGEST_TOPIC,
+        () => this.#largest.latest.filter(({ vhost }) => account === "/" || vhost === account),
+        () => this.#largest.refresh(),
+      );
       inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => {
         const { streamReplicas, stream, bucket } = this.#config;
         const health = {

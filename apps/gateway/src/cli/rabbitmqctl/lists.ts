@@ -123,7 +123,8 @@ export const LISTS: readonly Command[] = [
   command("list_user_limits --user", 'Listing limits for user "$user" ...', ({ user = "guest" }) => limits(at`user-limits/${user}`)),
   list("queues", "Timeout: $timeout.0 seconds ...\nListing queues for vhost $vhost ...", ({ vhost }) => at`queues/${vhost}`,
     `name messages | messages_ready messages_unacknowledged consumers durable auto_delete exclusive arguments type state
-     policy operator_policy effective_policy_definition leader members online consumer_capacity consumer_utilisation`),
+     policy operator_policy effective_policy_definition leader members online consumer_capacity consumer_utilisation
+     message_bytes message_bytes_ready message_bytes_unacknowledged`),
   list("exchanges", "Listing exchanges for vhost $vhost ...", ({ vhost }) => at`exchanges/${vhost}`,
     "name type | durable auto_delete internal arguments policy"),
   list("bindings", "Listing bindings for vhost $vhost...", ({ vhost }) => at`bindings/${vhost}`,

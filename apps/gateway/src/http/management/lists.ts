@@ -73,20 +73,22 @@ function integerOf(query: URLSearchParams, name: string): number | undefined {
   return Number(text);
 }
 
-/** By a part of the name, or by a regular expression; the case does not matter. */
+/** By a part of the name or of the name that a client gave its connection, or by a regular expression; the case does not matter. */
 async function filter(items: readonly Item[], query: URLSearchParams): Promise<readonly Item[]> {
   const wanted = query.get("name") ?? "";
   if (wanted === "") return items;
-  const names = items.map(({ name }) => String(name));
+  const names = items.map(({ name, user_provided_name: given }) =>
+    [name, ...(given === undefined ? [] : [given])].map(String),
+  );
   if (query.get("use_regex") !== "true") {
     const part = wanted.toLowerCase();
-    return items.filter((_, place) => names[place]?.toLowerCase().includes(part));
+    return items.filter((_, place) => names[place]?.some((name) => name.toLowerCase().includes(part)));
   }
-  const matched = await matchNames([{ source: wanted, flags: "i" }], names);
+  const matched = await matchNames([{ source: wanted, flags: "i" }], names.flat());
   if (matched === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it takes too long, write it simpler`);
   const [found] = matched;
   if (found === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it is not a regular expression`);
-  return items.filter((_, place) => found.has(names[place] ?? ""));
+  return items.filter((_, place) => names[place]?.some((name) => found.has(name)));
 }
 
 /** Names are the default order and break ties, so pages neither repeat nor omit items, whichever gateway answers. */

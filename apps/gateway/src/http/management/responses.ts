@@ -14,6 +14,8 @@ const time = about(number, "Milliseconds since the epoch.");
 /** A count that JetStream cannot give now is null. */
 const count = v.nullable(number);
 const rate = v.object({ rate: number });
+const stats = v.record(text, v.union([number, rate]));
+export type MessageStats = Readonly<v.InferOutput<typeof stats>>;
 const place = v.nullable(v.object({ vhost: text, name: text }));
 
 export const listOf = <S extends v.GenericSchema>(item: S) => v.pipe(v.array(item), v.readonly());
@@ -29,7 +31,7 @@ export type Refusal = Readonly<v.InferOutput<typeof Refusal>>;
 
 export const Overview = v.object({
   product_version: text,
-  message_stats: v.record(text, v.union([number, rate])),
+  message_stats: stats,
   queue_totals: v.object({ messages_ready: count, messages_unacknowledged: number }),
   object_totals: v.object(v.entriesFromList(["connections", "channels", "consumers", "exchanges", "queues"], number)),
   refusals: listOf(Refusal),
@@ -42,6 +44,7 @@ export const Trouble = v.object({
   labels: about(texts, "The affected object, as in the metric amqp_trouble."),
   text,
   remedy: text,
+  causes: v.optional(about(listOf(texts), "The queues, entities and NATS consumers that the remedy names, as labels.")),
   connection: v.optional(
     about(v.object({ vhost: text, peer: text }), "The connection of the client that the text names."),
   ),
@@ -60,6 +63,17 @@ export const Capabilities = v.object({
 });
 export type Capabilities = Readonly<v.InferOutput<typeof Capabilities>>;
 
+export const Keeper = v.object({
+  kind: about(v.picklist(["queue", "entity", "consumer"]), "`consumer`: that of a NATS application."),
+  vhost: text,
+  name: text,
+  messages: number,
+  bytes: number,
+  sharers: about(number, "How many others keep the bulk of these bytes too."),
+  shared_with: about(listOf(v.object({ kind: v.picklist(["queue", "consumer"]), name: text })), "The first of them."),
+});
+export type Keeper = Readonly<v.InferOutput<typeof Keeper>>;
+
 export const Stream = v.object({
   name: text,
   description: text,
@@ -76,6 +90,7 @@ export const Stream = v.object({
   ),
   queue: about(place, "The stream queue whose messages it holds."),
   held_by: about(place, "The queue that needs its oldest message."),
+  largest: about(listOf(Keeper), "Those that keep the most bytes in it, the largest first."),
 });
 export type Stream = Readonly<v.InferOutput<typeof Stream>>;
 
@@ -109,7 +124,8 @@ export const Queue = v.object({
   messages_unacknowledged: number,
   consumers: number,
   owner_gateway: v.nullable(text),
-  message_stats: v.optional(v.record(text, v.union([number, rate]))),
+  message_stats: v.optional(stats),
+  message_bytes: v.optional(about(number, "Absent until the queue is measured.")),
 });
 export type Queue = Readonly<v.InferOutput<typeof Queue>>;
 
@@ -123,10 +139,23 @@ export const Consumer = v.object({
 });
 export type Consumer = Readonly<v.InferOutput<typeof Consumer>>;
 
+export const Holder = v.object({
+  client: text,
+  connection_name: text,
+  channel: number,
+  consumer_tag: about(v.nullable(text), "Null for basic.get."),
+  messages: number,
+  message_bytes: number,
+  held_ms: about(number, "The age of its oldest unacknowledged delivery."),
+  oldest: listOf(v.object({ sequence: number, routing_key: v.optional(text), payload_bytes: number, held_ms: number })),
+});
+export type Holder = Readonly<v.InferOutput<typeof Holder>>;
+
 export const QueueDetails = v.object({
   ...Queue.entries,
   head_message_timestamp: v.nullable(number),
   consumer_details: listOf(Consumer),
+  holders: about(listOf(Holder), "The consumers that have unacknowledged deliveries."),
 });
 export type QueueDetails = Readonly<v.InferOutput<typeof QueueDetails>>;
 
@@ -205,6 +234,8 @@ export const Delayed = v.object({ messages: number, next: listOf(WaitingMessage)
 export type Delayed = Readonly<v.InferOutput<typeof Delayed>>;
 
 export const Exchange = v.object({
+  vhost: text,
+  message_stats: v.optional(stats),
   name: text,
   type: text,
   durable: flag,
@@ -220,6 +251,8 @@ export const Reached = v.object({ queues: listOf(text) });
 export type Reached = Readonly<v.InferOutput<typeof Reached>>;
 
 export const Connection = v.object({
+  vhost: text,
+  message_stats: stats,
   name: text,
   user: text,
   protocol: text,
@@ -240,6 +273,9 @@ export const Connection = v.object({
 export type Connection = Readonly<v.InferOutput<typeof Connection>>;
 
 export const Channel = v.object({
+  vhost: text,
+  user_provided_name: v.optional(text),
+  message_stats: v.optional(stats),
   name: text,
   number,
   user: text,
@@ -269,12 +305,32 @@ export const Entity = v.object({
   scheduled: number,
   dead_letters: number,
   transfer_dead_letters: number,
+  message_bytes: v.optional(about(number, "With its dead letters and subscriptions.")),
+  message_age: v.optional(
+    about(number, "Of the oldest active message, in seconds. In a list, `columns` must name it."),
+  ),
+  message_stats: v.optional(stats),
+  receivers: v.optional(number),
   properties: texts,
   rules: listOf(Rule),
 });
 export type Entity = Readonly<v.InferOutput<typeof Entity>>;
 
-export const EntityDetails = v.object({ ...Entity.entries, subscriptions: listOf(Entity), history: listOf(Point) });
+export const Receiver = v.object({
+  client: text,
+  peer: text,
+  locked: number,
+  sequence: v.optional(about(number, "Of the message that it has held longest.")),
+  held_ms: v.optional(number),
+});
+export type Receiver = Readonly<v.InferOutput<typeof Receiver>>;
+
+export const EntityDetails = v.object({
+  ...Entity.entries,
+  subscriptions: listOf(Entity),
+  receiver_details: listOf(Receiver),
+  history: listOf(Point),
+});
 export type EntityDetails = Readonly<v.InferOutput<typeof EntityDetails>>;
 
 export const Session = v.object({ name: text, messages: number, locked: flag, has_state: flag });

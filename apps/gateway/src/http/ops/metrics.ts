@@ -46,6 +46,12 @@ const ENTITIES: readonly (readonly [string, string, (entity: EntityStatus) => nu
   ["deadlettered", "Messages in the dead-letter queue of the entity", ({ deadLetter }) => deadLetter],
 ];
 
+const BYTES: readonly (readonly [string, string, (queue: QueueCounts) => number])[] = [
+  ["messages_bytes", "Size of the bodies in queues, ready or not", (q) => (q.readyBytes ?? 0) + (q.unackedBytes ?? 0)],
+  ["messages_ready_bytes", "Size of the bodies that can be delivered", (q) => q.readyBytes ?? 0],
+  ["messages_unacked_bytes", "Size of the bodies delivered and not acknowledged", (q) => q.unackedBytes ?? 0],
+];
+
 const ALARMS = [
   ["queue-stalled", "1 while a queue with ready messages and a consumer with credit has delivered nothing for 30 s"],
   ["due-message-late", "1 while a delayed or scheduled message is more than 30 s late"],
@@ -93,7 +99,7 @@ export function toText(reports: readonly Report[], { own, isReady, prefixes }: G
 const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
   ["queue_coarse_metrics", ["messages", "messages_ready", "messages_unacked"]],
   ["queue_consumer_count", ["consumers"]],
-  ["queue_metrics", ["consumers"]],
+  ["queue_metrics", ["consumers", ...BYTES.map(([name]) => name)]],
 ]);
 
 /** The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. */
@@ -386,15 +392,35 @@ function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): r
       "Consumers of queues",
       each((q) => q.consumers),
     ),
+    ...BYTES.map(([name, help, read]) =>
+      many(
+        "gauge",
+        `${queue}_${name}`,
+        help,
+        each(read, (q) => q.readyBytes !== undefined),
+      ),
+    ),
   ].filter(({ values }) => values.length > 0);
 }
 
-function ofEntities(entities: readonly EntityStatus[], prefix: string): readonly Metric[] {
+function ofEntities(entities: Report["entities"], prefix: string): readonly Metric[] {
   if (entities.length === 0) return [];
-  return ENTITIES.map(([state, help, read]) => {
+  const counts = ENTITIES.map(([state, help, read]) => {
     const values = entities.map((entity) => ({ value: read(entity), labels: { entity: entity.path } }));
     return many("gauge", `${prefix}_servicebus_${state}_messages`, help, values);
   });
+  const sizes = entities.flatMap(({ path, bytes }) =>
+    bytes === undefined ? [] : { value: bytes, labels: { entity: path } },
+  );
+  return [
+    ...counts,
+    many(
+      "gauge",
+      `${prefix}_servicebus_size_bytes`,
+      "Size of the entity, with its dead letters and subscriptions",
+      sizes,
+    ),
+  ];
 }
 
 function gauge(name: string, help: string, value: number, labels: Labels = {}): Metric {

@@ -1,8 +1,14 @@
 /** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
+
 import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker";
+import type { QueueSize } from "@amqp/broker/internal";
+import { within } from "@amqp/jetstream/util";
 import type { Registry } from "prom-client";
 import type { HealthWatch } from "../../admin/health/watch.ts";
 import { readFreeBytes } from "../free-storage.ts";
+
+/** A scrape goes without sizes rather than wait for them. */
+const SIZES_TIMEOUT_MS = 2_000;
 
 /** A metric in the form in which prom-client hands it from process to process. */
 export interface Metric {
@@ -33,7 +39,7 @@ export interface Report {
   /** The virtual hosts that this process leads; empty if JetStream does not answer, or only problems were requested. */
   readonly virtualHosts: readonly VirtualHostCounts[];
   /** The Service Bus entities, likewise; only for the detail `queues`. */
-  readonly entities: readonly EntityStatus[];
+  readonly entities: readonly (EntityStatus & { readonly bytes?: number | undefined })[];
   /** The bytes that the message stream can still take; absent if no limit is known. */
   readonly freeBytes?: number | undefined;
   /** Of the process: memory, CPU time, lag of the event loop. */
@@ -57,6 +63,9 @@ export interface QueueCounts {
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
+  /** Absent until the queue is measured. */
+  readonly readyBytes?: number | undefined;
+  readonly unackedBytes?: number | undefined;
 }
 
 /** The detail of a report: only problems, also totals, or also the numbers of each queue. */
@@ -99,28 +108,64 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
   const [streams, led, entities, ofProcess, freeBytes, found] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
-    detail === "queues" ? broker.entities().catch(() => []) : [],
+    detail === "queues" ? readEntities(broker).catch(() => []) : [],
     processMetrics(),
     readFreeBytes(broker),
     health.forMetrics(),
   ]);
-  const virtualHosts = led.map((status) => toCounts(status, detail));
+  const inspectors = new Map(broker.inspectors().map(({ vhost, inspector }) => [vhost, inspector]));
+  const virtualHosts = await Promise.all(
+    led.map(async (status) =>
+      toCounts(status, await ifInTime(inspectors.get(status.vhost)?.sizes?.(status.queues)), detail),
+    ),
+  );
   const troubles = [...ofOutage, ...found];
   return { problems, troubles, statistics, streams, virtualHosts, entities, freeBytes, process: ofProcess };
 }
 
-function toCounts({ vhost, exchanges, queues }: VirtualHostStatus, detail: Detail): VirtualHostCounts {
+async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined> {
+  return (
+    sizes &&
+    (await within(
+      SIZES_TIMEOUT_MS,
+      sizes.catch(() => undefined),
+    ))
+  );
+}
+
+async function readEntities(broker: RunningBroker): Promise<Report["entities"]> {
+  const entities = await broker.entities();
+  const sizes = entities.length === 0 ? undefined : await ifInTime(broker.serviceBus?.explorer.sizes());
+  return entities.map((entity) => ({ ...entity, bytes: sizes?.get(entity.path)?.bytes }));
+}
+
+function toCounts(
+  { vhost, exchanges, queues }: VirtualHostStatus,
+  sizes: ReadonlyMap<string, QueueSize> | undefined,
+  detail: Detail,
+): VirtualHostCounts {
   const each = queues.map(({ name, ready, unacked, consumers }) => ({
     ...{ name, count: 1, unacked, consumers },
+    ...sizes?.get(name),
     ...(Number.isNaN(ready) ? { uncounted: 1, ready: 0 } : { uncounted: 0, ready }),
   }));
   if (detail === "queues") return { vhost, exchanges, queues: each };
-  const all = { count: queues.length, uncounted: 0, ready: 0, unacked: 0, consumers: 0 };
-  for (const { uncounted, ready, unacked, consumers } of each) {
+  const all = {
+    count: queues.length,
+    uncounted: 0,
+    ready: 0,
+    unacked: 0,
+    consumers: 0,
+    readyBytes: 0,
+    unackedBytes: 0,
+  };
+  for (const { uncounted, ready, unacked, consumers, readyBytes = 0, unackedBytes = 0 } of each) {
     all.uncounted += uncounted;
     all.ready += ready;
     all.unacked += unacked;
     all.consumers += consumers;
+    all.readyBytes += readyBytes;
+    all.unackedBytes += unackedBytes;
   }
   return { vhost, exchanges, queues: [all] };
 }

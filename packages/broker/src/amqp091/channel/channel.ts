@@ -5,6 +5,7 @@
  *   open ──client's close──► closed
  *     └─exception: channel.close sent──► closing ──close-ok──► closed       (in closing, frames are ignored)
  */
+
 import {
   CommandAssembler,
   type FieldsInput,
@@ -22,12 +23,13 @@ import type { Admission } from "../../server/admission.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";
 import type { Traffic } from "../../traffic.ts";
+import { type Flow, flowOf } from "../../util/meter.ts";
 import type { Outbox } from "../outbox.ts";
 import { toCloseReason } from "../reply.ts";
 import { AckProof } from "./ack-proof.ts";
 import { CommandQueue, type Content, type InboundLimits, type Outcome } from "./command-queue.ts";
 import { Confirms } from "./confirms.ts";
-import type { Consumer, ConsumerChannel, UnackedDelivery } from "./consumer.ts";
+import type { Consumer, ConsumerChannel, Holder, UnackedDelivery } from "./consumer.ts";
 import { Prefetch } from "./prefetch.ts";
 import { ChannelPublisher, type PublisherChannel, type PublisherConnection } from "./publish.ts";
 import type { Transaction } from "./transaction.ts";
@@ -100,6 +102,9 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   readonly virtualHost: VirtualHost;
   readonly outbox: Outbox;
   readonly traffic: Traffic;
+  readonly flow: Flow;
+  /** Of the deliveries of basic.get. */
+  readonly holder: Holder;
   readonly consumers: Map<string, Consumer> = new Map<string, Consumer>();
   readonly unacked: Unacked<UnackedDelivery> = new Unacked<UnackedDelivery>();
   /** Shared by the channel's consumers: basic.qos with `global`. */
@@ -133,6 +138,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     this.virtualHost = connection.virtualHost;
     this.outbox = connection.outbox;
     this.traffic = connection.traffic;
+    this.flow = flowOf(this.traffic, this);
+    this.holder = { connection: connection.client.id, channel: number, tag: undefined };
     this.#dispatch = dispatch;
     this.prefetch.limit(0);
     this.publisher = new ChannelPublisher(this, connection);

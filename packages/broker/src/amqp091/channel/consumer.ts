@@ -5,11 +5,13 @@
  * The prefetch starts closed, so nothing is delivered before consume-ok. The consumer outlives its subscription: its deliveries
  * stay unacknowledged after basic.cancel.
  */
+
 import { encodeShortstr } from "@amqp/codec";
 import type { Credit } from "../../core/ports/credit.ts";
 import type { Delivery } from "../../core/ports/message.ts";
 import type { ConsumerReport, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
 import type { Traffic } from "../../traffic.ts";
+import type { Flow } from "../../util/meter.ts";
 import type { Outbox } from "../outbox.ts";
 import { Prefetch } from "./prefetch.ts";
 import type { Unacked } from "./unacked.ts";
@@ -22,11 +24,15 @@ export interface UnackedDelivery {
   readonly queue?: string;
 }
 
+export type Holder = NonNullable<Delivery["holder"]>;
+
 /** The channel that a consumer is on. */
 export interface ConsumerChannel {
   readonly number: number;
   readonly outbox: Outbox;
   readonly traffic: Traffic;
+  readonly flow: Flow;
+  readonly holder: Holder;
   readonly unacked: Unacked<UnackedDelivery>;
   /** Shared by the channel's consumers. */
   readonly prefetch: Prefetch;
@@ -51,6 +57,7 @@ export class Consumer implements Subscriber {
   readonly #channel: ConsumerChannel;
   readonly #options: ConsumerOptions;
   readonly #encodedTag: Buffer;
+  readonly #holder: Holder;
   #subscription: Subscription | undefined;
   #isCancelled: boolean = false;
 
@@ -58,6 +65,7 @@ export class Consumer implements Subscriber {
     this.tag = options.tag;
     this.#channel = channel;
     this.#options = options;
+    this.#holder = { ...channel.holder, tag: options.tag };
     this.#encodedTag = encodeShortstr(options.tag);
   }
 
@@ -94,9 +102,11 @@ export class Consumer implements Subscriber {
   }
 
   deliver(delivery: Delivery): void {
-    const { number, outbox, traffic, unacked, prefetch } = this.#channel;
+    const { number, outbox, traffic, flow, unacked, prefetch } = this.#channel;
+    flow.delivered.add();
     const tag = unacked.allocate();
     if (this.#options.acknowledge) {
+      delivery.holder = this.#holder;
       unacked.book(tag, { delivery, consumer: this });
       this.prefetch.delivered();
       prefetch.delivered();

@@ -31,6 +31,7 @@ import { checkExpiration } from "../../message/expiration.ts";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Traffic } from "../../traffic.ts";
+import type { Flow } from "../../util/meter.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Content, Outcome } from "./command-queue.ts";
 import type { Confirms } from "./confirms.ts";
@@ -56,6 +57,7 @@ export interface PublisherChannel {
   readonly number: number;
   readonly isOpen: boolean;
   readonly confirms: Confirms;
+  readonly flow: Flow;
   /** Commands that have arrived. */
   readonly arrivals: number;
   /** Where its consumer of direct replies receives them; undefined: it has none. */
@@ -155,7 +157,7 @@ export class ChannelPublisher {
           : this.#unroutable.size === 0 || !this.#unroutable.has(route);
     const isProvisional = fields.mandatory && this.#upToDate < content.arrival;
     if (isProvisional && !(this.#virtualHost.isCurrent && isRouted)) return this.#publishAgain(fields, content);
-    if (fields.mandatory && !isRouted) this.#return(fields, properties, content.body);
+    if (fields.mandatory && !isRouted) this.#return(fields, route, properties, content.body);
     else this.#publish(route, properties, content.body, isRouted);
     return undefined;
   }
@@ -182,23 +184,25 @@ export class ChannelPublisher {
 
   #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
     const { confirms } = this.#channel;
-    this.#count(isRouted ? "routed" : "unroutableDropped");
+    this.#count(route, isRouted ? "routed" : "unroutableDropped");
     const isFreed = (body[0]?.length ?? 0) >= MIN_FREED_BYTES && route.isReply !== true;
     const sink = isFreed ? freeing(confirms, body) : confirms;
     this.#virtualHost.publish(route, properties, body, sink, confirms.open());
     this.#connection.published();
   }
 
-  #count(where: "routed" | "unroutableDropped" | "unroutableReturned"): void {
-    const { traffic } = this.#connection;
+  #count(route: Route, where: "routed" | "unroutableDropped" | "unroutableReturned"): void {
+    const { traffic, client } = this.#connection;
+    client.countPublish?.(route);
+    this.#channel.flow.published.add();
     traffic.received++;
     traffic[where]++;
     if (this.#channel.confirms.selected) traffic.receivedConfirm++;
   }
 
-  #return({ exchange, routingKey }: Publish, properties: Uint8Array, body: Content["body"]): void {
+  #return({ exchange, routingKey }: Publish, route: Route, properties: Uint8Array, body: Content["body"]): void {
     const { confirms, number } = this.#channel;
-    this.#count("unroutableReturned");
+    this.#count(route, "unroutableReturned");
     this.#connection.outbox.returnUnroutable(number, exchange, routingKey, properties, body);
     confirms.returned(confirms.open());
   }
@@ -208,7 +212,7 @@ export class ChannelPublisher {
     const isHeard = await this.#virtualHost.hearsReplies(route.routingKey);
     if (!this.#channel.isOpen) return;
     if (isHeard) this.#publish(route, properties, body, true);
-    else this.#return(fields, properties, body);
+    else this.#return(fields, route, properties, body);
   }
 
   /** Publishes under the message's own routing key and `keys`. Each queue gets one copy. */
@@ -230,11 +234,11 @@ export class ChannelPublisher {
     }
     const isRouted = this.#virtualHost.routable(first, { properties, body }, routes.slice(1));
     if (fields.mandatory && !isRouted) {
-      this.#return(fields, properties, body);
+      this.#return(fields, first, properties, body);
       return undefined;
     }
     const { confirms } = this.#channel;
-    this.#count(isRouted ? "routed" : "unroutableDropped");
+    this.#count(first, isRouted ? "routed" : "unroutableDropped");
     this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open(), undefined, hiddenKeys);
     this.#connection.published();
     return undefined;

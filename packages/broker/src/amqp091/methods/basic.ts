@@ -110,6 +110,8 @@ export const BASIC: Handlers<"basic"> = {
       const tag = channel.unacked.allocate();
       if (acknowledge) channel.unacked.book(tag, { delivery, consumer: undefined, queue });
       channel.traffic[acknowledge ? "deliveredGetManualAck" : "deliveredGetAutoAck"]++;
+      delivery.holder = channel.holder;
+      channel.flow.delivered.add();
       if (delivery.redelivered) channel.traffic.redelivered++;
       channel.outbox.getOk(channel.number, tag, delivery, messages);
     } else {
@@ -210,6 +212,7 @@ export function settle(channel: Channel, unacked: readonly UnackedDelivery[], ho
   if (how === "complete" || how === "discard") for (const { delivery } of unacked) channel.ackProof.settled(delivery);
   if (how === "complete") {
     channel.traffic.acknowledged += unacked.length;
+    channel.flow.acknowledged.add(unacked.length);
     for (const { delivery } of unacked) channel.outbox.acknowledged(delivery);
   }
   // A consumer's deliveries are usually adjacent: return its credit once per run.

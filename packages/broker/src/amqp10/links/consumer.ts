@@ -8,6 +8,7 @@ import { Credit } from "../../core/ports/credit.ts";
 import type { Delivery, Outcome } from "../../core/ports/message.ts";
 import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
 import type { Refusal } from "../../refusals.ts";
+import { type Flow, flowOf } from "../../util/meter.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { retryTimeOf } from "./delay.ts";
@@ -24,6 +25,8 @@ export class Consumer implements OutgoingLink, Subscriber {
   readonly #link: Sender;
   readonly #encoder: DeliveryEncoder;
   readonly #connection: LinkConnection;
+  readonly #flow: Flow;
+  readonly #holder: Delivery["holder"];
   /** The client's remaining credit; zero while the link drains. */
   readonly credit: Credit = new Credit(0);
   #subscription: Subscription | undefined;
@@ -44,6 +47,8 @@ export class Consumer implements OutgoingLink, Subscriber {
     this.#queue = queue;
     this.#link = link;
     this.#connection = connection;
+    this.#flow = flowOf(connection.traffic, link.session);
+    this.#holder = { connection: connection.client.id, channel: link.session.channel, tag: link.name };
     this.#encoder = new DeliveryEncoder(connection.virtualHost.profile);
   }
 
@@ -90,6 +95,8 @@ export class Consumer implements OutgoingLink, Subscriber {
       return;
     }
     this.#connection.delivered(delivery.body);
+    delivery.holder = this.#holder;
+    this.#flow.delivered.add();
     const { traffic } = this.#connection;
     traffic[this.#link.presettled ? "deliveredConsumeAutoAck" : "deliveredConsumeManualAck"]++;
     if (delivery.redelivered) traffic.redelivered++;
@@ -131,7 +138,10 @@ export class Consumer implements OutgoingLink, Subscriber {
     }
     const outcome = toOutcome(state);
     if (outcome === undefined) return;
-    if (outcome === "complete") this.#connection.traffic.acknowledged += deliveries.length;
+    if (outcome === "complete") {
+      this.#connection.traffic.acknowledged += deliveries.length;
+      this.#flow.acknowledged.add(deliveries.length);
+    }
     const dueAt = retryTimeOf(state, this.#connection.virtualHost);
     if (dueAt !== undefined && (outcome === "requeue" || outcome === "release")) {
       this.#retryLater(event, outcome, dueAt);

@@ -12,6 +12,7 @@ import { freeing } from "../../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
 import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
+import { type Flow, flowOf } from "../../util/meter.ts";
 import { toError } from "../errors.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { createIfMissing } from "./auto-create.ts";
@@ -35,6 +36,7 @@ const DELAYED_REPLY = errorOf(ErrorCondition.NOT_IMPLEMENTED, "a direct reply ca
 export class Publisher implements IncomingLink {
   readonly #link: Receiver;
   readonly #connection: LinkConnection;
+  readonly #flow: Flow;
   readonly #confirms: Confirms;
   /** Undefined: the address of each message. */
   readonly #target: Address | undefined;
@@ -53,6 +55,7 @@ export class Publisher implements IncomingLink {
     const deniedOn = (subject: string): ErrorInput => toError(refuseDenied(connection.virtualHost, subject));
     this.#confirms = new Confirms(link, { ...NOT_STORED, deniedOn }, connection);
     this.#connection = connection;
+    this.#flow = flowOf(connection.traffic, link.session);
     this.#target = target;
   }
 
@@ -149,7 +152,7 @@ export class Publisher implements IncomingLink {
     if (!(mayBeUnbound || this.#isRoutable(route, others, stored)) || !(isCurrent || virtualHost.isCurrent)) {
       if (!isCurrent) return false;
       const isDropped = isForTopic(this.#link, message);
-      this.#count(delivery, isDropped ? "unroutableDropped" : "unroutableReturned");
+      this.#count(delivery, route, isDropped ? "unroutableDropped" : "unroutableReturned");
       this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
       return true;
     }
@@ -158,7 +161,7 @@ export class Publisher implements IncomingLink {
       this.#refuse(delivery, refusal);
       return true;
     }
-    this.#count(delivery, "routed");
+    this.#count(delivery, route, "routed");
     const first = dueAt === undefined ? route : { ...route, dueAt };
     if (others.length === 0) this.#store(delivery, message, first, stored, mayBeUnbound);
     else {
@@ -191,8 +194,14 @@ export class Publisher implements IncomingLink {
     this.#connection.published();
   }
 
-  #count({ settled }: IncomingDelivery, where: "routed" | "unroutableDropped" | "unroutableReturned"): void {
-    const { traffic } = this.#connection;
+  #count(
+    { settled }: IncomingDelivery,
+    route: Route,
+    where: "routed" | "unroutableDropped" | "unroutableReturned",
+  ): void {
+    const { traffic, client } = this.#connection;
+    client.countPublish?.(route);
+    this.#flow.published.add();
     traffic.received++;
     traffic[where]++;
     if (!settled) traffic.receivedConfirm++;

@@ -20,6 +20,7 @@ import {
 } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { bindingFilters, planBinding } from "../leader/bindings.ts";
+import type { SizeScan } from "../monitoring/size-scan.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import type { LoginJetStream, Permissions, PublishSink, StreamState } from "../ports/jetstream.ts";
@@ -210,6 +211,11 @@ export class LocalVirtualHost implements VirtualHost {
   /** For the virtual hosts on this one's stream. */
   get purgeFence(): Replica["context"]["purgeFence"] {
     return this.#replica.context.purgeFence;
+  }
+
+  /** Likewise. */
+  get sizeScan(): SizeScan {
+    return this.#replica.inspector.queueSizes.scan;
   }
 
   /** See {@link Topology.users}. */

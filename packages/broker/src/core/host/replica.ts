@@ -15,6 +15,8 @@ import { Stalls } from "../../util/stalls.ts";
 import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
+import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
+import { SizeScan } from "../monitoring/size-scan.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import { serves } from "../ports/behaviours.ts";
 import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
@@ -85,6 +87,8 @@ export interface ReplicaOptions {
   readonly leases?: Leases | undefined;
   /** Set likewise: the fence of the virtual host that compacts the stream. */
   readonly purgeFence?: PurgeFence | undefined;
+  /** Set likewise. */
+  readonly sizeScan?: SizeScan | undefined;
   readonly rpc: ReplicaRpc;
   /**
    * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads, and works without
@@ -392,7 +396,9 @@ export class Replica {
     this.clients = new Clients();
     this.gateways = new ReplicaGateways(replicas, lease, topology);
     this.claims = new Claims(this.context);
-    this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits);
+    const { sizeScan = new SizeScan({ jetstream, headerScan, topology, lifetime, log }, options.trim?.stream) } =
+      options;
+    this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits, sizeScan);
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     this.leaderClient = new LeaderClient({
@@ -430,6 +436,9 @@ export class Replica {
         options.witness?.sawSequence(highestSequence(binding?.intervals ?? []));
         localQueues.bindingChanged(queue);
         if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
+      },
+      exchangeChanged: (name, exchange) => {
+        if (exchange === undefined) this.clients.publishes.delete(name);
       },
       replicaChanged: (id, alive, isReleased) => {
         if (alive) {
@@ -705,6 +714,8 @@ export class Replica {
         const { kind = "", after } = details as Partial<Details>;
         return this.inspector.answer(kind, after, queue === "" ? undefined : queue);
       }
+      case "sizes":
+        return this.inspector.queueSizes.answer(details as readonly SizeQuestion[]);
       case "close": {
         const { id = "", reason = "" } = details as Partial<Details>;
         return this.inspector.closeOwn(id, reason);

@@ -3,11 +3,13 @@
  *
  * Front ends describe their connections on demand, so monitoring costs nothing until it is used.
  */
+
 import type { Refusal } from "../../refusals.ts";
 import { Traffic, type TrafficCounts } from "../../traffic.ts";
+import { Meter } from "../../util/meter.ts";
 import { Discarded, JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { BlockedPublisher, DescribedConnection, FullTarget, RefusalReport } from "../ports/reports.ts";
-import type { Client } from "../ports/virtual-host.ts";
+import type { Client, Route } from "../ports/virtual-host.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
 
 const MAX_RECENT_REFUSALS = 50;
@@ -50,6 +52,11 @@ export class OpenClient implements Client {
     this.#clients.refused({ time: Date.now(), name, code, text, user, peer });
   }
 
+  countPublish({ exchange }: Pick<Route, "exchange">): void {
+    const { publishes } = this.#clients;
+    (publishes.get(exchange) ?? publishes.set(exchange, new Meter()).get(exchange))?.add();
+  }
+
   publishBlocked(target: FullTarget = {}): void {
     this.#clients.publishBlocked(this, target);
   }
@@ -59,6 +66,8 @@ export class OpenClient implements Client {
 export type ConnectedClient = OpenClient & { readonly connection: DescribedConnection };
 
 export class Clients {
+  /** By the exchange's name as a subject token. */
+  readonly publishes: Map<string, Meter> = new Map();
   readonly #open: Map<string, OpenClient> = new Map<string, OpenClient>();
   readonly #closedTraffic: Traffic = new Traffic();
   /** The newest last. */

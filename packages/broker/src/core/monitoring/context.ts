@@ -3,7 +3,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
 import type { JetStream, QueueStream } from "../ports/jetstream.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
-import type { QueueUse } from "../ports/reports.ts";
+import type { HeldReport, QueueUse } from "../ports/reports.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
@@ -17,6 +17,10 @@ export interface MonitoringContext {
   /** Has the leader rebuild the queue's consumer. */
   readonly repair: (queue: string) => Promise<void>;
   readonly readerStates: ReaderStates;
-  readonly localQueues: { counted(level: string): Promise<ReaderPosition | undefined>; uses(): QueueUse[] };
+  readonly localQueues: {
+    counted(level: string): Promise<ReaderPosition | undefined>;
+    uses(): QueueUse[];
+    holders(only: string | undefined, listed: number): HeldReport[];
+  };
   readonly streamQueues: { uses(): QueueUse[]; streamOf(queue: Queue): QueueStream };
 }

@@ -10,6 +10,7 @@ import { hostname } from "node:os";
 import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import { flowOf, type Metered, readFlow } from "../../util/meter.ts";
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type {
@@ -20,12 +21,16 @@ import type {
   ExchangeReport,
   GatewayReport,
   Gathered,
+  HeldReport,
   Inspector,
   QueueCounters,
   QueueDetails,
+  QueueLength,
   QueueListOptions,
   QueueReport,
+  QueueSize,
   QueueUse,
+  StorageUse,
 } from "../ports/reports.ts";
 import { type ExchangeBindingSpec, usesReader } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
@@ -35,8 +40,10 @@ import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
+import { QueueSizes } from "./queue-sizes.ts";
 import { knownReaderStates, readLevelState } from "./reader-counts.ts";
 import { processResources } from "./resources.ts";
+import type { SizeScan } from "./size-scan.ts";
 
 /** Queue counts are cached, since several users may poll them at once. */
 const COUNTS_MAX_AGE_MS = 2_000;
@@ -49,6 +56,7 @@ const SEARCH_CONCURRENCY = 32;
 const MAX_SINGLY_COUNTED_QUEUES = 256;
 /** Parts of the stream that are searched for a queue's oldest message. */
 const MAX_SEARCHES_PER_QUEUE = 32;
+const MAX_LISTED_DELIVERIES = 10;
 
 /** The kinds of report that a gateway can be asked for. */
 type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `shared:${string}`;
@@ -81,19 +89,27 @@ interface QueueNumbers {
 
 export class ReplicaInspector implements Inspector {
   streamHeldBy: () => string | undefined = () => undefined;
+  readonly queueSizes: QueueSizes;
   readonly #context: MonitoringContext;
   readonly #routing: Routing;
   readonly #clients: Clients;
   readonly #isGateway: boolean;
   readonly #startedAt: number = Date.now();
-  readonly #shared: Map<string, () => readonly object[]> = new Map();
+  readonly #shared: Map<string, (queue?: string) => readonly object[]> = new Map();
+  readonly #refreshes: Map<string, () => Promise<void>> = new Map();
   #numbers: { readonly at: number; readonly read: Promise<QueueNumbers> } | undefined;
 
-  constructor(context: MonitoringContext, routing: Routing, clients: Clients, isGateway: boolean) {
+  constructor(context: MonitoringContext, routing: Routing, clients: Clients, isGateway: boolean, scan: SizeScan) {
     this.#isGateway = isGateway;
     this.#context = context;
     this.#routing = routing;
     this.#clients = clients;
+    this.queueSizes = new QueueSizes(context, scan, async () => (await this.held()).items);
+    // As topics, for which a gateway of an earlier release has no items instead of an error.
+    this.share("held", (queue) => context.localQueues.holders(queue, queue === undefined ? 1 : MAX_LISTED_DELIVERIES));
+    this.share("publishes", () =>
+      [...clients.publishes].map(([word, meter]) => ({ exchange: toName(word), ...meter.read() })),
+    );
   }
 
   exchanges(): readonly ExchangeReport[] {
@@ -252,6 +268,22 @@ export class ReplicaInspector implements Inspector {
     return found;
   }
 
+  sizes(queues: readonly QueueLength[]): Promise<ReadonlyMap<string, QueueSize>> {
+    return this.queueSizes.of(queues);
+  }
+
+  async largest(): Promise<readonly StorageUse[]> {
+    return await this.queueSizes.largest((await this.queues({ allowUncounted: true, isSample: true })).items);
+  }
+
+  held(queue?: string): Promise<Gathered<HeldReport>> {
+    return this.#gather("shared:held", queue === undefined ? undefined : toWord("queue", queue));
+  }
+
+  publishes(): Promise<Gathered<Metered & { readonly exchange: string }>> {
+    return this.shared("publishes");
+  }
+
   connections(): Promise<Gathered<ConnectionReport>> {
     return this.#gather("connections");
   }
@@ -292,12 +324,14 @@ export class ReplicaInspector implements Inspector {
     return this.#context.election.isLeader;
   }
 
-  share(topic: string, items: () => readonly object[]): void {
+  share(topic: string, items: (queue?: string) => readonly object[], refresh?: () => Promise<void>): void {
+    if (refresh !== undefined) this.#refreshes.set(`shared:${topic}`, refresh);
     this.#shared.set(`shared:${topic}`, items);
   }
 
-  shared<T>(topic: string): Promise<Gathered<T>> {
-    return this.#gather(`shared:${topic}`);
+  async shared<T>(topic: string): Promise<Gathered<T>> {
+    await this.#refreshes.get(`shared:${topic}`)?.();
+    return await this.#gather(`shared:${topic}`);
   }
 
   async queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined> {
@@ -310,7 +344,8 @@ export class ReplicaInspector implements Inspector {
   }
 
   /** Answers another gateway. */
-  answer(kind: string, after: Place | undefined, queue: string | undefined): Page {
+  async answer(kind: string, after: Place | undefined, queue: string | undefined): Promise<Page> {
+    if (after === undefined) await this.#refreshes.get(kind)?.();
     const items = this.#items(kind as Kind, queue);
     if (items === undefined) throw new Error(`this version does not know what ${kind} are`);
     return toPage(items, after);
@@ -348,11 +383,12 @@ export class ReplicaInspector implements Inspector {
         return this.#ofClients(this.#clients.connected(), (client) => {
           const { id, openedAt, connection } = client;
           const { traffic } = connection;
+          const flow = readFlow(flowOf(traffic));
           const channels = connection.channels();
           const unacked = channels.reduce((all, channel) => all + channel.unacked, 0);
           const gateway = this.#context.replicas.self;
           return [
-            { id, openedAt, traffic, channels: channels.length, unacked, gateway, ...connection.describe() },
+            { id, openedAt, traffic, flow, channels: channels.length, unacked, gateway, ...connection.describe() },
           ] satisfies ConnectionReport[];
         });
       case "channels":
@@ -371,7 +407,7 @@ export class ReplicaInspector implements Inspector {
         );
       default:
         if (!kind.startsWith("shared:")) return undefined;
-        return (this.#shared.get(kind)?.() ?? []).map((item, place) => [[0, place + 1], item] as const);
+        return (this.#shared.get(kind)?.(queue) ?? []).map((item, place) => [[0, place + 1], item] as const);
     }
   }
 
@@ -547,7 +583,7 @@ function toStreamReport(queue: Queue, state: StreamState, use: QueueUse | undefi
   const { counters, ...report } = toReport(queue, [], use, at);
   // Unacknowledged messages are also ready. As for other queues, the three add up to the messages that have arrived.
   const removed = state.lastSequence - state.messages - report.unacked;
-  return { ...report, ready: state.messages, counters: counters && { ...counters, removed } };
+  return { ...report, ready: state.messages, streamBytes: state.bytes, counters: counters && { ...counters, removed } };
 }
 
 function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {

@@ -423,6 +423,9 @@ export interface Held {
 export interface StoredMessage {
   readonly sequence: number;
   readonly subject: string;
+  /** In lists: the size of its body, and what the stream stores beside the body. */
+  readonly bytes?: number;
+  readonly overheadBytes?: number;
 }
 
 /** The trim's view of the stream: it includes all consumers, not only the queues of one virtual host. */

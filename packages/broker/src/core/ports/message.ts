@@ -136,6 +136,8 @@ export interface Delivery {
   readonly redelivered: boolean;
   /** How many deliveries before this one count as failed. */
   readonly deliveryCount: number;
+  /** Set by a front end, for monitoring: the client's id, and the channel and consumer that have it. A get has no tag. */
+  holder?: { readonly connection: string; readonly channel: number; readonly tag: string | undefined } | undefined;
   /** How many deliveries before this one were returned without a failure. */
   readonly releases?: number;
   /** A queue has dead-lettered it. */

@@ -3,8 +3,10 @@
  *
  * Numbers are over all gateways. They are gathered when they are asked for, and cost nothing otherwise.
  */
+
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../../traffic.ts";
+import type { FlowReport, Metered } from "../../util/meter.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** `up` unless the queue has a single active consumer. */
@@ -51,6 +53,8 @@ export interface ChannelReport {
   /** Publishes that JetStream has not answered. */
   readonly unconfirmed: number;
   readonly consumers: number;
+  /** Absent from a gateway of an earlier version. */
+  readonly flow?: FlowReport;
 }
 
 /** The details of a connection that only its front end knows. */
@@ -102,6 +106,8 @@ export interface ConnectionReport extends ConnectionDescription {
   readonly channels: number;
   readonly unacked: number;
   readonly traffic: TrafficCounts;
+  /** Absent from a gateway of an earlier version. */
+  readonly flow?: FlowReport;
   /** The {@link GatewayReport.id} of the gateway that it is on. */
   readonly gateway: string;
 }
@@ -188,6 +194,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
+  /** Only of a stream queue: the size of its stream. */
+  readonly streamBytes?: number;
   /** The connection that owns an exclusive queue. */
   readonly owner: string | undefined;
   /** The {@link GatewayReport.id} of the gateway that owns the queue. An idle queue may have no owner, and a stream queue has none. */
@@ -202,6 +210,41 @@ export interface QueueDetails extends QueueReport {
   readonly oldest: number | undefined;
   /** The size of that message's body. Absent for a stream queue. */
   readonly oldestBodyBytes?: number | undefined;
+}
+
+/** The part of a {@link QueueReport} from which its size is computed. */
+export type QueueLength = Pick<QueueReport, "name" | "ready" | "unacked" | "streamBytes">;
+
+/** The bytes of a queue's bodies. `storedBytes` includes subjects and headers. */
+export type QueueSize = Readonly<Record<"readyBytes" | "unackedBytes" | "storedBytes", number>>;
+
+/** A queue, or the consumer of a NATS application, with the messages that it keeps in the stream. */
+export interface StorageUse {
+  readonly kind: "queue" | "consumer";
+  readonly name: string;
+  readonly messages: number;
+  readonly bytes: number;
+  /** How many others keep the bulk of those bytes too, and the first of them. */
+  readonly sharers: number;
+  readonly sharedWith: readonly Pick<StorageUse, "kind" | "name">[];
+}
+
+/** The unsettled deliveries of one consumer, or of one channel's gets from a queue. */
+export interface HeldReport {
+  readonly queue: string;
+  /** As in {@link ConsumerReport}. Absent for a reader inside the gateway, such as a shovel. A get has no tag. */
+  readonly connection?: string;
+  readonly channel?: number;
+  readonly tag?: string | undefined;
+  readonly count: number;
+  readonly bytes: number;
+  /** The longest held first: ten if one queue was asked for, and otherwise one. */
+  readonly oldest: readonly {
+    readonly sequence: number;
+    readonly routingKey: string;
+    readonly bytes: number;
+    readonly heldMs: number;
+  }[];
 }
 
 /** Asks for the delayed messages of an exchange, or for those addressed to a queue. */
@@ -270,6 +313,14 @@ export interface Inspector {
   queue(name: string): Promise<QueueDetails | undefined>;
   /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */
   oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>>;
+  /** By name. A queue is left out until one of its messages has been measured. */
+  sizes?(queues: readonly QueueLength[]): Promise<ReadonlyMap<string, QueueSize>>;
+  /** On the topology leader: the ten that keep the most bytes in the message stream, the largest first. */
+  largest?(): Promise<readonly StorageUse[]>;
+  /** Who has the unsettled deliveries of all queues, or of one. */
+  held?(queue?: string): Promise<Gathered<HeldReport>>;
+  /** The publishes of AMQP clients, once for each exchange and gateway. */
+  publishes?(): Promise<Gathered<Metered & { readonly exchange: string }>>;
   connections(): Promise<Gathered<ConnectionReport>>;
   /** Closes a connection, on whichever gateway it is; false: there is none of that id. */
   closeConnection(id: string, reason: string): Promise<boolean>;
@@ -280,8 +331,8 @@ export interface Inspector {
   blockedPublishers?(): readonly BlockedPublisher[];
   /** Whether this replica is the topology leader. */
   readonly leads?: boolean;
-  /** Offers this process's items on a topic, as JSON, to {@link shared} on every replica. */
-  share?(topic: string, items: () => readonly object[]): void;
+  /** Offers this process's items on a topic, as JSON, to {@link shared} on every replica. `refresh` runs before each reading. */
+  share?(topic: string, items: () => readonly object[], refresh?: () => Promise<void>): void;
   shared?<T>(topic: string): Promise<Gathered<T>>;
   /** The queues that a message with that key would be put into; undefined: there is no such exchange. */
   queuesFor(exchange: string, routingKey: string): Promise<readonly string[] | undefined>;

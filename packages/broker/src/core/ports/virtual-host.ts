@@ -51,6 +51,8 @@ export interface Client {
   refused(refusal: Refusal): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
+  /** Counts a publish to the exchange of that route, for monitoring. */
+  countPublish?(route: Pick<Route, "exchange">): void;
   /** A client without a connection describes its consumers here, for monitoring. */
   readonly consumers?: Set<() => Omit<ConsumerReport, "connection">>;
 }

@@ -4,7 +4,7 @@ import type { Receiver } from "../../util/stalls.ts";
 import { needsWatching } from "../policies/effective.ts";
 import { type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
-import type { QueueUse } from "../ports/reports.ts";
+import type { HeldReport, QueueUse } from "../ports/reports.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { QueuePosition, QueueUses } from "../replicas/rpc.ts";
 import type { ClaimContext } from "./claim.ts";
@@ -82,6 +82,13 @@ export class LocalQueues {
         .filter(({ claim, record }) => claim.owner !== undefined && record.exclusive === null)
         .map(({ claim }) => claim.ownership),
     };
+  }
+
+  /** See `Inspector.held`. */
+  holders(only: string | undefined, listed: number): HeldReport[] {
+    return [...this.#queues].flatMap(([name, { deliveries }]) =>
+      (only ?? name) === name ? deliveries.unacked.byHolder(deliveries.visibleName, listed) : [],
+    );
   }
 
   get receivers(): readonly Receiver[] {

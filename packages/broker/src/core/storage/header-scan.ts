@@ -135,7 +135,7 @@ export class HeaderScan {
   /** Extends every span that ends within the next batch, whether a question waits for it or not. */
   async #advance(above: number, end: number): Promise<void> {
     const created = this.#created;
-    const messages = await this.#read(above, end);
+    const messages = await this.read(above, end);
     if (created !== this.#created) return;
     const isOpen = ({ upTo, matches }: Span): boolean => upTo >= above && matches.length < MAX_MATCHES;
     for (const { subject, sequence } of messages)
@@ -150,11 +150,11 @@ export class HeaderScan {
   }
 
   /** Empty only if the stream has no message in that range. Any server may list, so the leader confirms the end and the widest gap. */
-  async #read(above: number, end: number): Promise<readonly StoredMessage[]> {
+  async read(above: number, end: number, count: number = BATCH_MESSAGES): Promise<readonly StoredMessage[]> {
     const stream = this.#stream;
     for (let failures = 0; failures < MAX_FAILED_LISTS; failures++) {
       // With any narrower filter, the server would visit every subject to create the listing consumer.
-      const messages = await stream.list([">"], above, BATCH_MESSAGES);
+      const messages = await stream.list([">"], above, count);
       const [from, until] = messages.length === 0 ? [above, end] : widestGap(above, messages);
       if (from === until || (await this.#isEmpty(from, until))) return messages;
       await sleep(RETRY_DELAY_MS);

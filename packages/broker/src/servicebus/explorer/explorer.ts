@@ -1,7 +1,7 @@
 // The operator's view of Service Bus, for the management API and the command line. It covers every namespace and checks no keys.
 
 import { CodecError, type Message } from "@amqp/codec10";
-import { natsNow } from "@amqp/jetstream/util";
+import { forEachConcurrently, natsNow } from "@amqp/jetstream/util";
 import { ExplorerError, type QueueExplorer } from "../../message/explorer.ts";
 import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../descriptions/addresses.ts";
 import { type EntityDescription, wholeProperties } from "../descriptions/description.ts";
@@ -15,6 +15,8 @@ import { RestError } from "../rest/errors.ts";
 import { fromRest, type RestMessage } from "../rest/message.ts";
 import { Messaging } from "../rest/messaging.ts";
 import { EntityExplorer } from "./messages.ts";
+
+const LOOKUP_CONCURRENCY = 16;
 
 /** An entity with all its properties and its message counts. `active` includes deferred messages. */
 export interface ExploredEntity extends EntityDescription, MessageCounts {
@@ -42,6 +44,10 @@ export interface ServiceBusExplorer {
   entities(): Promise<readonly ExploredEntity[]>;
   /** An entity, and a topic's subscriptions after it. */
   entity(path: string): Promise<readonly ExploredEntity[]>;
+  /** By path: the bytes of each entity with its dead letters, and its stream. A topic includes its subscriptions. */
+  sizes(): Promise<ReadonlyMap<string, { readonly bytes: number; readonly stream: string }>>;
+  /** When the oldest active message of each of these entities was stored, in milliseconds since the epoch. */
+  oldest(paths: readonly string[]): Promise<ReadonlyMap<string, number>>;
   sessions(path: string): Promise<readonly ExploredSession[]>;
   /** The messages of an entity, or of `<entity>/$DeadLetterQueue`. */
   explore(path: string): Promise<QueueExplorer>;
@@ -84,6 +90,27 @@ export class Explorer implements ServiceBusExplorer {
       return await withCounts([record, ...records.subscriptions(pathOf(path))], store, ["*"]);
     const token = tokenOf(pathOf(path));
     return await withCounts([record], store, [token, `${token}$dlq`, token + TRANSFER_SUFFIX]);
+  }
+
+  async sizes(): ReturnType<ServiceBusExplorer["sizes"]> {
+    const parts = (await this.#streams.all()).map(async ({ records, store }) => {
+      const sizes = await store.admission.sizes();
+      return records.all.map(
+        ({ path }) => [path, { bytes: sizes.of(tokenOf(pathOf(path))), stream: store.stream }] as const,
+      );
+    });
+    return new Map((await Promise.all(parts)).flat());
+  }
+
+  async oldest(paths: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const times = new Map<string, number>();
+    await forEachConcurrently(paths, LOOKUP_CONCURRENCY, async (path) => {
+      const { entities, store } = await this.#streams.of(namespaceOf(pathOf(path)));
+      const state = (await entities.read(pathOf(path)))?.sessions === undefined ? "active" : "session.*";
+      const first = await store.get({ seq: 1, next_by_subj: `${store.root}.${tokenOf(pathOf(path))}.m.${state}` });
+      if (first !== undefined) times.set(path, first.time);
+    });
+    return times;
   }
 
   async sessions(path: string): Promise<readonly ExploredSession[]> {

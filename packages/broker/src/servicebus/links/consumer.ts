@@ -18,6 +18,7 @@ import type { OutgoingLink } from "../../amqp10/link-connection.ts";
 import type { NodeConnection } from "../../amqp10/nodes.ts";
 import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import { refuse } from "../../refusals.ts";
+import { type Flow, flowOf } from "../../util/meter.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
@@ -47,6 +48,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #link: Sender;
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
+  readonly #flow: Flow;
   readonly #transactions: EntityTransactions;
   #pull: EndingPull | SelectingPull | undefined;
   readonly #selecting: SelectingPull | undefined;
@@ -89,6 +91,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#transactions = transactions;
     this.#queue = queue;
     this.#connection = connection;
+    this.#flow = flowOf(connection.traffic, link.session);
     this.#session = session;
     this.#selecting = select?.(this);
     // A selector leaves messages waiting, which is no stall.
@@ -241,6 +244,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
       this.#deleteAndDeliver(taken);
       return;
     }
+    held.holder = { peer: this.#connection.remote, since: performance.now() };
     this.#link.send(held.token, octets, held);
     this.#count(held, "deliveredConsumeManualAck");
   }
@@ -274,6 +278,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   #count({ deliveryCount }: HeldMessage, how: "deliveredConsumeManualAck" | "deliveredConsumeAutoAck"): void {
     const { traffic } = this.#connection;
     traffic[how]++;
+    this.#flow.delivered.add();
     if (deliveryCount > 0) traffic.redelivered++;
   }
 
@@ -379,7 +384,10 @@ export class Consumer implements OutgoingLink, DeliverySink {
     const error = this.#refuses(state);
     if (error !== undefined) return { type: "rejected", error };
     if (!(await this.#queue.settlement.settle(held, state))) return this.#lockLost;
-    if (state.type === "accepted") this.#connection.traffic.acknowledged++;
+    if (state.type === "accepted") {
+      this.#connection.traffic.acknowledged++;
+      this.#flow.acknowledged.add();
+    }
     return answerTo(state);
   }
 

@@ -9,6 +9,7 @@ import type { NodeConnection } from "../../amqp10/nodes.ts";
 import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
 import type { PublishSink } from "../../core/ports/jetstream.ts";
 import { refuse } from "../../refusals.ts";
+import { type Flow, flowOf } from "../../util/meter.ts";
 import type { Revocable } from "../entities/links.ts";
 import { messagesOf } from "../message.ts";
 import { storedBytes } from "../nats/admission.ts";
@@ -50,6 +51,7 @@ export class Publisher implements IncomingLink, Revocable {
   readonly #target: Target;
   readonly #store: Store;
   readonly #connection: NodeConnection;
+  readonly #flow: Flow;
   readonly #transactions: EntityTransactions;
   /** Deliveries that wait for an atomic batch. Later deliveries must not overtake them. */
   #pendingBatches = 0;
@@ -68,6 +70,7 @@ export class Publisher implements IncomingLink, Revocable {
     this.#target = target;
     this.#store = store;
     this.#connection = connection;
+    this.#flow = flowOf(connection.traffic, link.session);
     link.answersOversized = true;
   }
 
@@ -130,6 +133,7 @@ export class Publisher implements IncomingLink, Revocable {
     const copies = isTransactional ? [] : messages.flatMap(toCopies);
     const { traffic } = this.#connection;
     traffic.received += messages.length;
+    this.#flow.published.add(messages.length);
     traffic[copies.length === 0 && !isTransactional ? "unroutableDropped" : "routed"] += messages.length;
     if (!delivery.settled) traffic.receivedConfirm += messages.length;
     const [first] = copies;

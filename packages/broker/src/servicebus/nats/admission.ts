@@ -115,9 +115,14 @@ export class SendAdmission {
 
   /** The size that an entity's limit applies to. In a large stream it can be some seconds old. */
   async sizeOf(token: string): Promise<number> {
+    return (await this.sizes()).of(token);
+  }
+
+  /** As {@link sizeOf}, for many entities. */
+  async sizes(): Promise<Pick<Sizes, "of">> {
     if (!this.#isLarge) await this.#measure();
     else if (performance.now() > this.#validUntil) await atMost(REPORT_WAIT_MS, this.#measureOnce());
-    return this.#sizes.of(token);
+    return this.#sizes;
   }
 
   /** Measures the stored messages. Sends do not wait for that. Never rejects. */

@@ -50,6 +50,8 @@ export class HeldMessage implements Lock {
   until: number;
   /** Its partition key, if the entity is partitioned. */
   partition: string | undefined;
+  /** For monitoring: the address of the receiver, and when it got the message, by the monotonic clock. */
+  holder: { readonly peer: string; readonly since: number } | undefined;
 
   constructor(
     queue: SourceQueue,

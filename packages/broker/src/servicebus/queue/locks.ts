@@ -95,6 +95,10 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
     return this.#entries.size;
   }
 
+  get all(): readonly Held[] {
+    return [...this.#entries.values()].map(({ held }) => held);
+  }
+
   /** @param since a time no later than the start of JetStream's ack wait, by the monotonic clock */
   add(held: Held, since: number = performance.now()): void {
     this.#put(held, since);

@@ -1,4 +1,5 @@
 // Counts what this replica's clients do with an entity's messages, for monitoring. The sessions of an entity share its counts.
+import type { HeldMessage } from "./held-message.ts";
 
 /** How the clients of one gateway use a Service Bus queue or subscription. The totals count from the gateway's start. */
 export interface EntityUse {
@@ -13,12 +14,19 @@ export interface EntityUse {
   readonly locked: number;
   /** The address and port of each attached receiver. */
   readonly receivers: readonly string[];
+  /** Each client's number of locked messages, with the one that it has held longest. Absent from an earlier version. */
+  readonly holders?: readonly {
+    readonly peer: string;
+    readonly count: number;
+    readonly sequence: number;
+    readonly heldMs: number;
+  }[];
 }
 
 /** An attached receiver. Those of one queue or session share its locks. */
 export interface AttachedReceiver {
   readonly peer: string;
-  readonly locks: { readonly size: number };
+  readonly locks: { readonly all: readonly HeldMessage[] };
 }
 
 export class Use {
@@ -33,7 +41,13 @@ export class Use {
     const { delivered, redelivered, completed, settled } = this;
     const receivers = [...this.receivers];
     if (delivered === 0 && receivers.length === 0) return undefined;
-    const locked = [...new Set(receivers.map(({ locks }) => locks))].reduce((sum, { size }) => sum + size, 0);
-    return { path, delivered, redelivered, completed, settled, locked, receivers: receivers.map(({ peer }) => peer) };
+    const locked = [...new Set(receivers.map(({ locks }) => locks))].flatMap(({ all }) => all);
+    const held = locked.flatMap(({ holder, sequence }) => (holder === undefined ? [] : { ...holder, sequence }));
+    const holders = [...Map.groupBy(held, ({ peer }) => peer)].map(([peer, own]) => {
+      const { sequence, since } = own.reduce((oldest, each) => (each.since < oldest.since ? each : oldest));
+      return { peer, count: own.length, sequence, heldMs: Math.round(performance.now() - since) };
+    });
+    const peers = receivers.map(({ peer }) => peer);
+    return { path, delivered, redelivered, completed, settled, locked: locked.length, receivers: peers, holders };
   }
 }

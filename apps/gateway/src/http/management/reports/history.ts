@@ -1,7 +1,8 @@
-/** The depth and message rates of queues over the last ten minutes, kept in this gateway's memory. */
+/** The depth and message rates of queues over the last hour, kept in this gateway's memory. */
 
 import type { QueueReport } from "@amqp/broker";
 import type { Queue } from "../responses.ts";
+import { Timeline, type TimelineShape } from "./timeline.ts";
 
 /** A queue at one time. Rates are per second since the sample before, and absent in the first. */
 export interface Sample {
@@ -22,16 +23,16 @@ interface Series {
   raw: Counts;
   /** The sum of their rises. */
   totals: Counts;
-  readonly samples: Sample[];
+  time: number;
+  readonly timeline: Timeline;
 }
 
 const NAMES = ["publish", "deliver_get", "ack", "redeliver"] as const;
-const KEPT_MS = 600_000;
+export const KEPT_MS = 3_600_000;
 /** Shorter intervals would make the rates jump. */
 const MIN_INTERVAL_MS = 4_000;
-/** Bounds the memory: with thousands of busy queues, each has a shorter history. */
-const MAX_SAMPLES = 200_000;
-const MIN_SAMPLES_PER_QUEUE = 4;
+/** A busy queue takes under 4 KiB. */
+const SHAPE: TimelineShape = { levels: 2, columns: 2 + NAMES.length, exactRows: 60, stepMs: 60_000, keptMs: KEPT_MS };
 
 export class QueueHistory {
   readonly #series: Map<string, Series> = new Map();
@@ -54,38 +55,34 @@ export class QueueHistory {
       redeliver: redelivered,
     };
     const series = this.#series.get(name);
-    const last = series?.samples.at(-1);
-    if (series === undefined || last === undefined || time - last.time > KEPT_MS) {
-      this.#series.set(name, { raw, totals: raw, samples: [{ time, ready, unacked }] });
+    if (series === undefined || time - series.time > KEPT_MS) {
+      const timeline = new Timeline(SHAPE);
+      timeline.add([time, ready, unacked, ...NAMES.map(() => Number.NaN)]);
+      this.#series.set(name, { raw, totals: raw, time, timeline });
       return;
     }
-    if (time - last.time < MIN_INTERVAL_MS) return;
+    if (time - series.time < MIN_INTERVAL_MS) return;
     // A count falls when a gateway stops, or when a queue is purged.
     const rises = mapCounts((key) => Math.max(0, raw[key] - series.raw[key]));
-    const rates = mapCounts((key) => Math.round((rises[key] * 100_000) / (time - last.time)) / 100);
+    series.timeline.add([time, ready, unacked, ...NAMES.map((key) => (rises[key] * 1000) / (time - series.time))]);
+    series.time = time;
     series.raw = raw;
     series.totals = mapCounts((key) => series.totals[key] + rises[key]);
-    const { samples } = series;
-    const sample = { time, ready, unacked, rates };
-    // An unchanged stretch needs only its two ends.
-    if (isSame(sample, last) && isSame(sample, samples.at(-2))) samples.pop();
-    samples.push(sample);
-    const most = Math.max(MIN_SAMPLES_PER_QUEUE, MAX_SAMPLES / this.#series.size);
-    while (samples.length > most || (samples[1]?.time ?? time) < time - KEPT_MS) samples.shift();
   }
 
-  /** The oldest first. */
-  samples(name: string): readonly Sample[] {
-    const samples = this.#series.get(name)?.samples ?? [];
-    const start = (samples.at(-1)?.time ?? 0) - KEPT_MS;
-    return samples.map((sample) => (sample.time < start ? { ...sample, time: start } : sample));
+  /** All samples or the latest `count`, the oldest first. */
+  samples(name: string, count?: number): readonly Sample[] {
+    return (this.#series.get(name)?.timeline.rows(count) ?? []).map(([time, ready = 0, unacked = 0, ...rates]) => ({
+      ...{ time, ready, unacked },
+      ...(!Number.isNaN(rates[0]) && { rates: mapCounts((key) => rates[NAMES.indexOf(key)] ?? 0) }),
+    }));
   }
 
   /** RabbitMQ's `messages_details`. It has a rate from the second sample on, and the samples of the last `lengths_age` seconds. */
   depth(name: string, query?: URLSearchParams): Readonly<Record<string, unknown>> {
-    const samples = this.#series.get(name)?.samples ?? [];
-    const [before, last] = [samples.at(-2), samples.at(-1)];
     const ageMs = Number(query?.get("lengths_age")) * 1000;
+    const samples = this.samples(name, ageMs > 0 ? undefined : 2);
+    const [before, last] = [samples.at(-2), samples.at(-1)];
     const recent = ageMs > 0 ? samples.filter(({ time }) => time >= Date.now() - ageMs) : undefined;
     const details = (total: (sample: Sample) => number): object => {
       const rateSince = (from: Sample | undefined): number | undefined =>
@@ -107,7 +104,7 @@ export class QueueHistory {
   /** RabbitMQ's `message_stats`; undefined until there are two samples. */
   stats(name: string): Queue["message_stats"] {
     const series = this.#series.get(name);
-    const rates = series?.samples.at(-1)?.rates;
+    const rates = this.samples(name, 1)[0]?.rates;
     if (series === undefined || rates === undefined) return undefined;
     return { ...series.totals, ...Object.fromEntries(NAMES.map((key) => [`${key}_details`, { rate: rates[key] }])) };
   }
@@ -126,9 +123,4 @@ function averageOf(samples: readonly Sample[], total: (sample: Sample) => number
 
 function mapCounts(of: (name: keyof Counts) => number): Counts {
   return { publish: of("publish"), deliver_get: of("deliver_get"), ack: of("ack"), redeliver: of("redeliver") };
-}
-
-function isSame(one: Sample, other: Sample | undefined): boolean {
-  if (one.ready !== other?.ready || one.unacked !== other.unacked) return false;
-  return NAMES.every((key) => one.rates?.[key] === other.rates?.[key]);
 }

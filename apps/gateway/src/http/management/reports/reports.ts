@@ -18,6 +18,8 @@ import {
 import { natsNow } from "@amqp/jetstream/util";
 import { listedBindings } from "../../../admin/definitions/bindings.ts";
 import { fromMetadata } from "../../../admin/definitions/settings.ts";
+import { toClient } from "../../../admin/health/clients.ts";
+import { toByteFields } from "../../../admin/queue-bytes.ts";
 import { hasFlag } from "../../../admin/vhost-flags.ts";
 import type { NamedFile } from "../../../config/named-file.ts";
 import { notFound } from "../answer.ts";
@@ -29,7 +31,7 @@ import { ERLANG_NODE, ERLANG_OVERVIEW, ERLANG_PROCESS, ERLANG_QUEUE } from "./ne
 import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
-import { sumStats, toStats } from "./totals.ts";
+import { flowToStats, sumStats, toRated, toStats } from "./totals.ts";
 
 export type Item = Record<string, unknown>;
 
@@ -93,7 +95,12 @@ export function listQueues(
     const [{ items }, nodes] = await Promise.all([management.queues(options), nodesOf(session, name)]);
     const history = await sampler.of(session, name);
     history.recordAll(items);
-    return items.map((queue) => ({ ...toQueue(queue, name, history, nodes), ...history.depth(queue.name, query) }));
+    const sizes = query?.get("disable_stats") === "true" ? undefined : await management.inspector.sizes?.(items);
+    return items.map((queue) => ({
+      ...toQueue(queue, name, history, nodes),
+      ...history.depth(queue.name, query),
+      ...toByteFields(sizes?.get(queue.name)),
+    }));
   });
 }
 
@@ -107,26 +114,53 @@ export async function showQueue(
   const management = await session.manage(vhost);
   const queue = await management.queue(name);
   if (queue === undefined) throw missing(management, "queue", name, vhost);
-  const { oldest, ready, unacked, oldestBodyBytes: bodyBytes = ready + unacked === 0 ? 0 : undefined } = queue;
   const history = await sampler.of(session, vhost);
   history.record(queue);
   const consumers = (await listConsumers(session, vhost)).filter((each) => each.queue.name === name);
   return {
     ...toQueue(queue, vhost, history, await nodesOf(session, vhost)),
     ...history.depth(name, query),
-    // An estimate: JetStream counts a consumer's messages, but not their bytes.
-    ...(bodyBytes !== undefined && {
-      message_bytes: (ready + unacked) * bodyBytes,
-      message_bytes_ready: ready * bodyBytes,
-      message_bytes_unacknowledged: unacked * bodyBytes,
-    }),
-    head_message_timestamp: toSeconds(oldest),
+    ...toByteFields((await management.inspector.sizes?.([queue]))?.get(name)),
+    holders: queue.unacked === 0 ? [] : await listHolders(session, management, vhost, name),
+    head_message_timestamp: toSeconds(queue.oldest),
     consumer_details: consumers,
     exclusive_consumer_tag: consumers.find(({ exclusive }) => exclusive)?.consumer_tag ?? null,
     single_active_consumer_tag:
       consumers.find((each) => each.activity_status === "single_active")?.consumer_tag ?? null,
     ...ERLANG_PROCESS,
   };
+}
+
+/** Those of the connections that the user may see. Routing keys need the right to read the queue. */
+async function listHolders(
+  session: Session,
+  management: Management,
+  vhost: string,
+  queue: string,
+): Promise<readonly shown.Holder[]> {
+  const [connected, held] = await Promise.all([
+    connectedTo(session, management, vhost),
+    management.inspector.held?.(queue),
+  ]);
+  const byId = new Map(connected.connections.map((connection) => [connection.id, connection]));
+  const mayRead = held?.items[0] !== undefined && (await management.mayRead(queue));
+  const holders = (held?.items ?? []).flatMap(
+    ({ connection: id = "", channel = 0, tag = null, count, bytes, oldest }) => {
+      const connection = byId.get(id);
+      if (connection === undefined) return [];
+      return {
+        ...{ client: toClient(connection).name, connection_name: connectionName(connection, connected), channel },
+        ...{ consumer_tag: tag, messages: count, message_bytes: bytes, held_ms: oldest[0]?.heldMs ?? 0 },
+        oldest: oldest.map(({ sequence, routingKey, bytes, heldMs }) => ({
+          sequence,
+          routing_key: mayRead ? routingKey : undefined,
+          payload_bytes: bytes,
+          held_ms: heldMs,
+        })),
+      };
+    },
+  );
+  return holders.sort((one, other) => other.held_ms - one.held_ms);
 }
 
 function toSeconds(time: number | undefined): number | null {
@@ -216,7 +250,8 @@ export function agesOf(session: Session, query: URLSearchParams): Costly {
 // --- exchanges and bindings ---
 
 export function listExchanges(session: Session, vhost?: string): Listed<shown.Exchange> {
-  return ofEach(session, vhost, (management, name) => {
+  return ofEach(session, vhost, async (management, name) => {
+    const publishes = Map.groupBy((await management.inspector.publishes?.())?.items ?? [], ({ exchange }) => exchange);
     const kind = {
       kind: "direct",
       durable: true,
@@ -236,6 +271,7 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
       arguments: shownArguments(exchange.arguments),
       policy: exchange.applied?.policy ?? null,
       alternate_exchange: exchange.alternate,
+      ...(publishes.has(exchange.name) && { message_stats: toRated("publish_in", publishes.get(exchange.name) ?? []) }),
     }));
   });
 }
@@ -347,6 +383,10 @@ function peerOf({ peer }: Pick<ConnectionReport, "peer">): Item {
   return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
 }
 
+function givenNameOf({ clientProperties: { connection_name: name } }: ConnectionReport): Item {
+  return typeof name === "string" ? { user_provided_name: name } : {};
+}
+
 function localOf({ local }: ConnectionReport): Item {
   const [, host, port] = /^(.*):(\d+)$/.exec(local ?? "") ?? [];
   return host === undefined ? {} : { host, port: Number(port) };
@@ -374,9 +414,7 @@ export function listConnections(session: Session, vhost?: string): Listed<shown.
         ssl: connection.isEncrypted,
         ...connection.tls,
         auth_mechanism: connection.mechanism,
-        ...(typeof clientProperties.connection_name === "string" && {
-          user_provided_name: clientProperties.connection_name,
-        }),
+        ...givenNameOf(connection),
         protocol,
         state: stateOf(connection),
         blocked_reason: connection.blockedReason,
@@ -391,7 +429,7 @@ export function listConnections(session: Session, vhost?: string): Listed<shown.
         channel_max: channelMax,
         timeout: heartbeat,
         connected_at: connection.openedAt,
-        message_stats: toStats(connection.traffic),
+        message_stats: { ...toStats(connection.traffic), ...(connection.flow && flowToStats(connection.flow)) },
       };
     });
   });
@@ -440,6 +478,8 @@ function toChannel(channel: ChannelReport, connection: ConnectionReport, connect
     global_prefetch_count: channel.globalPrefetch,
     messages_unacknowledged: channel.unacked,
     messages_unconfirmed: channel.unconfirmed,
+    message_stats: channel.flow && flowToStats(channel.flow),
+    ...givenNameOf(connection),
   };
 }
 
@@ -612,7 +652,7 @@ export async function overview(
     default_queue_type: (await session.root()).settings?.metadata.initialQueueType ?? "classic",
     is_op_policy_updating_enabled: hasProfile,
     enable_queue_totals: false,
-    sample_retention_policies: { global: [600], basic: [600], detailed: [600] },
+    sample_retention_policies: { global: [600, 3600, 86_400], basic: [600, 3600], detailed: [600] },
     disable_stats: false,
     rates_mode: "basic",
     message_stats: withRates(counts, rising),

@@ -1,17 +1,17 @@
 /**
  * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between requests
- * it samples `/`, Service Bus, and the virtual hosts that were asked for lately: sampling keeps a virtual host open.
- * For the totals of the overview it also reads the other open virtual hosts.
+ * it samples Service Bus and every virtual host that this gateway has open.
  */
 
 import type { RunningBroker } from "@amqp/broker";
-import type { ExploredEntity, Inspector } from "@amqp/broker/internal";
+import type { Inspector } from "@amqp/broker/internal";
 import type { AuthConfig } from "../../../config/auth/auth-config.ts";
 import { hasTenants } from "../../../config/auth/tenants.ts";
 import type { Logger } from "../../../telemetry/log.ts";
 import type { Point } from "../responses.ts";
 import type { Session } from "../sessions.ts";
-import { QueueHistory, type Reading } from "./history.ts";
+import { readUses, toReading } from "./entities.ts";
+import { KEPT_MS, QueueHistory } from "./history.ts";
 import { Rates } from "./rates.ts";
 import { sumOf, sumStats, TotalsHistory } from "./totals.ts";
 
@@ -19,12 +19,11 @@ const INTERVAL_MS = 5_000;
 /** A round is followed by a pause this many times as long, so that sampling many queues takes at most 1% of the time. */
 const PAUSE_RATIO = 100;
 const MAX_PAUSE_MS = 300_000;
-const WATCHED_MS = 900_000;
 
-type Broker = Pick<RunningBroker, "manage" | "inspectors" | "serviceBus" | "isAway">;
+type Broker = Pick<RunningBroker, "inspectors" | "serviceBus" | "isAway">;
 
 export class Sampler {
-  /** Entities have only a depth: `ready` is the active count, and `unacked` that of dead letters. */
+  /** For an entity, `ready` is the active count, and `unacked` that of dead letters. */
   readonly entities: QueueHistory = new QueueHistory();
   readonly totals: TotalsHistory = new TotalsHistory();
   readonly #rates: Rates = new Rates(2 * MAX_PAUSE_MS);
@@ -40,26 +39,26 @@ export class Sampler {
     this.#broker = broker;
     this.#hasTenants = hasTenants(auth);
     this.#log = log;
-    if (!this.#hasTenants) this.#watched.set("/", { history: new QueueHistory(), until: Number.POSITIVE_INFINITY });
     this.#schedule(0);
   }
 
   /** The caller has checked that the session may use the virtual host. */
   async of(session: Session, vhost: string): Promise<QueueHistory> {
     const [name = vhost] = this.#hasTenants && vhost === "/" ? await session.virtualHosts() : [];
+    return this.#historyOf(name);
+  }
+
+  #historyOf(name: string): QueueHistory {
     const watched = this.#watched.get(name) ?? { history: new QueueHistory(), until: 0 };
-    watched.until = Math.max(watched.until, Date.now() + WATCHED_MS);
+    watched.until = Date.now() + KEPT_MS;
     this.#watched.set(name, watched);
     return watched.history;
   }
 
-  /** For a deleted virtual host, which sampling would open again. */
+  /** For a deleted virtual host. */
   forget(vhost: string): void {
     this.#watched.delete(vhost);
-  }
-
-  recordEntity({ path, active, deadLetter }: ExploredEntity): void {
-    this.entities.record(toReading(path, active, deadLetter));
+    this.totals.forget(vhost);
   }
 
   close(): void {
@@ -85,37 +84,21 @@ export class Sampler {
         inspector.queues({ allowUncounted: true, isSample: true }),
         inspector.gateways(),
       ]);
-      this.#watched.get(name)?.history.recordAll(queues.items);
+      this.#historyOf(name).recordAll(queues.items);
       const { ready = 0, unacked = 0 } = sumOf(queues.items.map(({ ready, unacked }) => ({ ready, unacked })));
       const rates = this.#rates.of(name, sumStats(gateways.items));
       if (!Number.isNaN(ready)) vhosts.set(name, { ready, unacked, ...rates });
     };
-    for (const [name, { until }] of this.#watched) {
-      if (this.#isClosed) return;
-      if (Date.now() > until) this.#watched.delete(name);
-      else
-        await this.#broker
-          .manage(name)
-          .then((open) => open && read(name, open.inspector).finally(() => open.close()))
-          .catch(failed);
-    }
-    const others = this.#broker.inspectors().filter(({ vhost }) => vhost !== "/" && !this.#watched.has(vhost));
-    for (const { vhost, inspector } of others) if (!this.#isClosed) await read(vhost, inspector).catch(failed);
+    for (const [name, { until }] of this.#watched) if (time > until) this.#watched.delete(name);
+    const open = this.#broker.inspectors().filter(({ vhost }) => vhost !== "/" || !this.#hasTenants);
+    for (const { vhost, inspector } of open) if (!this.#isClosed) await read(vhost, inspector).catch(failed);
     this.totals.record({ time, vhosts, entities: (await this.#sampleEntities().catch(failed)) ?? {} });
   }
 
   async #sampleEntities(): Promise<Point> {
     const entities = (await this.#broker.serviceBus?.explorer.entities()) ?? [];
-    this.entities.recordAll(entities.map(({ path, active, deadLetter }) => toReading(path, active, deadLetter)));
+    const uses = entities.length === 0 ? undefined : await readUses(this.#broker);
+    this.entities.recordAll(entities.map((entity) => toReading(entity, uses)));
     return sumOf(entities.map(({ active, deadLetter }) => ({ active, dead_letters: deadLetter })));
   }
-}
-
-function toReading(name: string, ready: number, unacked: number): Reading {
-  return {
-    name,
-    ready,
-    unacked,
-    counters: { at: Date.now(), delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 },
-  };
 }

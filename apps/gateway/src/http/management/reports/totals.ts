@@ -1,32 +1,65 @@
-/** The totals of each virtual host, and their history over the last ten minutes, with which the charts of the overview open. */
-import type { TrafficCounts } from "@amqp/broker";
-import type { GatewayReport } from "@amqp/broker/internal";
-import type { Point } from "../responses.ts";
+/** The totals of each virtual host, and their history over the last day, with which the charts of the overview open. */
 
-const KEPT_MS = 600_000;
+import type { TrafficCounts } from "@amqp/broker";
+import type { FlowReport, GatewayReport, Metered } from "@amqp/broker/internal";
+import type { MessageStats, Point } from "../responses.ts";
+import { Timeline, type TimelineShape } from "./timeline.ts";
+
+const DAY = { exactRows: 120, stepMs: 300_000, keptMs: 86_400_000 } satisfies Partial<TimelineShape>;
 
 interface Round {
   readonly time: number;
+  /** Each point begins with its two depths, and has the same names in the same order. */
   readonly vhosts: ReadonlyMap<string, Point>;
   readonly entities: Point;
 }
 
 export class TotalsHistory {
-  #rounds: readonly Round[] = [];
+  /** The depths of Service Bus, and a value that alternates, so that every round has a row. */
+  readonly #rounds: Timeline = new Timeline({ ...DAY, levels: 3, columns: 3 });
+  readonly #vhosts: Map<string, Timeline> = new Map();
+  #names: readonly string[] = [];
+  #count = 0;
 
-  record(round: Round): void {
-    this.#rounds = [...this.#rounds.filter(({ time }) => time > round.time - KEPT_MS), round];
+  record({ time, vhosts, entities: { active = Number.NaN, dead_letters: dead = 0 } }: Round): void {
+    this.#rounds.add([time, active, dead, this.#count++ % 2]);
+    for (const [name, point] of vhosts) {
+      this.#names = Object.keys(point);
+      const timeline = this.#vhosts.get(name) ?? new Timeline({ ...DAY, levels: 2, columns: this.#names.length });
+      timeline.add([time, ...Object.values(point)]);
+      this.#vhosts.set(name, timeline);
+    }
+    for (const [name, timeline] of this.#vhosts)
+      if (!vhosts.has(name) && (timeline.rows(1)[0]?.[0] ?? 0) < time - DAY.keptMs) this.#vhosts.delete(name);
   }
 
-  /** The sums over these virtual hosts, the oldest first. A round that missed one of them is left out, not understated. */
+  forget(vhost: string): void {
+    this.#vhosts.delete(vhost);
+  }
+
+  /** The sums over these virtual hosts, the oldest first. One that is no longer sampled keeps its last depth, and has no traffic. */
   of(names: readonly string[], hasEntities: boolean): readonly Point[] {
-    return this.#rounds
-      .filter(({ vhosts }) => names.every((name) => vhosts.has(name)))
-      .map(({ time, vhosts, entities }) => ({
+    const rounds = this.#rounds.rows();
+    const sums: number[][] = rounds.map(() => []);
+    for (const name of names) {
+      const rows = this.#vhosts.get(name)?.rows() ?? [];
+      let next = 0;
+      for (const [index, [time]] of rounds.entries()) {
+        if (!(time >= (rows[0]?.[0] ?? Number.NaN))) continue;
+        while ((rows[next]?.[0] ?? time) < time) next++;
+        const [sum = [], values = []] = [sums[index], rows[next]?.slice(1) ?? rows.at(-1)?.slice(1, 3)];
+        for (const [column, value] of values.entries()) sum[column] = (sum[column] ?? 0) + value;
+      }
+    }
+    return rounds.flatMap(([time, active = 0, dead = 0], index) => {
+      const sum = sums[index] ?? [];
+      if (sum.length === 0 && names.length > 0) return [];
+      return {
         time,
-        ...sumOf(names.map((name) => vhosts.get(name) ?? {})),
-        ...(hasEntities && entities),
-      }));
+        ...Object.fromEntries(this.#names.map((name, column) => [name, sum[column] ?? 0])),
+        ...(hasEntities && !Number.isNaN(active) && { active, dead_letters: dead }),
+      };
+    });
   }
 }
 
@@ -56,5 +89,19 @@ export function toStats(traffic: TrafficCounts): Record<string, number> {
     deliver_get: deliveredConsumeManualAck + deliveredConsumeAutoAck + deliveredGetManualAck + deliveredGetAutoAck,
     redeliver: traffic.redelivered,
     ack: traffic.acknowledged,
+  };
+}
+
+/** A count with its rate, as in RabbitMQ's `message_stats`. */
+export function toRated(name: string, parts: readonly Metered[]): MessageStats {
+  const { count = 0, rate = 0 } = sumOf(parts.map(({ count, rate }) => ({ count, rate })));
+  return { [name]: count, [`${name}_details`]: { rate } };
+}
+
+export function flowToStats({ published, delivered, acknowledged }: FlowReport): MessageStats {
+  return {
+    ...toRated("publish", [published]),
+    ...toRated("deliver_get", [delivered]),
+    ...toRated("ack", [acknowledged]),
   };
 }

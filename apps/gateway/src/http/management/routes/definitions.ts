@@ -2,7 +2,7 @@
 
 import { type Management, RABBITMQ_VERSION } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { exportDefinitions } from "../../../admin/definitions/export.ts";
+import { exportDefinitions, globalParameters } from "../../../admin/definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
 import { exportUsers } from "../../../admin/users/definitions.ts";
@@ -14,7 +14,6 @@ import type { Body } from "../body.ts";
 import { unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
-import { globalParameters } from "./parameters.ts";
 
 /** Proxies limit the size of headers; the log has all notes. */
 const MAX_NOTES_CHARS = 2_000;

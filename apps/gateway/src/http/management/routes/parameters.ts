@@ -1,7 +1,9 @@
 /** The routes of the management API for shovels, other runtime parameters and the cluster's name. */
+
 import type { User } from "@amqp/broker";
 import { isUnrestricted, type JsonObject, type Management, permissionIn } from "@amqp/broker/internal";
 import * as v from "valibot";
+import { globalParameters } from "../../../admin/definitions/export.ts";
 import { NO_FEDERATION } from "../../../admin/definitions/parameters.ts";
 import { text } from "../../../input/fields.ts";
 import { hasSameEnds, parseShovel, ShovelValue, urisOf } from "../../../shovels/definition.ts";
@@ -34,12 +36,6 @@ async function currentRoot(session: Session): Promise<Management> {
   const root = await session.root();
   if (root.settings !== undefined) await root.sync();
   return root;
-}
-
-export function globalParameters({ settings }: Management): readonly Pick<Parameter, "name" | "value">[] {
-  return (
-    settings?.parameters?.filter(({ component }) => component === "").map(({ name, value }) => ({ name, value })) ?? []
-  );
 }
 
 export async function clusterNameOf(session: Session, fallback: string): Promise<string> {

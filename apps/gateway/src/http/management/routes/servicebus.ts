@@ -1,15 +1,18 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
+
 import { type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
 import * as v from "valibot";
 import { oneOf, only, parse, table, text } from "../../../input/fields.ts";
 import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";
-import { entityToJson, sessionToJson, toRestMessage } from "../../servicebus/json.ts";
+import { sessionToJson, toRestMessage } from "../../servicebus/json.ts";
 import { type Access, ADMIN, MONITOR } from "../access.ts";
 import { badRequest, done, notFound, ok, stored } from "../answer.ts";
 import { parseBody } from "../body.ts";
+import { toList } from "../lists.ts";
+import { describeEntities, entityAges, listReceivers, readUses } from "../reports/entities.ts";
 import type { Api } from "../request.ts";
 import * as shown from "../responses.ts";
-import { list, type Route, route } from "../route.ts";
+import { ListOptions, list, listed, type Route, route } from "../route.ts";
 import { explorerRoutes } from "./explorer.ts";
 
 /** These routes bypass the keys, so a client without a tag must be one that could use the emulator's key anyway. */
@@ -70,28 +73,31 @@ function editable(path: string): string {
 }
 
 export const SERVICE_BUS_ROUTES: readonly Route[] = [
-  list(
-    "GET servicebus",
-    SERVICE_BUS_MONITOR,
-    async (_, api) => (await open(api).explorer.entities()).map(entityToJson),
-    shown.Entity,
-    "Lists the entities with their counts",
-  ),
+  route("GET servicebus", SERVICE_BUS_MONITOR, {
+    summary: "Lists the entities with their counts",
+    options: ListOptions,
+    returns: listed(shown.Entity),
+    run: async ({ query }, api) => {
+      const { explorer } = open(api);
+      const [entities, uses] = await Promise.all([explorer.entities(), readUses(api.broker)]);
+      const items = await describeEntities(entities, explorer, uses, api.sampler.entities);
+      return ok(await toList(items, query, entityAges(explorer)));
+    },
+  }),
   route("GET servicebus/:entity", SERVICE_BUS_MONITOR, {
     summary: "Reports an entity with its rules, subscriptions and history",
     returns: shown.EntityDetails,
     run: async (request, api) => {
-      const [entity, ...subscriptions] = await open(api).explorer.entity(request.entity);
+      const { explorer } = open(api);
+      const [found, uses] = await Promise.all([explorer.entity(request.entity), readUses(api.broker)]);
+      const items = await describeEntities(found, explorer, uses, api.sampler.entities);
+      const [entity, ...subscriptions] = (await entityAges(explorer).add(items, [])) as readonly shown.Entity[];
       if (entity === undefined) throw notFound();
-      api.sampler.recordEntity(entity);
       const history = api.sampler.entities
-        .samples(entity.path)
-        .map(({ time, ready, unacked }) => ({ time, active: ready, dead_letters: unacked }));
-      return ok({
-        ...entityToJson(entity),
-        subscriptions: subscriptions.map(entityToJson),
-        history,
-      } satisfies shown.EntityDetails);
+        .samples(entity.name)
+        .map(({ time, ready, unacked, rates }) => ({ time, active: ready, dead_letters: unacked, ...rates }));
+      const receivers = await listReceivers(api.broker, uses.byPath.get(entity.name));
+      return ok({ ...entity, subscriptions, receiver_details: receivers, history } satisfies shown.EntityDetails);
     },
   }),
   route("PUT servicebus/:entity", SERVICE_BUS_ADMIN, {

@@ -1,5 +1,7 @@
 /** The routes that report on the broker as a whole. */
 
+import { readLargest } from "../../../admin/health/largest.ts";
+import { STORAGE_REMEDY } from "../../../admin/health/troubles.ts";
 import { hasTenants } from "../../../config/auth/tenants.ts";
 import { readFreeBytes } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
@@ -80,12 +82,18 @@ export const STATUS_ROUTES: readonly Route[] = [
     returns: shown.Status,
     run: async (request, api) => {
       const all = await api.health.all();
-      const troubles = all.filter(({ labels }) => labels.entity === undefined || seesEntities(request, api));
+      const isShown = ({ entity }: shown.Trouble["labels"]): boolean =>
+        entity === undefined || seesEntities(request, api);
+      const troubles = all
+        .filter(({ labels }) => isShown(labels))
+        .map((each) =>
+          each.causes?.every(isShown) === false ? { ...each, causes: [], remedy: STORAGE_REMEDY } : each,
+        );
       return ok({ troubles } satisfies shown.Status);
     },
   }),
   route("GET overview/history", OBSERVER, {
-    summary: "Reports the totals and rates of the last ten minutes",
+    summary: "Reports the totals and rates of the last day",
     returns: shown.listOf(shown.Point),
     run: async (request, api) =>
       ok(api.sampler.totals.of(await request.session.virtualHosts(), seesEntities(request, api))),
@@ -115,7 +123,19 @@ function showCapabilities(request: ApiRequest, api: Api): Answer {
 
 async function showStorage(request: ApiRequest, api: Api): Promise<Answer> {
   const accounts = api.auth === "nats" ? await request.session.virtualHosts() : ["/"];
-  const streams = (await Promise.all(accounts.map((account) => api.broker.storage(account)))).flat();
+  const reading = accounts.map(async (account) => {
+    const own = await api.broker.storage(account);
+    const keepers = (await readLargest(api.broker, account, own)).filter(
+      ({ kind }) => kind !== "entity" || seesEntities(request, api),
+    );
+    return own.map((each) => ({
+      ...each,
+      largest: keepers.flatMap(({ stream, sharedWith, ...keeper }) =>
+        stream === each.name ? { ...keeper, shared_with: sharedWith } : [],
+      ),
+    }));
+  });
+  const streams = (await Promise.all(reading)).flat();
   return ok(
     streams.map(
       ({ maxBytes, limitedBy, oldest, configuredReplicas, heldBy, queue, ...stream }): shown.Stream => ({

@@ -47,7 +47,7 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   }),
   route("DELETE queues/:vhost/:queue/contents", USER, ({ management, queue }) => done(management.purgeQueue(queue))),
   route("GET queues/:vhost/:queue/history", MEMBER, {
-    summary: "Reports the depth and rates of the last ten minutes",
+    summary: "Reports the depth and rates of the last hour",
     returns: shown.listOf(shown.Sample),
     run: async ({ session, vhost, queue }, { sampler }) => {
       await reports.showQueue(session, sampler, vhost, queue);

@@ -1,5 +1,7 @@
 /** The deliveries that this gateway's clients hold, and how the latest ones ended: all that a new owner has to be told. */
+
 import type { Delivery, MessageFormat, Outcome, Properties } from "../../ports/message.ts";
+import type { HeldReport } from "../../ports/reports.ts";
 import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
@@ -37,6 +39,10 @@ export class UnackedDelivery implements Delivery {
   memoryBytes: number;
   isAmended: boolean = false;
   lapse: Delivery["lapse"];
+  holder: Delivery["holder"];
+  readonly bodyBytes: number;
+  /** By the monotonic clock; 0 if it needs no acknowledgement. */
+  readonly deliveredAt: number;
   /** Absent once it ended, and for a delivery without acknowledgement. */
   #settler: Settler | undefined;
 
@@ -61,6 +67,8 @@ export class UnackedDelivery implements Delivery {
     this.format = message.format;
     this.body = message.body;
     this.time = message.time;
+    this.bodyBytes = message.body.length;
+    this.deliveredAt = settler === undefined ? 0 : Math.trunc(performance.now());
     this.redelivered = isRedelivered;
     this.deliveryCount = failures;
     this.releases = releases + (message.routed?.releases ?? 0);
@@ -175,6 +183,25 @@ export class UnackedDeliveries {
       settled: [...this.#settled.values()],
       highest: [...this.#highest],
     };
+  }
+
+  /** For monitoring. `listed`: how many deliveries are described for each holder. */
+  byHolder(queue: string, listed: number): HeldReport[] {
+    if (this.count === 0) return [];
+    const now = Math.trunc(performance.now());
+    const pending = [...this.values()].filter(({ isPending }) => isPending);
+    return [...Map.groupBy(pending, ({ holder }) => holder)].map(([holder, held]) => ({
+      queue,
+      ...holder,
+      count: held.length,
+      bytes: held.reduce((all, { bodyBytes }) => all + bodyBytes, 0),
+      oldest: held.slice(0, listed).map(({ sequence, routingKey, bodyBytes: bytes, deliveredAt }) => ({
+        sequence,
+        routingKey,
+        bytes,
+        heldMs: now - deliveredAt,
+      })),
+    }));
   }
 
   /** Drops all of them; what their clients say later is ignored. */

@@ -1,0 +1,13 @@
+/** A queue's bytes by RabbitMQ's names, for the management API and the commands. */
+import type { QueueSize } from "@amqp/broker/internal";
+
+/** Empty for a queue that is not measured yet. */
+export function toByteFields(size: QueueSize | undefined): Readonly<Record<string, number>> {
+  if (size === undefined) return {};
+  const { readyBytes, unackedBytes } = size;
+  return {
+    message_bytes: readyBytes + unackedBytes,
+    message_bytes_ready: readyBytes,
+    message_bytes_unacknowledged: unackedBytes,
+  };
+}

@@ -1,0 +1,119 @@
+/**
+ * The bytes of a virtual host's queues: those of ready messages from the scan, and those of unacknowledged ones from the gateways that
+ * hold them. The topology leader answers for all replicas, so the others need no scan of their own.
+ */
+import { matches, toWord } from "@amqp/translator";
+import type { HeldReport, QueueLength, QueueSize, StorageUse } from "../ports/reports.ts";
+import { NamespacedJetStream } from "../storage/namespace.ts";
+import type { MonitoringContext } from "./context.ts";
+import type { Measured } from "./size-runs.ts";
+import type { SizeScan } from "./size-scan.ts";
+
+const LEADER_TIMEOUT_MS = 2_000;
+/** With the longest names, a call stays below NATS's default payload limit. */
+const QUEUES_PER_CALL = 2_000;
+const MAX_RANKED = 10;
+const MAX_NAMED_SHARERS = 5;
+const EMPTY: QueueSize = { readyBytes: 0, unackedBytes: 0, storedBytes: 0 };
+
+/** A queue with the count and bytes of the deliveries that gateways have reported. */
+export type SizeQuestion = readonly [name: string, ready: number, unacked: number, held: number, heldBytes: number];
+
+type Keeper = Omit<StorageUse, "sharedWith" | "sharers"> & {
+  readonly measured: Measured | undefined;
+  matches(subject: string, sequence: number): boolean;
+};
+
+export class QueueSizes {
+  readonly scan: SizeScan;
+  readonly #context: MonitoringContext;
+  readonly #held: () => Promise<readonly HeldReport[]>;
+
+  constructor(context: MonitoringContext, scan: SizeScan, held: () => Promise<readonly HeldReport[]>) {
+    this.#context = context;
+    this.scan = scan;
+    this.#held = held;
+  }
+
+  /** See `Inspector.sizes`. */
+  async of(queues: readonly QueueLength[]): Promise<ReadonlyMap<string, QueueSize>> {
+    const held = Map.groupBy(queues.some(({ unacked }) => unacked > 0) ? await this.#held() : [], ({ queue }) => queue);
+    const sizes = new Map<string, QueueSize>();
+    const questions: SizeQuestion[] = [];
+    for (const { name, ready, unacked, streamBytes } of queues) {
+      const sum = (of: "count" | "bytes"): number => held.get(name)?.reduce((all, each) => all + each[of], 0) ?? 0;
+      if (streamBytes !== undefined) sizes.set(name, { ...EMPTY, readyBytes: streamBytes, storedBytes: streamBytes });
+      else if (ready + unacked === 0) sizes.set(name, EMPTY);
+      else if (!Number.isNaN(ready)) questions.push([name, ready, unacked, sum("count"), sum("bytes")]);
+    }
+    const calls = Map.groupBy(questions, (_, index) => Math.floor(index / QUEUES_PER_CALL));
+    const answers = await Promise.all([...calls.values()].map((some) => this.#ask(some)));
+    return new Map([...sizes, ...answers.flat()]);
+  }
+
+  /** Answers from this process's scan. */
+  async answer(questions: readonly SizeQuestion[]): Promise<readonly (readonly [string, QueueSize])[]> {
+    await this.scan.catchUp();
+    return questions.flatMap(([name, ready, unacked, held, heldBytes]) => {
+      const all = this.#newest(name, ready + unacked);
+      if (all === undefined) return [];
+      const readyBytes = this.#newest(name, ready)?.bytes ?? 0;
+      const unackedBytes = held === 0 ? all.bytes - readyBytes : Math.round((heldBytes * unacked) / held);
+      return [
+        [name, { readyBytes, unackedBytes, storedBytes: readyBytes + unackedBytes + all.overheadBytes }] as const,
+      ];
+    });
+  }
+
+  /** See `Inspector.largest`. */
+  async largest(all: readonly QueueLength[]): Promise<readonly StorageUse[]> {
+    const { topology, jetstream } = this.#context;
+    const queues = all.filter(({ streamBytes, ready, unacked }) => streamBytes === undefined && ready + unacked > 0);
+    const ranksConsumers = !(jetstream instanceof NamespacedJetStream);
+    if (queues.length === 0 && !ranksConsumers) return [];
+    const consumers = await this.scan.natsConsumers();
+    const [sizes] = await Promise.all([this.of(queues), this.scan.catchUp()]);
+    const keepers = queues.map(
+      ({ name, ready, unacked }): Keeper => ({
+        ...{ kind: "queue", name, messages: ready + unacked, bytes: sizes.get(name)?.storedBytes ?? 0 },
+        measured: this.#newest(name, ready + unacked),
+        matches: (subject, sequence) => topology.holds(toWord("queue", name), subject, sequence),
+      }),
+    );
+    for (const { queue: name, pending, ackPending, filters } of consumers) {
+      const measured = this.scan.runsOf(name)?.newest(pending + ackPending);
+      const bytes = measured !== undefined && ranksConsumers ? measured.bytes + measured.overheadBytes : 0;
+      keepers.push({
+        ...{ kind: "consumer", name, messages: pending + ackPending, bytes, measured },
+        matches: (subject) => filters.length === 0 || filters.some((filter) => matches(filter, subject)),
+      });
+    }
+    const ranked = keepers.filter(({ bytes }) => bytes > 0).sort((one, other) => other.bytes - one.bytes);
+    return ranked.slice(0, MAX_RANKED).map((keeper) => {
+      const { kind, name, messages, bytes } = keeper;
+      const sharers = keepers.filter((other) => other !== keeper && keepsBulkOf(other, keeper));
+      const sharedWith = sharers.slice(0, MAX_NAMED_SHARERS).map(({ kind, name }) => ({ kind, name }));
+      return { kind, name, messages, bytes, sharedWith, sharers: sharers.length };
+    });
+  }
+
+  #newest(name: string, count: number): Measured | undefined {
+    const queue = this.#context.topology.queue(toWord("queue", name));
+    return queue && this.scan.runsOf(queue.id)?.newest(count);
+  }
+
+  async #ask(questions: readonly SizeQuestion[]): ReturnType<QueueSizes["answer"]> {
+    const { topology, replicas } = this.#context;
+    const leader = topology.leader() ?? replicas.self;
+    if (leader === replicas.self) return await this.answer(questions);
+    const asking = replicas.ask<[string, QueueSize][]>(leader, "sizes", questions, LEADER_TIMEOUT_MS);
+    // A leader of an earlier release refuses the question.
+    return (await asking.catch(() => this.answer(questions))) ?? [];
+  }
+}
+
+function keepsBulkOf({ measured, matches }: Keeper, other: Keeper): boolean {
+  const { bulk } = other.measured ?? {};
+  if (measured === undefined || bulk === undefined) return false;
+  return measured.from <= bulk.sequence && matches(bulk.subject, bulk.sequence);
+}
