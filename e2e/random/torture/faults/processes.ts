@@ -1,6 +1,7 @@
 // The processes of a torture run: some gateways on one NATS server, and what may be done to them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { BIN, type Gateway, startGateway } from "../../../harness/gateway.ts";
+import { managementUrl } from "../../../harness/http.ts";
 import { type Fault, now } from "../history.ts";
 import type { NatsProcesses } from "./nats.ts";
 
@@ -60,6 +61,12 @@ export class Processes {
   /** Undefined while it does not run. */
   portOf(gateway: number): number | undefined {
     return this.#gateways[gateway]?.port;
+  }
+
+  /** The URL of its management API, which must be enabled. */
+  apiOf(number: number): string | undefined {
+    const gateway = this.#gateways[number];
+    return gateway && `${managementUrl(gateway)}/api`;
   }
 
   /** SIGKILL, and started again after a while. */

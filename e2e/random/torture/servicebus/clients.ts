@@ -7,6 +7,7 @@ import type { Receiver, Sender } from "@amqp/engine10";
 import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
 import { connectionString, putToken } from "../../../harness/servicebus/entity-file.ts";
 import { type Taken, Transactor } from "../../../harness/transactor.ts";
+import { now } from "../history.ts";
 import type { Entry, Ledger, Received } from "./ledger.ts";
 
 export const QUEUE = "tortured";
@@ -15,6 +16,8 @@ export const TRANSACTED = "tortured-transactions";
 export const SESSIONS = "tortured-sessions";
 const SESSION_WAIT_MS = 200;
 const SDK_DRAIN_TIMEOUT_MS = 200;
+/** A repeated deletion cannot tell whether its message was there. */
+const DELETION_RESEND_MS = 1_500;
 const NO_RENEWAL = { maxAutoLockRenewalDurationInMs: 0 };
 
 /** Where a client works, and whom it tells. */
@@ -118,9 +121,15 @@ async function settle(
   }
 }
 
-async function complete(receiver: ServiceBusReceiver, message: ServiceBusReceivedMessage, entry: Entry): Promise<void> {
+export async function complete(
+  receiver: ServiceBusReceiver,
+  message: ServiceBusReceivedMessage,
+  entry: Entry,
+): Promise<void> {
   entry.isAsked = true;
+  const [{ isRemoved }, began] = [entry, now()];
   await receiver.completeMessage(message);
+  if (isRemoved && now() - began < DELETION_RESEND_MS) entry.completedRemovedAt = began;
   entry.isCompleted = true;
 }
 
@@ -143,7 +152,8 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
           .finally(() => clearTimeout(closing));
         // It still returns a message that arrived meanwhile, which the session's next holder may have completed by now.
         if (message === undefined || isGivenUp) break;
-        await complete(receiver, message, ledger.received(message, gateway));
+        const entry = ledger.received(message, gateway);
+        await (randomInt(10) === 0 ? receiver.abandonMessage(message) : complete(receiver, message, entry));
       }
       // Its lock expires.
       if (randomInt(10) === 0) await sleep(Math.max(0, Number(sessionLockedUntilUtc) - Date.now()));

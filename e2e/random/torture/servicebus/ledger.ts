@@ -3,6 +3,7 @@
 //   - what was completed never comes again, so what was scheduled comes once, and it does not come early;
 //   - the messages of a session come in order;
 //   - what was sent is completed in the end, deferred messages included;
+//   - a message that a full queue refused never comes, and one that an operator removed cannot be completed;
 //   - a transaction is whole or not at all, also where nobody was told its outcome.
 // Messages sent before a storage fault may come again, and may be missing unless the fault must lose none.
 // Clients tell it what they do, before and after they do it. Only what is certain from that is a violation.
@@ -43,8 +44,14 @@ export interface Entry {
   mayRepeat?: boolean;
   /** A storage fault may have removed it, or it was in flight to a receive-and-delete client that lost its link. */
   mayBeLost?: boolean;
+  /** The sender was told that the queue is full. */
+  isRefused?: boolean;
+  /** An operator was told that it is discarded or moved. */
+  isRemoved?: boolean;
   /** Its queue, unless that is one of the two shared queues. */
   queue?: string;
+  /** When a successful completion began although it was removed, by the clock of the faults. */
+  completedRemovedAt?: number;
   /** How often it has come. */
   deliveries: number;
   /** Its latest delivery, as a violation describes it. */
@@ -84,9 +91,13 @@ export class Ledger {
     return this.#entries.size;
   }
 
+  get entries(): readonly Entry[] {
+    return [...this.#entries.values()];
+  }
+
   /** Those that are stored and have yet to come and be completed. */
   get owed(): readonly Entry[] {
-    return [...this.#entries.values()].filter(isOwed);
+    return this.entries.filter(isOwed);
   }
 
   /** The store is being damaged. The laws still apply in full to all later messages. */
@@ -177,6 +188,13 @@ export class Ledger {
   /** A client is about to complete a message outside a transaction. NATS cannot make that deletion conditional. */
   completing(entry: Entry): void {
     entry.mayBeDeletedLate = this.#hasPartitions;
+  }
+
+  /** An operator is about to discard or move a message. */
+  removing(id: string): Entry {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) throw new Error(`nobody sent ${id}`);
+    return Object.assign(entry, { isAsked: true });
   }
 
   /** A client is about to commit: it completes what it has just received, and sends others. */

@@ -31,6 +31,7 @@ import {
   type Work,
 } from "./clients.ts";
 import { Ledger, LOCK } from "./ledger.ts";
+import { FULL, MOVED, operate, overfill, receiveSlowly } from "./operator.ts";
 
 const GATEWAYS = 2;
 
@@ -57,11 +58,12 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const ledger = new Ledger(isForgotten, servers === 3 && setup.serverFault === "partition");
   const Properties = { LockDuration: `PT${LOCK / 1_000}S`, MaxDeliveryCount: 2_000 };
   const entities = [
-    ...[QUEUE, TRANSACTED, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
+    ...[QUEUE, TRANSACTED, MOVED, ...parked, ...deleting].map((Name) => ({ Name, Properties })),
+    { Name: FULL, Properties: { ...Properties, MaxSizeInMegabytes: 1 } },
     { Name: SESSIONS, Properties: { ...Properties, RequiresSession: true } },
   ];
   const bus = await startNatsProcesses(servers, setup, namespace, storage, ["AMQP", "KV_amqp", "AMQP_SB"]);
-  const env = { ...namespace.env, AMQP_SERVICEBUS_CONFIG: entityFile(entities) };
+  const env = { ...namespace.env, AMQP_SERVICEBUS_CONFIG: entityFile(entities), AMQP_MANAGEMENT_PORT: "0" };
   const processes = await Processes.start(GATEWAYS, bus, dealt, env, program);
   const stopping = new AbortController();
   const placeAt = (gateway: number): Place => ({
@@ -83,7 +85,8 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
     const peers = Array.from({ length: GATEWAYS }, (_, gateway) =>
       [
         ...[send, receive, receive, sendToSessions(`g${gateway}`), receiveSessions, receiveSessions].map(onSdk),
-        onSdk(sendForTransactions),
+        ...[sendForTransactions, overfill, receiveSlowly].map(onSdk),
+        operate((number) => processes.apiOf(number)),
         ...movers,
         ...deleters.slice(gateway, gateway + 1),
       ].map((work) => persist(processes, work, { gateway, keyName, ledger, stop: stopping.signal })),
@@ -108,11 +111,23 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const missing = ledger.owed.map(({ id, session, queue }) => `${id} of ${session ?? queue ?? QUEUE} is missing`);
   const kinds = [...new Set(dealt.map(({ kind }) => kind))];
   const counts = kinds.map((kind) => `${dealt.filter((fault) => fault.kind === kind).length} ${kind}`);
-  const { transactions, torn } = ledger;
+  const { transactions, torn, entries } = ledger;
+  const [refused, removed] = [entries.filter((each) => each.isRefused), entries.filter((each) => each.isRemoved)];
+  for (const { id, deliveries } of refused)
+    if (deliveries > 0) ledger.violations.push(`${id} came although it was refused`);
+  for (const { id, completedRemovedAt: at, mayRepeat } of removed) {
+    // Deletions are repeated at once after a reconnect or an election.
+    if (
+      at !== undefined &&
+      !mayRepeat &&
+      !dealt.some(({ target, from, until }) => target < 0 && from <= at + LOCK && until + LOCK >= at)
+    )
+      ledger.violations.push(`${id} was completed after its removal`);
+  }
   const ends = Object.entries(transactions).map(([outcome, count]) => `${count} ${outcome}`);
   const summary = [
     describeSetup(setup),
-    `${ledger.size} messages, ${missing.length} missing`,
+    `${ledger.size} messages, ${missing.length} missing, ${refused.length} refused, ${removed.length} removed`,
     `transactions: ${ends.join(", ")}`,
     counts.join(", ") || "no faults",
   ].join("; ");
