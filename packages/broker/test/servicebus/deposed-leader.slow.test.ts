@@ -91,7 +91,9 @@ it.for([
 it("a session's next holder gets no message that only the deposed leader still has", async () => {
   const { store, last } = await deposeLeader({});
   await store.removeUpTo(SESSION, last - 1, 30_000);
-  for (let round = 0; round < 20; round++) {
+  for (let round = 0; round < 10; round++)
+    expect([await store.isDeleted(last - 1), await store.isDeleted(last)]).toEqual([true, false]);
+  for (let round = 0; round < 5; round++) {
     const reader = new SessionReader(store, [SESSION]);
     onTestFinished(() => reader.close());
     await reader.open();

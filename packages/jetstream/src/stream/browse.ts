@@ -1,8 +1,8 @@
 // Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
 // and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
-import { createInbox, type Msg } from "@nats-io/nats-core";
+import type { Msg } from "@nats-io/nats-core";
 import { JetStreamError } from "../api/errors.ts";
-import { atMost } from "../util/wait.ts";
+import { atMost, sleep } from "../util/wait.ts";
 import type { StoredMessage, StreamRequests } from "./stream-requests.ts";
 
 /** A filter that matched many subjects at its last batch. */
@@ -18,6 +18,11 @@ export const MAX_BROWSED_BYTES: number = 8 * 1024 * 1024;
 const DIRECT_GET_TIMEOUT_MS = 2_500;
 /** For each batch, NATS visits every matching subject. This many cost as much as a single read. */
 const SUBJECTS_PER_READ = 2_000;
+
+/** With one outdated replica of three, all these answers come from it twice in a million times. */
+const DELETION_SAMPLES = 12;
+/** The next sample does not wait longer for a silent replica. */
+const SAMPLE_WAIT_MS = 50;
 
 const MAX_LISTED_SUBJECTS = 1_000;
 
@@ -69,28 +74,24 @@ export class Browser {
   }
 
   /**
-   * Whether any leader has a later message but not this one. A deposed leader can answer first, with a message that was deleted since.
-   * Such a reply does not name its server, so replies are collected until the real leader has answered a later request.
+   * Whether a replica has a later message but not this one. A deposed leader can answer with a message that was deleted since, and NATS
+   * passes on only the first reply, which does not name its server. Direct gets reach the replicas at random, so several are compared.
    */
   async isDeleted(sequence: number): Promise<boolean> {
-    const { requests, name } = this.#stream;
-    const { client } = requests.connection;
-    const [reply, replies]: [string, Msg[]] = [createInbox(), []];
-    const { promise: answered, resolve } = Promise.withResolvers<unknown>();
-    const subscription = client.subscribe(reply, {
-      callback: (error, message) => resolve(error === null && message.data.length > 0 && replies.push(message)),
-    });
-    try {
-      const query = JSON.stringify({ seq: sequence, next_by_subj: ">" });
-      client.publish(requests.subject(`STREAM.MSG.GET.${name}`), query, { reply });
-      await atMost(DIRECT_GET_TIMEOUT_MS, answered);
-      await this.#stream.info(DIRECT_GET_TIMEOUT_MS);
-    } finally {
-      subscription.unsubscribe();
+    const deadline = performance.now() + 2 * DIRECT_GET_TIMEOUT_MS;
+    const answers: number[] = [];
+    const sample = async (): Promise<void> => {
+      const [next] = (await readDirect(this.#stream, ">", sequence, 1)).found;
+      if (next === undefined) await sleep(SAMPLE_WAIT_MS);
+      else answers.push(next.sequence);
+    };
+    while (answers.every((each) => each === sequence)) {
+      if (answers.length >= DELETION_SAMPLES) return false;
+      if (performance.now() > deadline)
+        throw new JetStreamError(`no replica confirms message ${sequence}`, { code: 0, timeout: true });
+      await atMost(SAMPLE_WAIT_MS, sample());
     }
-    const found = replies.flatMap((each) => each.json<{ message?: { seq: number } }>().message?.seq ?? []);
-    if (found.length === 0) throw new JetStreamError(`no leader knows message ${sequence}`, { code: 0, timeout: true });
-    return found.some((each) => each > sequence);
+    return true;
   }
 
   /** The number of messages on a filter. */
