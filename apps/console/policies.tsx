@@ -76,6 +76,7 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
         columns={columns}
         items={data ?? []}
         none={noneOf({ data, error }, "There are none.")}
+        isStacked
       />
     </>
   );

@@ -70,7 +70,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     <>
       <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <NewShovel path={pathIn(vhost)} vhost={vhost} />}</div>
       <Trouble error={error} />
-      <Table caption="Each shovel" columns={columns} items={data} none="There are none." />
+      <Table caption="Each shovel" columns={columns} items={data} none="There are none." isStacked />
     </>
   );
 }

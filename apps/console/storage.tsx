@@ -86,8 +86,7 @@ const STREAMS: readonly Column<Stream>[] = [
   { title: "Oldest", isNumber: true, cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)) },
   {
     title: "Oldest is in",
-    cell: ({ held_by: queue }) =>
-      queue !== null && <a href={linkTo("queues", queue.vhost, queue.name)}>{queue.name}</a>,
+    cell: ({ held_by: queue }) => queue !== null && <KeeperName kind="queue" {...queue} />,
   },
   { title: "Replicas", cell: (stream) => <Replicas stream={stream} /> },
 ];

@@ -30,4 +30,5 @@ it("counts a message once for two bindings, and takes unscanned messages for the
   ] as const)
     runs.add({ sequence, subject: "s", bytes });
   expect([runs.newest(2)?.bytes, runs.newest(10)?.bytes]).toEqual([100, 500]);
+  expect([runs.newest(3)?.isGuess, runs.newest(10)?.isGuess]).toEqual([false, true]);
 });

@@ -88,7 +88,10 @@ export class QueueSizes {
         matches: (subject) => filters.length === 0 || filters.some((filter) => matches(filter, subject)),
       });
     }
-    const ranked = keepers.filter(({ bytes }) => bytes > 0).sort((one, other) => other.bytes - one.bytes);
+    // An operator may purge the first of the list, so one large message must not stand for a long queue.
+    const ranked = keepers
+      .filter(({ bytes, measured }) => bytes > 0 && measured?.isGuess === false)
+      .sort((one, other) => other.bytes - one.bytes);
     return ranked.slice(0, MAX_RANKED).map((keeper) => {
       const { kind, name, messages, bytes } = keeper;
       const sharers = keepers.filter((other) => other !== keeper && keepsBulkOf(other, keeper));

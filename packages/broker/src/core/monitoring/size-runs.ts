@@ -7,6 +7,7 @@ import type { StoredMessage } from "../ports/jetstream.ts";
 const MAX_RUNS = 16;
 /** A run's messages differ from its average by at most this part, until runs have to be joined. */
 const SIMILAR_RATIO = 0.25;
+const MIN_SAMPLE_MESSAGES = 1_000;
 
 interface Run {
   readonly first: number;
@@ -23,6 +24,8 @@ export interface Measured {
   readonly bytes: number;
   /** Of subjects, headers and JetStream's records. */
   readonly overheadBytes: number;
+  /** Most of it is extrapolated from a few messages. */
+  readonly isGuess: boolean;
   /** About the sequence of the oldest message. */
   readonly from: number;
   /** A place amid the messages that have most of the bytes. */
@@ -70,7 +73,16 @@ export class SizeRuns {
       bulk = { subject: run.subject, sequence: Math.ceil((from + run.last) / 2) };
     }
     const scale = count / (count - left);
-    return bulk && { bytes: Math.round(bytes * scale), overheadBytes: Math.round(overheadBytes * scale), from, bulk };
+    const isGuess = count - left < Math.min(count / 2, MIN_SAMPLE_MESSAGES);
+    return (
+      bulk && {
+        bytes: Math.round(bytes * scale),
+        overheadBytes: Math.round(overheadBytes * scale),
+        isGuess,
+        from,
+        bulk,
+      }
+    );
   }
 
   /** Joins the two neighbours whose common average misplaces the fewest bytes, relative to all bytes from there on. */
