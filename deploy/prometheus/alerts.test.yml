@@ -134,7 +134,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, vhost: /, queue: orders, client: billing }
             exp_annotations:
-              summary: "orders: billing acknowledges nothing"
+              summary: "orders: billing does not acknowledge its messages"
               description: >-
                 Restart that client or close its connection, which requeues its messages. For long jobs, raise
                 AMQP_QUEUE_TROUBLE_AFTER.

@@ -4,7 +4,6 @@
  * It lists each header once, and only while somebody asks for sizes. Bindings decide whose a message is, so a queue needs no
  * JetStream consumer. The scan has a budget of time, and may fall behind a busy stream.
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { atMost, type Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
@@ -170,7 +169,7 @@ export class SizeScan {
       });
       if (matches < MAX_MATCHES_PER_TURN) continue;
       matches = 0;
-      await nextTurn();
+      await this.#context.lifetime.sleep(0);
     }
   }
 
