@@ -49,6 +49,16 @@ it("confirms exactly a length limit's worth of two logins' publishes", async () 
   expect((await Promise.all(publishes)).filter((error) => error === null)).toHaveLength(10);
 });
 
+it("decides the right to read a queue without a consumer, although NATS reports no missing receiver", async () => {
+  const nats = await connect({ servers: natsServer.env.NATS_URL as string, user: twin.user, pass: twin.password });
+  nats.subscribe(">", { callback: () => undefined });
+  await nats.flush();
+  for (const queue of ["invoices", "secret"]) await (await open(twin)).assertQueue(queue);
+  expect(await (await open(consumer)).get("invoices")).toBe(false);
+  await expect((await open(consumer)).get("secret")).rejects.toThrow("403");
+  await nats.close();
+});
+
 it("disconnects a subscriber whose login may no longer read the queue", async () => {
   await (await open(app)).assertQueue("invoices");
   const connection = await login(gateway.port, consumer);

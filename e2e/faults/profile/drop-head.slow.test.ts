@@ -6,9 +6,9 @@ import { NatsTap } from "../answers/nats-tap.ts";
 import * as site from "../environments/site.ts";
 
 /** A gateway behind a tap, with the queue `q` of ten messages. */
-async function tapped() {
+async function tapped(AMQP_CLASSIC_QUEUES = "checkpoints") {
   const tap = await NatsTap.start((await site.server("")).port);
-  const own = await site.gateway({ NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" });
+  const own = await site.gateway({ NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_CLASSIC_QUEUES });
   const channel = await site.channelOn(own);
   await channel.assertQueue("q", { maxLength: 10 });
   return { tap, channel, own };
@@ -51,7 +51,7 @@ it("drops nothing that is published after new credit while a count's check is un
 });
 
 it("drops nothing that is published after new credit while the queue's pull is paused", async () => {
-  const { tap, channel, own } = await tapped();
+  const { tap, channel, own } = await tapped("consumers");
   let received = 0;
   await channel.prefetch(1, true);
   await channel.consume("q", () => received++);

@@ -49,7 +49,7 @@ it("needs only the queue's NATS permissions, and grants no others", async () => 
 it("keeps a message at the default priority when NATS has no consumer left for its level", async () => {
   const account = "accounts { A { jetstream { max_consumers: 3 }, users: [{ user: a, password: a }] } }";
   const nats = await startNats({ conf: `${account}\nno_auth_user: a` });
-  const { port } = await startGateway({ env: { ...PROFILE, NATS_URL: nats.url } });
+  const { port } = await startGateway({ env: { ...PROFILE, AMQP_CLASSIC_QUEUES: "consumers", NATS_URL: nats.url } });
   const channel = await channelOf(await login(port, GUEST));
   await channel.assertQueue("limited", { maxPriority: 9 });
   await publish(channel, "limited", "none 1 2 3");

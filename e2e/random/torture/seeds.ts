@@ -22,7 +22,7 @@ export const AMQP_RUNS: readonly RunOptions[] = [
   { seed: 7, seconds: 30, faults: ["nats"], servers: 3, set: "profile=rabbitmq,serverFault=partition,spareServers=0" },
   {
     ...{ seed: 76, seconds: 40, faults: ["together"], servers: 3 },
-    set: "profile=rabbitmq,namespace=root,protocol=both,parkedQueues=2000,serverFault=kill,spareServers=0",
+    set: "profile=rabbitmq,namespace=virtual-host,ownStream=false,routingKeys=ids,protocol=both,parkedQueues=2000,serverFault=kill,spareServers=0",
   },
 ];
 

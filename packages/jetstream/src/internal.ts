@@ -54,4 +54,5 @@ export { accountUsage, MIN_DISK_RESERVE_BYTES, orUnlimited } from "./stream/room
 export { type ArchivedMessage, type MessageRun, Snapshots, type StreamDescription } from "./stream/snapshots.ts";
 export { fullSpaces, RECORD_BYTES, StreamSpace } from "./stream/space.ts";
 export { Stream, type StreamOptions } from "./stream/stream.ts";
+export { SUBJECT_LIMIT, SubjectBudget } from "./stream/subjects.ts";
 export { StreamWriter } from "./stream/writer.ts";

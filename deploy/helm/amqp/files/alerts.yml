@@ -31,6 +31,14 @@ groups:
           summary: "Copies are missing: {{ $labels.server }}{{ $labels.stream }}"
           description: "Start or repair the NATS server, because another failure can stop the broker."
 
+      - alert: AmqpManyKeys
+        expr: max by (job, namespace, stream) (amqp_trouble{kind="many-keys"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Distinct keys in {{ $labels.stream }} are filling the memory of NATS"
+          description: "Consume the messages of the exchange that amqp-gateway status names, or give the broker more memory."
+
       - alert: AmqpSingleCopy
         expr: max by (job, namespace) (amqp_trouble{kind="single-copy"})
         for: 2m

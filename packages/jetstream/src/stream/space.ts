@@ -12,6 +12,7 @@ import { quotaOf, type StreamSettings } from "../provision/rules.ts";
 import { diskSpace } from "../util/disk-space.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
 import type { StreamRequests } from "./stream-requests.ts";
+import { SUBJECT_LIMIT, SubjectBudget } from "./subjects.ts";
 
 /** The file store's record around a message's subject, headers and payload. */
 export const RECORD_BYTES = 34;
@@ -67,7 +68,10 @@ export class StreamSpace {
   settings: StreamSettings = {};
   /** One for each login that publishes. */
   readonly writers: Set<SpaceWriter> = new Set();
+  /** The distinct subjects at the latest reading. */
+  subjects: number = 0;
   readonly #options: StreamSpaceOptions;
+  readonly #budget: SubjectBudget | undefined;
   #room: Room = roomOf({
     streamBytes: 0,
     streamLimit: UNLIMITED,
@@ -92,6 +96,8 @@ export class StreamSpace {
   constructor(stream: StreamRequests, options: StreamSpaceOptions) {
     this.stream = stream;
     this.#options = options;
+    this.#budget = options.storeDir === undefined ? undefined : SubjectBudget.of(options.storeDir);
+    this.#budget?.counters.add(this);
   }
 
   get isClosed(): boolean {
@@ -101,6 +107,10 @@ export class StreamSpace {
   /** When the last reading ended, by the monotonic clock. */
   get readAt(): number {
     return this.#readAt;
+  }
+
+  get hasWritten(): boolean {
+    return this.#unreadBytes > 0;
   }
 
   get isFull(): boolean {
@@ -184,6 +194,7 @@ export class StreamSpace {
 
   close(): void {
     this.#isClosed = true;
+    this.#budget?.counters.delete(this);
     refusing.delete(this);
     clearInterval(this.#timer);
   }
@@ -196,7 +207,10 @@ export class StreamSpace {
     try {
       if (!this.#isClosed) this.#room = await this.#readRoom();
     } catch (err) {
-      if (hasCode(err, Code.streamNotFound)) refusing.delete(this);
+      if (hasCode(err, Code.streamNotFound)) {
+        refusing.delete(this);
+        this.subjects = 0;
+      }
       // An election must not stop publishers: they use up the room of the last reading.
       this.#options.log.debug({ err }, "the storage usage could not be read");
       const { clientBytes, brokerBytes } = this.#room;
@@ -228,7 +242,8 @@ export class StreamSpace {
     if (!mayLag || this.#otherStreamsBytes === undefined)
       this.#otherStreamsBytes = Math.max(0, accountBytes - state.bytes);
     this.#quotaBytes = (config.allow_msg_schedules === true ? quotaOf(config)?.bytes : undefined) ?? UNLIMITED;
-    return roomOf({
+    this.subjects = state.num_subjects ?? 0;
+    const room = roomOf({
       streamBytes: state.bytes,
       streamLimit: this.#options.isRetention?.()
         ? UNLIMITED
@@ -238,6 +253,8 @@ export class StreamSpace {
       accountLimit,
       diskFree: disk === undefined ? UNLIMITED : disk.freeBytes,
     });
+    if (this.#budget?.check() !== true || room.clientBytes < 0) return room;
+    return { ...room, clientBytes: -1, fullAtBytes: Math.max(1, state.bytes), limit: SUBJECT_LIMIT };
   }
 
   #resumeIfRoom(): void {

@@ -3,6 +3,9 @@
 export const STORAGE_REMEDY =
   "raise the limit, free disk space, or consume the queues with the most bytes, which need not be the longest or oldest";
 
+export const KEYS_REMEDY =
+  "consume the messages with distinct keys, take the ids out of their routing keys, or give the broker more memory";
+
 const KINDS = {
   "not-ready": ["critical", "check the NATS servers, and the network between them and the gateway"],
   "nats-server-down": [
@@ -30,6 +33,7 @@ const KINDS = {
   ],
   "copies-missing": ["warning", "start or repair that NATS server, because another failure can stop the broker"],
   "gateways-missing": ["warning", "read the end of the missing gateway's log, and start it again"],
+  "many-keys": ["warning", KEYS_REMEDY],
   "storage-low": ["warning", STORAGE_REMEDY],
   "due-message-late": ["warning", "drain the full queue, or free storage"],
   "dead-letters-growing": ["warning", "read their reasons, fix the consumer, and move them back"],

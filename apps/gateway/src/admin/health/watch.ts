@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, RunningBroker } from "@amqp/broker";
+import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
 import { within } from "@amqp/jetstream/util";
 import type { ConfigOnNats } from "../../config/config.ts";
 import { readExpectedGateways } from "../../config/expected-gateways.ts";
@@ -15,10 +16,11 @@ import { DeadLetters } from "./dead-letters.ts";
 import { ofDefaultPasswords } from "./default-passwords.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
+import { ofKeys } from "./keys.ts";
 import { LARGEST_TOPIC, Largest } from "./largest.ts";
 import { OutageWatch } from "./outage.ts";
 import { Rise } from "./rise.ts";
-import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
+import { KEYS_REMEDY, nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
 const INTERVAL_MS = 10_000;
 /** A round is followed by a pause this many times as long, so that counting many queues takes about 1% of the time. */
@@ -65,6 +67,7 @@ export class HealthWatch {
   #expectedGateways: number = 1;
   #freeDiskBytes: number | undefined;
   #defaultPasswords: readonly Trouble[] = [];
+  #keys: readonly Trouble[] = [];
 
   constructor(broker: RunningBroker, config: ConfigOnNats) {
     this.#broker = broker;
@@ -145,6 +148,7 @@ export class HealthWatch {
       if ((await this.#broker.problems()).length > 0) this.#backlogs.interrupt();
       else await this.#backlogs.read(this.#broker);
       if (!this.#broker.isAway) {
+        this.#keys = await ofKeys(this.#config.nats.storeDir).catch(() => this.#keys);
         const known = this.#defaultPasswords;
         this.#defaultPasswords = await ofDefaultPasswords(this.#broker, this.#config).catch(() => known);
         await this.#deadLetters.count(this.#broker);
@@ -200,9 +204,10 @@ export class HealthWatch {
     for (const { account, name: stream, queue, limit } of fullStreams) {
       const owner = queue === undefined ? "" : ` of ${nameOf({ vhost: queue.vhost ?? account, queue: queue.name })}`;
       const text = `stream ${stream}${owner} is full (limit: ${limit}), and its publishers are refused`;
-      troubles.push(trouble("storage-full", text, { ...(account !== "/" && { account }), stream }));
+      const full = trouble("storage-full", text, { ...(account !== "/" && { account }), stream });
+      troubles.push(limit === SUBJECT_LIMIT ? { ...full, remedy: KEYS_REMEDY } : full);
     }
-    troubles.push(...ofDisk(this.#freeDiskBytes), ...this.#defaultPasswords, ...this.#backlogs.troubles);
+    troubles.push(...ofDisk(this.#freeDiskBytes), ...this.#defaultPasswords, ...this.#keys, ...this.#backlogs.troubles);
     troubles.push(...this.#blocked.troubles(troubles.some(({ kind }) => kind === "storage-full")));
     const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
       if (recent > 0)

@@ -287,14 +287,15 @@ export class Sorter {
 
   #tick(): void {
     this.facts.forgetGaps();
-    const isGrowing = (this.#lanes.at(-1)?.position ?? 0) > (this.facts.latest?.lastSequence ?? 0);
-    if (isGrowing && this.#jetstream.isConnected) void this.facts.read().catch(() => undefined);
+
     for (const lane of this.#lanes) {
       lane.tick();
       if (lane.idleTicks > MAX_IDLE_TICKS) this.#close(lane);
     }
     let runs = 0;
     for (const { sequences } of this.feeds) runs += sequences.runs;
+    const isGrowing = (this.#lanes.at(-1)?.position ?? 0) > (this.facts.latest?.lastSequence ?? 0);
+    if ((isGrowing || runs > 0) && this.#jetstream.isConnected) void this.facts.read().catch(() => undefined);
     if (runs <= MAX_RUNS) return;
     for (const feed of this.feeds) {
       feed.isFull ||= feed.sequences.runs > MIN_RUNS;

@@ -132,6 +132,9 @@ export class ReaderStorage implements LevelStorage, Recovering {
     // After a lease that seemed lapsed and was not.
     if (!this.level.isSynced) void this.#sync();
     this.allowance?.tick();
+    // An operator may have purged the stream.
+    const { firstSequence = 0 } = this.#parts.sorter.facts.latest ?? {};
+    if ((this.feed.sequences.first ?? firstSequence) < firstSequence) this.feed.dropUpTo(firstSequence - 1);
     if (this.#bodies?.tick() === false) this.#dropBodies();
     if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
     this.#moveCheckpoint(IDLE_MIN_SEQUENCES + IDLE_SEQUENCES_PER_FEED * this.#parts.sorter.feeds.size);
