@@ -62,14 +62,16 @@ it("healthy queues beside distinct keys share one cursor, search nothing, and sk
 });
 
 it("counts and purges a long backlog without reading it", async () => {
-  const { channel, cursors } = await start();
+  const { channel, requests } = await start();
   await channel.assertQueue("q");
   await burst(channel, "q", 15_000, 1);
   expect([await channel.checkQueue("q"), await channel.purgeQueue("q")]).toMatchObject([
     { messageCount: 15_000 },
     { messageCount: 15_000 },
   ]);
-  expect(cursors().filter((request) => request.includes('"opt_start_seq":1,'))).toEqual([]);
+  expect(requests.reduce((sum, request) => sum + Number(/"batch":(\d+)/.exec(request)?.[1] ?? 0), 0)).toBeLessThan(
+    5_000,
+  );
   await burst(channel, "q", 1, 1);
   expect(await channel.checkQueue("q")).toMatchObject({ messageCount: 1 });
 });

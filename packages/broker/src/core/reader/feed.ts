@@ -38,6 +38,8 @@ export class Feed {
   filters: readonly string[] = [];
   isWanted: boolean = false;
   waiters: number = 0;
+  /** False once a search has not paid, until a lane finds nothing for it. */
+  maySeek: boolean = true;
   /** The list takes too much memory, and grows again when the owner has taken most of it. */
   isFull: boolean = false;
   #position: number;
@@ -80,6 +82,13 @@ export class Feed {
   /** The stream has nothing more to list up to that sequence. */
   moveTo(sequence: number): void {
     this.#position = Math.max(this.#position, sequence);
+  }
+
+  skipSettled(): void {
+    const { position } = this;
+    this.moveTo(
+      this.owner.checkpoint().settled.find(([above, until]) => above <= position && position < until)?.[1] ?? 0,
+    );
   }
 
   /** The messages up to that sequence were purged or deleted. */

@@ -8,6 +8,11 @@ const WINDOW_BYTES: number = 4 * 1024 * 1024;
 const BYTES_PER_MESSAGE = 4_096;
 const RECENT_TICKS = 5;
 
+/** The cost of reading, in small messages. */
+export function workOf(messages: number, bytes: number): number {
+  return messages + bytes / BYTES_PER_MESSAGE;
+}
+
 export class Lane<Member> {
   readonly feeds: Set<Member> = new Set();
   readonly wanting: Set<Member> = new Set();
@@ -39,7 +44,7 @@ export class Lane<Member> {
         room: () => (this.wanting.size > 0 ? WINDOW_BYTES : 0),
         message: (message) => {
           this.recent.add(message);
-          this.work += 1 + message.body.length / BYTES_PER_MESSAGE;
+          this.work += workOf(1, message.body.length);
           this.#latest = message;
           sort(message);
           this.position = message.sequence;

@@ -1,27 +1,50 @@
-/** Spares a feed that is far behind the reading of other queues' backlogs, where NATS can find its next message cheaply. */
+/** Spares a feed that is far behind the reading of other queues' backlogs, where NATS can find its messages cheaply. */
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 
 const MAX_SEARCHED_FILTERS = 16;
+const FIRST_LIST_MESSAGES = 64;
+const LIST_MESSAGES = 2_000;
+/** With at most so many sequences for each of its messages, a backlog is cheaper to read through a lane. */
+const DENSE_SPACING = 8;
 
 export function isCheapToSearch(stream: StreamState, filters: readonly string[]): boolean {
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));
 }
 
-/** The sequence up to which the feed would list nothing more. `stream` was read before, so later bindings begin above its end. */
-export async function seek(jetstream: JetStream, stream: StreamState, { owner, position }: Feed): Promise<number> {
-  const [, above = position] =
-    owner.checkpoint().settled.find(([from, until]) => from <= position && position < until) ?? [];
+/**
+ * Lists the next messages of a feed that has no lane, and resolves to whether another call would pay. `stream` was read before, so
+ * later bindings begin above its end.
+ */
+export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed): Promise<boolean> {
+  const { owner, position: start } = feed;
   const filters = owner.topology.filters(owner.name);
-  if (!isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return above;
-  const searches = filters.map(async (filter) => {
-    if ((await jetstream.subjectsOn(filter)).length === 0) return stream.lastSequence;
-    const next = await jetstream.nextAbove(filter, above);
-    if (next !== undefined) return next - 1;
-    // The server also finds no message when it cannot read a block.
-    const last = await jetstream.lastOn(filter);
-    return last !== undefined && last.sequence <= above ? stream.lastSequence : above;
-  });
-  return Math.min(stream.lastSequence, ...(await Promise.all(searches)));
+  if (!isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return false;
+  const skipEmpty = async (): Promise<number> => {
+    const { position } = feed;
+    const found = await Promise.all(filters.map((filter) => emptyUpTo(jetstream, filter, position)));
+    feed.moveTo(Math.min(stream.lastSequence, ...found));
+    return feed.position;
+  };
+  const above = await skipEmpty();
+  if (above >= stream.lastSequence) return above > start;
+  const count = feed.added < FIRST_LIST_MESSAGES ? FIRST_LIST_MESSAGES : LIST_MESSAGES;
+  const listed = (await jetstream.list(filters, above, count)).filter(
+    ({ sequence }) => sequence <= stream.lastSequence,
+  );
+  for (const message of listed) feed.offer(message);
+  feed.moveTo(listed.at(-1)?.sequence ?? 0);
+  // The server that lists may lag.
+  if (listed.length < count) await skipEmpty();
+  return feed.position - above > listed.length * DENSE_SPACING;
+}
+
+async function emptyUpTo(jetstream: JetStream, filter: string, above: number): Promise<number> {
+  const next = await jetstream.nextAbove(filter, above);
+  if (next !== undefined) return next - 1;
+  // The server also finds no message when it cannot read a block.
+  const last = await jetstream.lastOn(filter);
+  const isEmpty = last === undefined ? (await jetstream.subjectsOn(filter)).length === 0 : last.sequence <= above;
+  return isEmpty ? Number.POSITIVE_INFINITY : above;
 }

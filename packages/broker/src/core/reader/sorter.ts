@@ -3,21 +3,21 @@
  *
  * Feeds at about the same position share a lane. Lanes merge when they meet, so usually there is one, at the stream's end.
  */
-import { atMost, forEachConcurrently, Lifetime, Limiter } from "@amqp/jetstream/util";
+import { atMost, Lifetime, Limiter } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
 import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";
 import type { Feed } from "./feed.ts";
-import { Lane } from "./lane.ts";
-import { seek } from "./seek.ts";
+import { Lane, workOf } from "./lane.ts";
+import { isCheapToSearch, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 const MAX_LANES = 8;
 /** A feed waits for a lane that is at most so far behind it. */
 const NEAR_SEQUENCES = 2_000;
-/** A search for a feed's next message costs as much as reading so many. */
-const SEEK_COST_MESSAGES = 200;
+/** A search for a feed's next messages costs as much as reading so many. */
+const SEEK_COST_MESSAGES = 500;
 const TICK_MS = 1_000;
 /** Less than the time after which NATS deletes an unused cursor. */
 const MAX_IDLE_TICKS = 20;
@@ -28,6 +28,7 @@ const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 320;
 /** How long a report waits for the lane at the stream's end. */
 const REPORT_WAIT_MS = 500;
+const REPORT_COST_MESSAGES = 20;
 const REQUEST_CONCURRENCY = 32;
 
 export class Sorter {
@@ -43,6 +44,7 @@ export class Sorter {
   /** The feeds whose filters have changed, and those that look for a lane. */
   readonly #unindexed: Set<Feed> = new Set();
   readonly #unplaced: Set<Feed> = new Set();
+  readonly #seeking: Set<Feed> = new Set();
   readonly #checks: Set<() => void> = new Set();
   /** Ascending after each step. */
   #lanes: Lane<Feed>[] = [];
@@ -50,7 +52,8 @@ export class Sorter {
   /** Ends with the last feed. */
   #lifetime: Lifetime | undefined;
   #isScheduled: boolean = false;
-  #isSeeking: boolean = false;
+  /** The highest end that anybody has waited for. */
+  #end = 0;
 
   constructor(jetstream: JetStream, log: Log) {
     this.#jetstream = jetstream;
@@ -89,13 +92,15 @@ export class Sorter {
     feed.isFull &&= feed.sequences.runs > MIN_RUNS / 2;
     const { lane } = feed;
     if (!needsLane(feed)) lane?.wanting.delete(feed);
-    else if (lane === undefined) this.relocate(feed);
-    else if (!lane.wanting.has(feed) && lane.wanting.add(feed).size === 1) lane.reader.resume();
+    else if (lane?.wanting.has(feed) === true) return;
+    else if (lane === undefined || !isNear(lane, feed) || (lane.idleTicks > 0 && this.#paysToSeek(feed, 1)))
+      this.relocate(feed);
+    else if (lane.wanting.add(feed).size === 1) lane.reader.resume();
   }
 
   /** Finds the feed a lane at its position. */
   relocate(feed: Feed): void {
-    if (!this.feeds.has(feed) || feed.isFull) return;
+    if (!this.feeds.has(feed) || feed.isFull || this.#seeking.has(feed)) return;
     this.#detach(feed);
     this.#unplaced.add(feed);
     this.#changed();
@@ -115,6 +120,7 @@ export class Sorter {
     const isOver = (): boolean =>
       this.facts.isEmpty(feed.position, end) || feed.isFull || !this.feeds.has(feed) || isEnough?.() === true;
     feed.waiters++;
+    this.#end = Math.max(this.#end, end);
     try {
       for (
         let pauseMs = FIRST_PAUSE_MS, since = performance.now();
@@ -138,7 +144,13 @@ export class Sorter {
 
   /** The positions of the feeds, by default of all virtual hosts. Those that follow the stream's end have passed `end`. */
   async positions(end: number, root?: string, queue?: string): Promise<ReaderPosition[]> {
-    const [leading] = this.#lanes.at(-1)?.wanting ?? [];
+    const front = this.#lanes.at(-1);
+    // Reading a short way for many feeds is cheaper than a search for each.
+    const [
+      leading = [...(front?.feeds ?? this.feeds)].find(
+        ({ position }, _, { length }) => end - position < length * REPORT_COST_MESSAGES,
+      ),
+    ] = front?.wanting ?? [];
     const deadline = performance.now() + REPORT_WAIT_MS;
     if (leading !== undefined)
       await atMost(
@@ -169,8 +181,7 @@ export class Sorter {
       if (this.#unplaced.size > 0) this.#place();
       for (const lane of this.#lanes)
         if (lane.feeds.size === 0) this.#close(lane);
-        else if (!this.#isSeeking && lane.work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * lane.wanting.size)
-          void this.#seek(lane);
+        else if (lane.work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * lane.wanting.size) this.#review(lane);
       if (this.#lanes.length > 1) this.#merge();
       for (const check of this.#checks) check();
     });
@@ -193,15 +204,25 @@ export class Sorter {
   }
 
   #place(): void {
-    const feeds = [...this.#unplaced].sort((a, b) => a.position - b.position);
+    const wanting = [...this.#unplaced].filter(needsLane);
+    const { length: lanes } = this.#lanes;
+    for (const feed of wanting) feed.skipSettled();
+    for (const feed of wanting.filter((each) => this.#paysToSeek(each, wanting.length))) void this.#seek(feed);
+    const byLane = Map.groupBy(
+      wanting.filter((feed) => !this.#seeking.has(feed)).sort((a, b) => a.position - b.position),
+      (feed) => this.#lanes.findLast((lane) => isNear(lane, feed)) ?? this.#open(feed.position),
+    );
+    for (const [lane, joining] of byLane) this.#join(lane, joining);
+    // The others ride along, which spares them a pass of their own later.
+    const others = [...(this.#lanes.length > lanes ? this.feeds : this.#unplaced)].filter(
+      (feed) => feed.lane === undefined && !feed.isFull && !this.#seeking.has(feed),
+    );
     this.#unplaced.clear();
-    const byLane = Map.groupBy(feeds, (feed) => {
-      const isNear = ({ recent, position }: Lane<Feed>): boolean =>
-        recent.above <= feed.position && feed.position <= position + NEAR_SEQUENCES;
-      return this.#lanes.findLast(isNear) ?? (needsLane(feed) ? this.#open(feed.position) : undefined);
-    });
-    for (const [lane, joining] of byLane) if (lane !== undefined) this.#join(lane, joining);
     this.#merge();
+    for (const [lane, joining] of Map.groupBy(others, ({ position }) =>
+      this.#lanes.findLast(({ recent }) => recent.above <= position),
+    ))
+      if (lane !== undefined) this.#join(lane, joining);
   }
 
   #open(above: number): Lane<Feed> {
@@ -263,26 +284,39 @@ export class Sorter {
     for (const { reader } of this.#lanes) reader.resume();
   }
 
-  /** A search is made only after the lane has read for as long as the search takes, without finding anything for those feeds. */
-  async #seek(lane: Lane<Feed>): Promise<void> {
-    const { reviewedAt, position, work, lag = 0 } = lane;
-    [lane.work, lane.reviewedAt] = [0, position];
-    if (lag < Math.min(work, position - reviewedAt)) return;
-    const starving = [...lane.wanting].filter((feed) => feed.isStarvingSince(reviewedAt));
-    if (starving.length === 0) return;
-    this.#isSeeking = true;
-    try {
-      const stream = await this.facts.read();
-      await forEachConcurrently(starving, REQUEST_CONCURRENCY, async (feed) => {
-        const found = await seek(this.#jetstream, stream, feed);
-        if (found <= feed.position) return;
-        feed.moveTo(found);
-        this.relocate(feed);
+  /** Whether searches cost less than the lane that so many feeds would share. */
+  #paysToSeek({ maySeek, position, owner }: Feed, feeds: number): boolean {
+    const stream = this.facts.latest;
+    if (!maySeek || stream === undefined) return false;
+    const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
+    const work = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
+    return (
+      work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * (feeds + this.#seeking.size) &&
+      isCheapToSearch(stream, owner.topology.filters(owner.name))
+    );
+  }
+
+  async #seek(feed: Feed): Promise<void> {
+    this.#seeking.add(feed);
+    feed.maySeek = await this.requests
+      .run(async () => seek(this.#jetstream, await this.facts.read(), feed))
+      .catch((err: unknown) => {
+        this.#log.debug({ err }, "searching for a queue's next messages failed");
+        return false;
       });
-    } catch (err) {
-      this.#log.debug({ err }, "searching for a queue's next message failed");
+    this.#seeking.delete(feed);
+    this.relocate(feed);
+  }
+
+  /** The feeds for which a lane has found nothing for as long as a search takes look for a shortcut. */
+  #review(lane: Lane<Feed>): void {
+    const { reviewedAt, position, lag = 0 } = lane;
+    [lane.work, lane.reviewedAt] = [0, position];
+    if (lag < position - reviewedAt) return;
+    for (const feed of [...lane.wanting].filter((each) => each.isStarvingSince(reviewedAt))) {
+      feed.maySeek = true;
+      this.relocate(feed);
     }
-    this.#isSeeking = false;
   }
 
   #tick(): void {
@@ -307,4 +341,8 @@ export class Sorter {
 
 function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
   return (isWanted || waiters > 0) && !isFull;
+}
+
+function isNear({ recent, position }: Lane<Feed>, feed: Feed): boolean {
+  return recent.above <= feed.position && feed.position <= position + NEAR_SEQUENCES;
 }

@@ -10,6 +10,7 @@ import type { OwnerParts } from "../parts.ts";
 /** A count by NATS costs as much as reading so many messages, or bytes. */
 const COUNT_COST_MESSAGES = 5_000;
 const COUNT_COST_BYTES: number = 32 * 1024 * 1024;
+const MIN_LISTED_MESSAGES = 64;
 const QUICK_MAX_AGE_MS = 1_000;
 
 export class FeedCount {
@@ -68,10 +69,10 @@ export class FeedCount {
   }
 
   #isCheaperToAsk(end: number): boolean {
-    const { position, owner, lane } = this.#feed;
+    const { position, owner, lane, added } = this.#feed;
     const stream = this.#parts.sorter.facts.latest;
-    // NATS would count settled messages too.
-    if (stream === undefined || position < lastSettled(owner.checkpoint())) return false;
+    // NATS would count settled messages too. A short backlog is listed as quickly, and is then known for good.
+    if (stream === undefined || added < MIN_LISTED_MESSAGES || position < lastSettled(owner.checkpoint())) return false;
     const share = (end - position) / Math.max(1, lane?.wanting.size ?? 1);
     const isFar = share > COUNT_COST_MESSAGES || (share * stream.bytes) / stream.messages > COUNT_COST_BYTES;
     return isFar && isCheapToSearch(stream, owner.topology.filters(owner.name));
