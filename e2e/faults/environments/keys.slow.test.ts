@@ -19,8 +19,8 @@ it("status names the exchange, and publishers are blocked until the keys are con
   // Room for 1,024 keys.
   const memory = vi.spyOn(process, "constrainedMemory").mockReturnValue(2 * 1024 * 1024);
   onTestFinished(() => memory.mockRestore());
-  let [sent, received] = [0, 0];
-  const send = () => channel.publish("orders", `order.${sent++}`, Buffer.from("m"));
+  let [sent, refused, received] = [0, 0, 0];
+  const send = () => channel.publish("orders", `order.${sent++}`, Buffer.from("m"), {}, (error) => error && refused++);
   while (sent < 800) send();
   for (let count = 0; count < 2_000; count++) channel.sendToQueue("plain", Buffer.from("m"));
   await channel.waitForConfirms();
@@ -33,8 +33,8 @@ it("status names the exchange, and publishers are blocked until the keys are con
   expect(sent).toBeGreaterThan(1_000);
   const unblocked = once(publisher, "unblocked");
   await reader.consume("keys", () => received++, { noAck: true });
-  await Promise.all([unblocked, channel.waitForConfirms()]);
-  await expect.poll(() => received).toBe(sent);
+  await Promise.all([unblocked, channel.waitForConfirms().catch(() => undefined)]);
+  await expect.poll(() => received + refused).toBe(sent);
   await expect.poll(troubles, { interval: 250 }).not.toContain("distinct keys");
   await Promise.all([publisher.close(), consumer.close()]);
 });

@@ -11,6 +11,7 @@ import type { OwnerParts } from "../parts.ts";
 const COUNT_COST_MESSAGES = 5_000;
 const COUNT_COST_BYTES: number = 32 * 1024 * 1024;
 const MIN_LISTED_MESSAGES = 64;
+const ESTIMATE_MIN_SEQUENCES = 10_000;
 const QUICK_MAX_AGE_MS = 1_000;
 
 export class FeedCount {
@@ -41,6 +42,22 @@ export class FeedCount {
   /** Whether the list and {@link unlisted} cover the stream up to there. */
   covers(end: number): boolean {
     return this.#parts.sorter.facts.isEmpty(this.#feed.position, end) || (this.#tally?.end ?? 0) >= end;
+  }
+
+  /** For the count that comes with a get, which must not wait until a deep backlog is listed. Undefined for any other. */
+  async extrapolate(end: number): Promise<number | undefined> {
+    await this.#parts.sorter.reach(this.#feed, end, () => this.#feed.sequences.length >= MIN_LISTED_MESSAGES);
+    const { sequences, position, takenUpTo, owner } = this.#feed;
+    const stream = this.#parts.sorter.facts.latest;
+    if (
+      stream === undefined ||
+      end - position < ESTIMATE_MIN_SEQUENCES ||
+      isCheapToSearch(stream, owner.topology.filters(owner.name))
+    )
+      return undefined;
+    return sequences.length < MIN_LISTED_MESSAGES
+      ? undefined
+      : Math.min(stream.messages, Math.round((sequences.length * (end - takenUpTo)) / (position - takenUpTo)));
   }
 
   forget(): void {

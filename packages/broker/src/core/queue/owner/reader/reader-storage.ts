@@ -142,6 +142,8 @@ export class ReaderStorage implements LevelStorage, Recovering {
 
   async count(end: StreamEnd, isQuick: boolean): Promise<number | "expired"> {
     const last = await end.read();
+    const estimate = isQuick ? await this.#count.extrapolate(last) : undefined;
+    if (estimate !== undefined) return this.level.ready.length + estimate;
     await this.#countUpTo(last);
     if (!isQuick && (await this.#hasExpiredHead())) return "expired";
     // A change of the bindings has voided the count meanwhile.
