@@ -75,7 +75,7 @@ describe("definitions of RabbitMQ", () => {
     // What was exported here can be imported here: it is there already.
     const file = `${temporaryFolder("definitions")}/definitions.json`;
     await done("definitions", "export", file);
-    expect(await done("definitions", "import", file)).toContain("0 made, 14 are there already");
+    expect(await done("definitions", "import", file)).toContain("0 made, 17 are there already");
     const changed = JSON.parse(readFileSync(file, "utf8"));
     changed.policies = [];
     writeFileSync(file, JSON.stringify(changed));
