@@ -145,9 +145,14 @@ export class SendAdmission {
     return this.#sizes.streamMessages > MAX_AWAITED_MESSAGES;
   }
 
+  /** A cluster can place the consumer of a listing on a server that is cut off. */
+  get #mayTakeLong(): boolean {
+    return this.#isLarge || Number(this.#space.settings.num_replicas) > 1;
+  }
+
   /** A long measurement is under way, or the last one has failed. Admitted messages may be long gone then, and justify no refusal. */
   get #isOverdue(): boolean {
-    return this.#hasFailed || (this.#isLarge && this.#measuring !== undefined);
+    return this.#hasFailed || (this.#mayTakeLong && this.#measuring !== undefined);
   }
 
   /** Joins the measurement that is under way. */
@@ -242,7 +247,8 @@ export class SendAdmission {
     const isSure = free() >= bytes || this.#unmeasured(entity) === 0 || this.#isOverdue;
     const start = performance.now();
     if (isSure && start < (this.#checkedUntil.get(entity) ?? 0)) return free();
-    const measure = (): Promise<void> => (this.#isLarge ? atMost(SEND_WAIT_MS, this.#measureOnce()) : this.#measure());
+    const measure = (): Promise<void> =>
+      this.#mayTakeLong ? atMost(SEND_WAIT_MS, this.#measureOnce()) : this.#measure();
     while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
     await measure();
     if (free() < bytes) {
