@@ -103,4 +103,8 @@ const target = reference
   ? await startReference()
   : await startOurs({ env, ...(bin && { program: [process.execPath, bin] }) });
 
-await measure(target, shape, Number(count), quorum ? "quorum" : "classic").finally(releaseAll);
+try {
+  await measure(target, shape, Number(count), quorum ? "quorum" : "classic");
+} finally {
+  await releaseAll();
+}

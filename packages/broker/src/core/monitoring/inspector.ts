@@ -473,7 +473,7 @@ export class ReplicaInspector implements Inspector {
     const isPart = only !== undefined || jetstream instanceof NamespacedJetStream;
     const skipsList = isPart && wanted().length <= MAX_SINGLY_COUNTED_QUEUES;
     const [all, known, uses] = await Promise.all([
-      skipsList || wanted().every(usesReader) ? [] : ownConsumers(jetstream),
+      skipsList || (wanted().length > 0 && wanted().every(usesReader)) ? [] : ownConsumers(jetstream),
       knownReaderStates(this.#context, wanted()),
       this.#gather<QueueUse>("queues"),
     ]);
