@@ -1,4 +1,4 @@
-// Ten thousand durable classic queues under the profile: what they cost while idle, and how long they pause when NATS loses their consumers.
+// Tens of thousands of durable classic queues under the profile: what they cost while idle, and how long a failure pauses them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect } from "amqplib";
 import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
@@ -8,7 +8,7 @@ import type { OwnRow } from "../row.ts";
 
 const QUEUES = 10_000;
 const CONNECTIONS = 20;
-const IDLE_SECONDS = 30;
+const IDLE_SECONDS = 20;
 const TOLERANCE = 1.1;
 const ENV = { AMQP_PROFILE: "rabbitmq", LOG_LEVEL: "info" };
 
@@ -18,8 +18,8 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - began) / 1_000;
 }
 
-/** Bound queues, spread over the channels of several connections. */
-async function declareAll({ url }: Gateway, count: number) {
+/** Connects clients that share the queues among them. */
+async function clientsOf({ url }: Gateway, count: number) {
   const open = async () => (await connect(url, { noDelay: true })).on("error", () => undefined);
   const channels = await Promise.all(Array.from({ length: CONNECTIONS }, async () => (await open()).createChannel()));
   const publisher = await (await open()).createConfirmChannel();
@@ -30,59 +30,85 @@ async function declareAll({ url }: Gateway, count: number) {
       }),
     );
   await publisher.assertExchange("all", "fanout");
-  await forEach((channel, queue) => channel.assertQueue(queue).then(() => channel.bindQueue(queue, "all", "")));
+  const declare = () =>
+    forEach((channel, queue) => channel.assertQueue(queue).then(() => channel.bindQueue(queue, "all", "")));
+
   const publish = (text: string): Promise<void> => {
     publisher.publish("all", "", Buffer.from(text), { persistent: true });
     return publisher.waitForConfirms();
   };
-  return { forEach, publish };
+  return { forEach, declare, publish };
 }
 
-const onThreeServers = (event: string, signal: NodeJS.Signals, mostSeconds: number): OwnRow => ({
-  name: `10,000 queues with consumers on three servers: ${event}`,
-  must: `all deliver again after ${mostSeconds} s, without a repeat`,
+/** Consumes from all queues. `broadcast` resolves when each of them has delivered a new message. */
+async function consumeAll({ forEach, publish }: Awaited<ReturnType<typeof clientsOf>>, count: number) {
+  const received = new Map<string, Set<string>>();
+  let repeats = 0;
+  await forEach((channel, queue) =>
+    channel.consume(queue, (message) => {
+      const queues = received.get(`${message?.content}`);
+      if (queues?.has(queue) !== false) repeats++;
+      queues?.add(queue);
+      if (message !== null) channel.ack(message);
+    }),
+  );
+  const broadcast = async (text: string): Promise<void> => {
+    const queues = new Set<string>();
+    received.set(text, queues);
+    await publish(text);
+    for (const end = performance.now() + 120_000; queues.size < count; await sleep(20))
+      if (performance.now() > end) throw new Error(`only ${queues.size} queues have delivered '${text}'`);
+  };
+  return { broadcast, repeats: () => repeats };
+}
+
+const onThreeServers = (queues: number): OwnRow => ({
+  name: `${queues.toLocaleString("en")} queues with consumers on three servers`,
+  must: "within the limits in brackets",
   async measure(_, { scale }) {
-    const count = QUEUES * scale;
+    const count = queues * scale;
     const cluster = await NatsCluster.start({});
-    const gateway = await startGateway({ env: { ...ENV, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+    const env = { ...ENV, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" };
+    const gateway = await startGateway({ env });
+    let other: Gateway | undefined;
+    const lines: string[] = [];
+    let met = true;
+    const report = (what: string, value: number, limit: number): void => {
+      lines.push(`${what}: ${value.toFixed(2)} (${limit})`);
+      met &&= value <= limit * TOLERANCE;
+    };
     try {
-      const { forEach, publish } = await declareAll(gateway, count);
-      const received = new Map<string, Set<string>>();
-      let repeats = 0;
-      await forEach((channel, queue) =>
-        channel.consume(queue, (message) => {
-          const queues = received.get(`${message?.content}`);
-          if (queues?.has(queue)) repeats++;
-          queues?.add(queue);
-          if (message !== null) channel.ack(message);
-        }),
-      );
-      const broadcast = async (text: string): Promise<void> => {
-        const queues = new Set<string>();
-        received.set(text, queues);
-        await publish(text);
-        for (const end = performance.now() + 120_000; queues.size < count; await sleep(20))
-          if (performance.now() > end) throw new Error(`only ${queues.size} queues have delivered '${text}'`);
-      };
+      const clients = await clientsOf(gateway, count);
+      await clients.declare();
+      const { broadcast, repeats } = await consumeAll(clients, count);
       await broadcast("first");
-      const lines: string[] = [];
-      const parts: number[] = [];
-      await sleep(signal === "SIGKILL" ? IDLE_SECONDS * 1_000 : 15_000);
-      if (signal === "SIGKILL") {
-        const pids = [gateway.pid, ...cluster.servers.map(({ pid }) => pid)];
-        const before = cpuSeconds(pids);
-        await sleep(IDLE_SECONDS * 1_000);
-        const [cores, mib] = [(cpuSeconds(pids) - before) / IDLE_SECONDS, residentKib(gateway.pid) / 1_024];
-        lines.push(`idle: ${cores.toFixed(2)} cores (0.35), gateway ${mib.toFixed(0)} MiB (500)`);
-        parts.push(cores / 0.35, mib / 500);
+      await sleep(IDLE_SECONDS * 1_000);
+      const pids = [gateway.pid, ...cluster.servers.map(({ pid }) => pid)];
+      const before = cpuSeconds(pids);
+      await sleep(IDLE_SECONDS * 1_000);
+      report("idle cores", (cpuSeconds(pids) - before) / IDLE_SECONDS, (0.15 * queues) / QUEUES);
+      report("MiB in the gateway", residentKib(gateway.pid) / 1_024, (450 * queues) / QUEUES);
+      for (const failure of ["killed", "silent"]) {
+        const server = cluster.server((await cluster.stream("AMQP")).leader ?? "");
+        if (failure === "killed") await server.kill();
+        else server.freeze();
+        report(`seconds after the stream's leader is ${failure}`, await secondsOf(() => broadcast(failure)), 11);
+        await server.start();
+        await cluster.healthy();
       }
-      void cluster.servers[0]?.kill(signal);
-      const seconds = await secondsOf(() => sleep(signal === "SIGKILL" ? 100 : 1_500).then(() => broadcast("second")));
-      lines.push(`all ${count} deliver again after ${seconds.toFixed(1)} s, with ${repeats} repeats`);
-      return { lines, met: [...parts, seconds / mostSeconds].every((part) => part <= TOLERANCE) && repeats === 0 };
+      report("repeats", repeats(), 0);
+      if (queues === QUEUES) {
+        other = await startGateway({ env });
+        const moved = await clientsOf(other, count);
+        await gateway.kill("SIGKILL");
+        const resume = async () => (await consumeAll(moved, count)).broadcast("moved");
+        report("seconds after the gateway that owns them is killed", await secondsOf(resume), 20);
+      }
+      return { lines, met };
+    } catch (error) {
+      return { lines: [...lines, `${error}`], met: false };
     } finally {
-      await gateway.kill("SIGKILL");
-      await gateway.stop();
+      for (const each of [gateway, other]) await each?.kill("SIGKILL").then(() => each.stop());
       await cluster.stop();
     }
   },
@@ -96,7 +122,9 @@ const RESTART: OwnRow = {
     const first = await startGateway({ env: ENV });
     let next: Gateway | undefined;
     try {
-      await (await declareAll(first, count)).publish("kept");
+      const { declare, publish } = await clientsOf(first, count);
+      await declare();
+      await publish("kept");
       await first.kill("SIGTERM");
       let isFlagged = false;
       const seconds = await secondsOf(async () => {
@@ -114,8 +142,4 @@ const RESTART: OwnRow = {
   },
 };
 
-export const TEN_THOUSAND_QUEUES: readonly OwnRow[] = [
-  onThreeServers("idle, then one is killed", "SIGKILL", 25),
-  onThreeServers("lame duck mode", "SIGUSR2", 15),
-  RESTART,
-];
+export const TEN_THOUSAND_QUEUES: readonly OwnRow[] = [onThreeServers(QUEUES), onThreeServers(5 * QUEUES), RESTART];

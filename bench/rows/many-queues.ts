@@ -77,9 +77,9 @@ function shapeRow(name: string, throughput: number, shape: Shape): Row {
 }
 
 export const MANY_QUEUES: readonly Row[] = [
-  shapeRow("1,000 busy ones", 1.2, { messages: 30_000, window: 500 }),
-  shapeRow("a broadcast to 1,000 durable ones", 1.3, { messages: 100, window: 1, isBroadcast: true }),
-  shapeRow("a broadcast to 1,000 exclusive ones, no-ack", 0.7, {
+  shapeRow("1,000 busy ones", 2.4, { messages: 30_000, window: 500 }),
+  shapeRow("a broadcast to 1,000 durable ones", 2, { messages: 100, window: 1, isBroadcast: true }),
+  shapeRow("a broadcast to 1,000 exclusive ones, no-ack", 0.8, {
     messages: 100,
     window: 1,
     isBroadcast: true,
