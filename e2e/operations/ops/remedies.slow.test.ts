@@ -288,7 +288,7 @@ it("two queues and a NATS consumer keep the same messages: the remedy names each
   });
   await until(
     () =>
-      new Promise((refused) =>
+      new Promise<boolean>((refused) =>
         channel.publish("uploads", "key", Buffer.alloc(LARGE), {}, (error) => refused(error !== null)),
       ),
   );

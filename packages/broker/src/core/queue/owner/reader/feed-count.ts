@@ -12,13 +12,14 @@ const COUNT_COST_MESSAGES = 5_000;
 const COUNT_COST_BYTES: number = 32 * 1024 * 1024;
 const MIN_LISTED_MESSAGES = 64;
 const ESTIMATE_MIN_SEQUENCES = 10_000;
-const QUICK_MAX_AGE_MS = 1_000;
+const QUICK_MAX_AGE_MS = 50;
 
 export class FeedCount {
   readonly #parts: OwnerParts;
   readonly #feed: Feed;
   /** The value that `Feed.added` is going to have at that end. */
-  #tally: { readonly added: number; readonly end: number; readonly at: number } | undefined;
+  #tally: { readonly added: number; readonly end: number } | undefined;
+  #countedAt: number = Number.NEGATIVE_INFINITY;
   #version = 0;
   #asking: Promise<void> | undefined;
 
@@ -27,10 +28,9 @@ export class FeedCount {
     this.#feed = feed;
   }
 
-  /** Whether NATS has counted lately, and the feed is still behind that count. */
+  /** Whether the count has reached the stream's end lately. */
   get isRecent(): boolean {
-    const { at = 0, end = 0 } = this.#tally ?? {};
-    return this.#feed.position < end && this.#parts.clock.elapsed() - at < QUICK_MAX_AGE_MS;
+    return this.#parts.clock.elapsed() - this.#countedAt < QUICK_MAX_AGE_MS;
   }
 
   /** The counted messages that the feed has not listed. */
@@ -62,6 +62,7 @@ export class FeedCount {
 
   forget(): void {
     this.#tally = undefined;
+    this.#countedAt = Number.NEGATIVE_INFINITY;
     this.#version++;
   }
 
@@ -71,7 +72,7 @@ export class FeedCount {
     const feed = this.#feed;
     for (let mayAsk = true; !this.covers(end); ) {
       await sorter.reach(feed, end, () => mayAsk && this.#isCheaperToAsk(end));
-      if (this.covers(end)) return;
+      if (this.covers(end)) break;
       this.#asking ??= sorter.requests
         .run(() => this.#ask(end), "low")
         .finally(() => {
@@ -83,6 +84,7 @@ export class FeedCount {
         mayAsk = false;
       });
     }
+    this.#countedAt = this.#parts.clock.elapsed();
   }
 
   #isCheaperToAsk(end: number): boolean {
@@ -96,13 +98,12 @@ export class FeedCount {
   }
 
   async #ask(end: number): Promise<void> {
-    const { sorter, clock } = this.#parts;
+    const { sorter } = this.#parts;
     await sorter.facts.read();
     if (this.covers(end) || !(this.#feed.isFull || this.#isCheaperToAsk(end))) return;
     const [{ position, added }, version] = [this.#feed, this.#version];
     const count = await this.#countBetween(position, end);
-    if (version === this.#version && !this.covers(end))
-      this.#tally = { added: added + count, end, at: clock.elapsed() };
+    if (version === this.#version && !this.covers(end)) this.#tally = { added: added + count, end };
   }
 
   /** Too high by the messages that are published between its two counts. */
