@@ -253,7 +253,11 @@ export class Compaction {
       if (wantedBy === undefined || below > (this.#afterLastRun?.lastSequence ?? 0)) continue;
       const before = kept.get(wantedBy) ?? { messages: 0, first: below };
       const more = messages - (removed.get(filter) ?? 0);
-      kept.set(wantedBy, { messages: before.messages + more, first: Math.min(before.first, below) });
+      // Among too many subjects to list, each branch has the whole stream's count.
+      kept.set(wantedBy, {
+        messages: Math.min(before.messages + more, left.messages),
+        first: Math.min(before.first, below),
+      });
     }
     const [most] = [...kept].sort(([, a], [, b]) => b.messages - a.messages);
     if (most === undefined) return;
