@@ -1,6 +1,7 @@
 /** One cursor without a filter, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody. */
 import type { Log } from "../../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
+import { isCheckpointSubject } from "../storage/checkpoints.ts";
 import { RecentMessages, toPulled } from "./recent.ts";
 
 const WINDOW_BYTES: number = 4 * 1024 * 1024;
@@ -43,7 +44,8 @@ export class Lane<Member> {
       {
         room: () => (this.wanting.size > 0 ? WINDOW_BYTES : 0),
         message: (message) => {
-          this.recent.add(message);
+          // A feed that has missed only checkpoints can join at once, as thousands do after a gateway's crash.
+          if (!isCheckpointSubject(message.subject)) this.recent.add(message);
           this.work += workOf(1, message.body.length);
           this.#latest = message;
           sort(message);

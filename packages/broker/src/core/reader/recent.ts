@@ -18,7 +18,7 @@ export function toPulled(message: WholeMessage): PulledMessage {
 }
 
 export class RecentMessages {
-  /** It has every message above this sequence, up to its lane's position. */
+  /** It has every message of a queue above this sequence, up to its lane's position. */
   above: number;
   readonly #messages: PulledMessage[] = [];
   readonly #sizes: number[] = [];
@@ -83,7 +83,7 @@ export class RecentMessages {
 
   #countUpTo(sequence: number): number {
     const messages = this.#messages;
-    // The stream's end has no gaps.
+    // The stream's end often has no gaps.
     if (sequence > this.above && messages[sequence - this.above - 1]?.sequence === sequence)
       return sequence - this.above;
     let [low, high] = [0, messages.length];
