@@ -1,3 +1,4 @@
+// Message priorities. The expected orders are those of RabbitMQ 4.3.
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { channelOf } from "../../harness/amqplib/logins.ts";
@@ -15,7 +16,7 @@ async function levelRecords(): Promise<string[]> {
   const nats = await openNats(gateway(0).natsUrl);
   const keys = await nats.keys("q.");
   await nats.close();
-  return keys.filter((key) => key.startsWith("q.priority-"));
+  return keys.filter((key) => key.startsWith("q.priority-")).map((key) => key.slice("q.".length));
 }
 
 it("deletes the levels with their queue, however it ends", async () => {
