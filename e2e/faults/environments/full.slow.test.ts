@@ -88,6 +88,8 @@ async function fillRestartAndDrain(boot: () => Promise<BootedGateway>, limit: st
     consume(channel, "dead", stored),
   ]);
   await until(() => events.at(-1) === "unblocked");
+  // The dead letters that followed an early `unblocked` can fill the store again until the next trim.
+  await until(async () => (await burst(channel, "work", 1, 5 * BODY_BYTES)) === 1);
   await runScenario({ port: second.port });
   expect(events).not.toContain("close");
 }
