@@ -77,15 +77,19 @@ it("a restore brings back the profile, into a folder that a file manager then vi
   await restored.stop();
 });
 
-it("with external NATS, a restore names the profile, and policy set says that no gateway runs", async () => {
+it("with external NATS, a restore brings the profile, and policy set says that no gateway runs", async () => {
   const [source, target] = [{ NATS_URL: (await startNats()).url }, { NATS_URL: (await startNats()).url }];
   const archive = join(temporaryFolder("backups"), "monday");
   const running = await bootGateway({ args: ["--profile", "rabbitmq"], env: source });
   expect((await start(["backup", archive], source).end).code).toBe(0);
   await running.stop();
-  expect((await start(["restore", archive], target).end).err).toContain(
-    "start the gateways with AMQP_PROFILE=rabbitmq",
+  expect((await start(["restore", archive], target).end).code).toBe(0);
+  const restored = await bootGateway({ env: target });
+  await (await channelOf(await login(restored.port, { user: "guest", password: "guest" }))).assertQueue(
+    "orders.created",
   );
+  await restored.stop();
+
   expect((await start(["policy", "set", "short", "^a", '{"max-length":1}'], source).end).err).toContain(
     "no gateway runs",
   );
