@@ -17,7 +17,16 @@ import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic
 afterAll(releaseAll);
 
 /** The second cheapest round counts, since background work falls into some. */
-const ROUNDS = 5;
+const ROUNDS = 9;
+const QUEUE_MESSAGES = 20;
+const ROUND_MESSAGES = 100;
+/** NATS messages that the small store may save, and whose number does not depend on a store's size. */
+const UNCACHED: Readonly<Record<string, number>> = {
+  // A request and an answer for each message. The whole small store is among the reader's recent messages.
+  "purge: messages": 2 * QUEUE_MESSAGES,
+  // The scan of sizes lists the round's publishes, unless the trim was faster.
+  "HTTP queue: messages": ROUND_MESSAGES,
+};
 /** An AMQP 1.0 message with one byte of data. */
 const MESSAGE = Buffer.from([0, 0x53, 0x75, 0xa0, 1, 0]);
 const range = (length: number) => Array.from({ length }, (_, index) => index);
@@ -30,7 +39,7 @@ function operations(gateway: Gateway, channel: ConfirmChannel): Record<string, (
   const [sender, receiver] = [sdk.createSender("entity0"), sdk.createReceiver("entity0")];
   return {
     "publish and consume": () =>
-      publish(channel, 100, () => "work").then(() => consume(gateway.url, "work", 100, "ack")),
+      publish(channel, ROUND_MESSAGES, () => "work").then(() => consume(gateway.url, "work", ROUND_MESSAGES, "ack")),
     "get from a backlog": async (round) => expect(await channel.get(`q${round}`, { noAck: true })).not.toBe(false),
     "count a backlog": () => publish(channel, 1, () => "q6.new").then(() => channel.checkQueue("q6")),
     purge: (round) => channel.purgeQueue(`q${10 + round}`),
@@ -82,7 +91,7 @@ async function measure(scale: number) {
   await declareBound(channel, "work", "work");
   await channel.assertQueue("chat");
   for (const index of range(200 * scale)) await channel.bindQueue("chat", "amq.direct", `user${index}`);
-  await publish(channel, 20 * queues, (index) => `q${index % queues}.old`);
+  await publish(channel, QUEUE_MESSAGES * queues, (index) => `q${index % queues}.old`);
   const sdk = connectSdk(connectionString(gateway.port));
   for (const { Name } of entities) await sdk.createSender(Name).sendMessages(range(50).map((body) => ({ body })));
 
@@ -114,5 +123,7 @@ it.runIf(process.platform === "linux")("common operations cost the same in a sto
   // The large queue is widened; the small one must not pay for each binding either.
   expect(small.get("count a queue with many bindings: messages")).toBeLessThan(100);
   for (const [name, cost] of small)
-    expect.soft(large.get(name), name).toBeLessThan(2 * cost + (name.endsWith("bytes") ? 20_000 : 30));
+    expect
+      .soft(large.get(name), name)
+      .toBeLessThan(2 * (cost + (UNCACHED[name] ?? 0)) + (name.endsWith("bytes") ? 20_000 : 30));
 });
