@@ -17,6 +17,11 @@ interface Cost {
   readonly wall: number;
 }
 
+interface UnhandledError extends Partial<Error> {
+  readonly VITEST_TEST_PATH?: string;
+  readonly VITEST_TEST_NAME?: string;
+}
+
 export default class Totals implements Reporter {
   /** Vitest shows the errors only at the end of a run. */
   onTestCaseResult(test: TestCase): void {
@@ -30,6 +35,8 @@ export default class Totals implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
     const lines = [...costs(modules), `AMQP_SAMPLE=${SAMPLE} repeats this run's sample of the expensive tests`];
+    for (const error of unhandled as readonly UnhandledError[])
+      printErrors(`no test, during ${error.VITEST_TEST_PATH} > ${error.VITEST_TEST_NAME}`, [error]);
     for (const { message } of unhandled as readonly Partial<Error>[])
       lines.push(`failed: outside any test: ${message}`);
     for (const module of modules) {
