@@ -165,7 +165,9 @@ export class Leader {
 
   /** A single copy elects a leader only while NATS moves it to another server. */
   consumerLeaderChanged(name: string): void {
-    if (this.#context.topology.queue(name)?.server !== undefined) this.consumersMissing([name]);
+    if (this.#context.topology.queue(name)?.server === undefined) return;
+    this.#singleCopies.moving.add(name);
+    this.consumersMissing([name]);
   }
 
   /** The update may have arrived late, and set an older retention. */

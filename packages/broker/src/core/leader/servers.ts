@@ -57,6 +57,11 @@ export class Servers {
     return this.#answered - (heard?.at ?? this.#since) > SERVER_SILENCE_TIMEOUT_MS;
   }
 
+  /** Whether a server has fallen silent lately. */
+  get isAnySilent(): boolean {
+    return [...this.#heard].some(([name, { id }]) => this.hasAnswered(name) && this.hasEnded({ name, id }));
+  }
+
   /** Whether that server has shown lately that it can answer. */
   hasAnswered(name: string): boolean {
     return this.#now() - (this.#answers.get(name) ?? Number.NEGATIVE_INFINITY) < ANSWER_MEMORY_MS;

@@ -24,6 +24,8 @@ export class SingleCopyQueues {
   readonly #context: LeaderContext;
   readonly #lost: (queues: readonly Queue[]) => void;
   readonly #servers: Servers;
+  /** Queues whose consumers NATS has begun to move. A check during the move may have found one still in its place. */
+  readonly moving: Set<string> = new Set();
   #stopProbes: (() => void) | undefined;
   #unanswered: number = Number.NEGATIVE_INFINITY;
 
@@ -84,6 +86,11 @@ export class SingleCopyQueues {
     return this.#servers.hasEnded(server);
   }
 
+  /** Whether a consumer that has not answered for so long may be on a silent server, to which NATS has moved it. */
+  explainsSilence(waitedMs: number): boolean {
+    return waitedMs > SERVER_SILENCE_TIMEOUT_MS && this.#servers.isAnySilent;
+  }
+
   async hasRestarted({ name, id }: ServerRun): Promise<boolean> {
     return ((await this.#servers.run(name))?.id ?? id) !== id;
   }
@@ -121,6 +128,12 @@ export class SingleCopyQueues {
         });
     };
     for (const { server } of samples.values()) if (this.#servers.hasEnded(server)) leave(server);
+    for (const name of this.moving) {
+      const queue = topology.queue(name);
+      if (queue !== undefined && !this.#servers.isAnySilent) continue;
+      this.moving.delete(name);
+      if (queue !== undefined) this.#lost([queue]);
+    }
     probe();
     this.#stopProbes = this.#context.lifetime.every(PROBE_INTERVAL_MS, probe);
   }

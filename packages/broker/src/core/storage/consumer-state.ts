@@ -14,6 +14,7 @@ interface ConsumerContext {
 /** The topology leader's knowledge of a cluster's servers. */
 export interface ServerWatch {
   hasEnded(server: ServerRun): boolean;
+  explainsSilence(waitedMs: number): boolean;
 }
 
 /** The only filter of a consumer while a purge moves it to the stream's end. No exchange has this name. */
@@ -58,11 +59,12 @@ export async function findConsumer(
     });
     await atMost(USUAL_ANSWER_MS, probing);
   }
-  for (; ; await atMost(USUAL_ANSWER_MS, reading)) {
+  for (const since = performance.now(); ; await atMost(USUAL_ANSWER_MS, reading)) {
     // The leader has rebuilt it meanwhile.
     if (topology.queue(name)?.server?.id !== server.id) return await findConsumer(context, name, servers);
     if (isAnswered) break;
     if (isUnserved || servers?.hasEnded(server) === true) return undefined;
+    if (servers?.explainsSilence(performance.now() - since) === true) return undefined;
   }
   const state = await reading;
   return state !== undefined && isLostCopy(queue, state) ? undefined : state;
