@@ -31,5 +31,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "rollback-trims": [["host/replica.ts", "replica.leader.rolledBack()", "undefined"]],
   "level-unknown": [["reader/reader-storage.ts", "lane?.lag === 0)", "true)"]],
   "mode-first": [["leader/conversion.ts", "await this.#checkpoint(queue);", ""]],
+  "filter-outdated": [["reader/sorter.ts", "feed.lane?.dropFilters();", ""]],
+  "filter-joined": [["reader/lane.ts", "this.#filteredUpTo = message.sequence", "undefined"]],
   "range-lost": [["reader/reader-storage.ts", "level.passed(message.sequence - 1)", "undefined"]],
 };

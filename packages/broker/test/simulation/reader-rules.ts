@@ -8,7 +8,39 @@ import { random, sleep, until } from "./time.ts";
 
 const stored = ({ nats }: Site) => nats.messages.filter(({ subject }) => !subject.includes("$")).length;
 
+/** The follower consumes from its queue among other traffic, until its lane has filters. */
+async function filterLane() {
+  setLimit("reader/lane.ts FILTER_COST_MESSAGES", 4);
+  const { site, client } = await prepare();
+  const received: string[] = [];
+  await client.consume("work", 1_000, ({ seen }) => received.push(seen.id));
+  for (let round = 0; round < 12; round++) for (const queue of ["unread", "work"]) await client.publish("", queue);
+  ok(
+    await until(
+      () => received.length === 12 && [...site.nats.cursors].some(({ spec }) => spec.filters[0] !== ">"),
+      500,
+    ),
+    "no filters",
+  );
+  return { client, received };
+}
+
 export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
+  "filter-outdated: a lane with filters misses no message of a new binding": async () => {
+    const { client, received } = await filterLane();
+    await client.bind("work", "new");
+    const ids = [(await client.publish(EXCHANGE, "new")).id, (await client.publish("", "work")).id];
+    await sleep(3_000);
+    deepStrictEqual(received.slice(12), ids);
+  },
+
+  "filter-joined: a queue that joins a lane gets the messages that its filters have left out": async () => {
+    const { client, received } = await filterLane();
+    await client.consume("unread", 1_000, ({ seen }) => received.push(seen.id));
+    await sleep(3_000);
+    deepStrictEqual(received.length, 24);
+  },
+
   "binding-unannounced: an owner that hears of a binding late still gets the messages that were routed by it":
     async () => {
       const { site, client, connect } = await prepare();

@@ -19,7 +19,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
     MIN_RUNS: [2],
   },
   "reader/seek.ts": { FIRST_LIST_MESSAGES: [1], LIST_MESSAGES: [2], DENSE_SPACING: [1] },
-  "reader/lane.ts": { WINDOW_BYTES: [1, 800] },
+  "reader/lane.ts": { WINDOW_BYTES: [1, 800], FILTER_COST_MESSAGES: [2, 8], FILTER_PAUSE_TICKS: [0] },
   "reader/recent.ts": { MAX_MESSAGES: [1, 6], sharedBytes: [] },
   "reader/bodies.ts": { MAX_CURSORS: [1], BATCH_MESSAGES: [2], MAX_BYTES: [1_500] },
   "reader/allowance.ts": { MIN_AHEAD: [1, 3], MAX_AHEAD: [3] },

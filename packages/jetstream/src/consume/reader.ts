@@ -56,6 +56,8 @@ export class Reader<Message extends Delivery> {
   #averageBytes = 0;
   #reading: Reading<Message> | undefined;
   #isOpening: boolean = false;
+  /** Counts the calls of {@link leave}, which also give up a cursor that is being opened. */
+  #departures = 0;
   #isChecking: boolean = false;
 
   constructor(source: ReaderSource<Message>, above: number, sink: ReaderSink<Message>, log: Log) {
@@ -94,6 +96,7 @@ export class Reader<Message extends Delivery> {
 
   /** Gives up the cursor and the messages on their way. The next cursor reads them again. */
   leave(): void {
+    this.#departures++;
     const reading = this.#reading;
     this.#reading = undefined;
     void reading?.pull
@@ -109,6 +112,7 @@ export class Reader<Message extends Delivery> {
 
   async #open(): Promise<void> {
     this.#isOpening = true;
+    const departures = this.#departures;
     const task = { name: "side-reader", failure: "a stream cannot be read", log: this.#log, delayMs: RETRY_DELAY_MS };
     const cursor = await untilDone({ ...task, signal: this.#lifetime.signal }, async () => {
       if ((await this.#source.isReplaced?.(this.position)) === true) this.position = 0;
@@ -118,7 +122,10 @@ export class Reader<Message extends Delivery> {
       });
     });
     this.#isOpening = false;
-    if (cursor === undefined || this.#lifetime.hasEnded) return cursor?.close();
+    if (cursor === undefined || departures !== this.#departures) {
+      cursor?.close();
+      return this.#lifetime.hasEnded ? undefined : this.resume();
+    }
     const pull = cursor.openPull({
       message: (message) => {
         if (this.#reading !== reading) return;

@@ -40,6 +40,7 @@ export class Feed {
   waiters: number = 0;
   /** False once a search has not paid, until a lane finds nothing for it. */
   maySeek: boolean = true;
+  hasSought: boolean = false;
   /** The list takes too much memory, and grows again when the owner has taken most of it. */
   isFull: boolean = false;
   #position: number;

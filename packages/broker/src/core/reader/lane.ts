@@ -1,4 +1,9 @@
-/** One cursor without a filter, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody. */
+/**
+ * One cursor, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody.
+ *
+ * The cursor has no filter, unless the lane is busy and most messages are for other gateways. A filter is dropped as soon as it could hide
+ * a message from a feed, or keeps the position from reaching the stream's end.
+ */
 import type { Log } from "../../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
@@ -8,6 +13,12 @@ const WINDOW_BYTES: number = 4 * 1024 * 1024;
 /** Reading so many bytes costs as much as one more message. */
 const BYTES_PER_MESSAGE = 4_096;
 const RECENT_TICKS = 5;
+/** A filter is considered each time that the lane has read so many small messages in vain. */
+const FILTER_COST_MESSAGES = 2_000;
+/** With a smaller share of the messages, the position would lag too far behind the stream's end. */
+const MIN_FILTERED_SHARE = 0.05;
+const MAX_FILTERED_SHARE = 0.6;
+const FILTER_PAUSE_TICKS = 3;
 
 /** The cost of reading, in small messages. */
 export function workOf(messages: number, bytes: number): number {
@@ -27,16 +38,23 @@ export class Lane<Member> {
   /** The ticks since a feed last wanted more. */
   idleTicks: number = 0;
   #latest: PulledMessage | undefined;
+  #filters: readonly string[] | undefined;
+  #filteredUpTo = 0;
+  #filterPauseTicks = 0;
+  /** The cost of the reads that its feeds have needed lately, and of the others. */
+  #useful = 0;
+  #wasted = 0;
   /** Its positions at the latest ticks. */
   readonly #marks: number[] = [];
 
-  constructor(jetstream: JetStream, above: number, sort: (message: PulledMessage) => void, log: Log) {
+  /** `sort` returns whether a feed has listed the message. */
+  constructor(jetstream: JetStream, above: number, sort: (message: PulledMessage) => boolean, log: Log) {
     this.position = above;
     this.reviewedAt = above;
     this.recent = new RecentMessages(above);
     this.reader = new Reader<PulledMessage>(
       {
-        openCursor: (position) => jetstream.openCursor([">"], position, true),
+        openCursor: (position) => jetstream.openCursor(this.#filters ?? [">"], position, true),
         nextAbove: (position) => jetstream.nextAbove(">", position),
         read: (sequence) => jetstream.readMessage(sequence).then((message) => message && toPulled(message)),
       },
@@ -46,9 +64,12 @@ export class Lane<Member> {
         message: (message) => {
           // A feed that has missed only checkpoints can join at once, as thousands do after a gateway's crash.
           if (!isCheckpointSubject(message.subject)) this.recent.add(message);
-          this.work += workOf(1, message.body.length);
+          const work = workOf(1, message.body.length);
+          this.work += work;
           this.#latest = message;
-          sort(message);
+          if (this.#filters !== undefined) this.#filteredUpTo = message.sequence;
+          if (sort(message)) this.#useful += work;
+          else this.#wasted += work;
           this.position = message.sequence;
         },
       },
@@ -61,15 +82,45 @@ export class Lane<Member> {
     return this.#latest?.pending;
   }
 
+  /** A feed at this position or above finds all the messages that it lacks among the recent ones. */
+  get start(): number {
+    return Math.max(this.recent.above, this.#filteredUpTo);
+  }
+
+  /** Sets the filters of all its feeds if that pays. `choose` returns undefined where NATS would filter slowly. */
+  considerFilters(choose: (lane: this) => readonly string[] | undefined): void {
+    if (this.#wasted < FILTER_COST_MESSAGES) return;
+    const share = this.#useful / (this.#useful + this.#wasted);
+    [this.#useful, this.#wasted] = [0, 0];
+    if (this.#filters !== undefined || this.#filterPauseTicks > 0) return;
+    if (share >= MIN_FILTERED_SHARE && share <= MAX_FILTERED_SHARE) this.#setFilters(choose(this));
+  }
+
+  dropFilters(): void {
+    if (this.#filters !== undefined) this.#filterPauseTicks = FILTER_PAUSE_TICKS;
+    this.#setFilters(undefined);
+  }
+
   /** Once a second. */
   tick(): void {
     this.idleTicks = this.wanting.size > 0 ? 0 : this.idleTicks + 1;
-    if (this.position === this.#marks.at(-1)) this.reader.check();
+    this.#filterPauseTicks--;
+    if (this.position === this.#marks.at(-1)) {
+      this.#setFilters(undefined);
+      this.reader.check();
+    }
     if (this.#marks.push(this.position) > RECENT_TICKS) this.recent.dropUpTo(this.#marks.shift() as number);
   }
 
   close(): void {
     this.reader.close();
     this.recent.dropUpTo(this.position);
+  }
+
+  #setFilters(filters: readonly string[] | undefined): void {
+    if (filters === this.#filters) return;
+    this.#filters = filters;
+    this.reader.leave();
+    this.reader.resume();
   }
 }

@@ -30,6 +30,10 @@ export class RecentMessages {
     this.above = above;
   }
 
+  get isEmpty(): boolean {
+    return this.#messages.length === 0;
+  }
+
   add(message: PulledMessage): void {
     const { length } = this.#messages;
     const maxBytes = sharedBytes > MAX_SHARED_BYTES ? MIN_BYTES : MAX_BYTES;

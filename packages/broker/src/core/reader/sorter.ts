@@ -4,10 +4,11 @@
  * Feeds at about the same position share a lane. Lanes merge when they meet, so usually there is one, at the stream's end.
  */
 import { atMost, Lifetime, Limiter } from "@amqp/jetstream/util";
-import { FilterIndex } from "@amqp/translator";
+import { antichain, FilterIndex } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
 import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";
+import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 import { Lane, workOf } from "./lane.ts";
 import { isCheapToSearch, seek } from "./seek.ts";
@@ -18,6 +19,7 @@ const MAX_LANES = 8;
 const NEAR_SEQUENCES = 2_000;
 /** A search for a feed's next messages costs as much as reading so many. */
 const SEEK_COST_MESSAGES = 500;
+const MAX_LANE_FILTERS = 256;
 const TICK_MS = 1_000;
 /** Less than the time after which NATS deletes an unused cursor. */
 const MAX_IDLE_TICKS = 20;
@@ -26,6 +28,8 @@ const MAX_RUNS = 4_000_000;
 const MIN_RUNS = 1_024;
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 320;
+/** How long a wait for the stream's end relies on the next message of a lane with filters. */
+const FILTERED_WAIT_MS = 30;
 /** How long a report waits for the lane at the stream's end. */
 const REPORT_WAIT_MS = 500;
 const REPORT_COST_MESSAGES = 20;
@@ -54,6 +58,8 @@ export class Sorter {
   #isScheduled: boolean = false;
   /** The highest end that anybody has waited for. */
   #end = 0;
+  /** The feeds that have begun with a search lately. When thousands begin one after the other, a lane for all is cheaper. */
+  #firstSeeks = 0;
 
   constructor(jetstream: JetStream, log: Log) {
     this.#jetstream = jetstream;
@@ -84,6 +90,7 @@ export class Sorter {
 
   bindingChanged(feed: Feed): void {
     if (this.feeds.has(feed)) this.#unindexed.add(feed);
+    feed.lane?.dropFilters();
   }
 
   /** Whether the feed's owner would take more messages than the feed has. */
@@ -130,6 +137,7 @@ export class Sorter {
         this.want(feed, feed.isWanted);
         const before = feed.lane?.position ?? feed.position;
         await this.#until(isOver, pauseMs);
+        if (!isOver() && pauseMs > FILTERED_WAIT_MS && before === feed.lane?.position) feed.lane.dropFilters();
         if (isOver() || before !== (feed.lane?.position ?? feed.position)) since = performance.now();
         else if (performance.now() - since < this.#jetstream.outageTimeoutMs)
           await this.facts.search(feed.position, end);
@@ -183,8 +191,19 @@ export class Sorter {
         if (lane.feeds.size === 0) this.#close(lane);
         else if (lane.work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * lane.wanting.size) this.#review(lane);
       if (this.#lanes.length > 1) this.#merge();
+      else this.#lanes[0]?.considerFilters((lane) => this.#filtersOf(lane));
       for (const check of this.#checks) check();
     });
+  }
+
+  get #mayFilter(): boolean {
+    return this.facts.latest !== undefined && !HeaderScan.reads(this.facts.latest);
+  }
+
+  #filtersOf({ feeds }: Lane<Feed>): readonly string[] | undefined {
+    if (!this.#mayFilter || feeds.size > MAX_LANE_FILTERS) return undefined;
+    const filters = [...feeds].flatMap(({ owner }) => owner.topology.filters(owner.name));
+    return filters.length <= MAX_LANE_FILTERS ? antichain(filters) : undefined;
   }
 
   #matching({ subject }: StoredMessage): ReadonlySet<Feed> {
@@ -220,17 +239,24 @@ export class Sorter {
     this.#unplaced.clear();
     this.#merge();
     for (const [lane, joining] of Map.groupBy(others, ({ position }) =>
-      this.#lanes.findLast(({ recent }) => recent.above <= position),
+      this.#lanes.findLast(({ start }) => start <= position),
     ))
       if (lane !== undefined) this.#join(lane, joining);
   }
 
   #open(above: number): Lane<Feed> {
-    const sort = (message: PulledMessage): void => {
-      for (const feed of this.#matching(message))
-        if (feed.lane === lane && feed.offer(message)) lane.recent.expect(message.sequence);
+    const sort = (message: PulledMessage): boolean => {
+      let isListed = false;
+      for (const feed of this.#matching(message)) {
+        if (feed.lane !== lane || !feed.offer(message)) continue;
+        lane.recent.expect(message.sequence);
+        isListed = true;
+      }
       this.#changed();
+      return isListed;
     };
+    // The new lane has to be able to meet them.
+    for (const each of this.#lanes) each.dropFilters();
     const lane: Lane<Feed> = new Lane(this.#jetstream, above, sort, this.#log);
     this.#lanes.push(lane);
     return lane;
@@ -239,6 +265,7 @@ export class Sorter {
   /** The feeds have no lane, and this one still has the messages that they lack. */
   #join(lane: Lane<Feed>, feeds: readonly Feed[]): void {
     const joining = new Set(feeds);
+    lane.dropFilters();
     for (const message of lane.recent.since(
       feeds.reduce((min, { position }) => Math.min(min, position), lane.position),
     ))
@@ -272,32 +299,40 @@ export class Sorter {
     for (;;) {
       const lanes = this.#lanes.sort((a, b) => a.position - b.position);
       const pairs = lanes.slice(1).map((front, index) => ({ rear: lanes[index] as Lane<Feed>, front }));
-      const met = pairs.find(({ rear, front }) => rear.position >= front.recent.above);
+      const met = pairs.find(({ rear, front }) => rear.position >= front.start);
       const distance = ({ rear, front }: (typeof pairs)[number]): number => front.position - rear.position;
       const pair =
         met ?? (lanes.length > MAX_LANES ? pairs.slice(0, -1).sort((a, b) => distance(a) - distance(b))[0] : undefined);
       if (pair === undefined) break;
       const { rear, front } = pair;
-      if (met !== undefined && rear.feeds.size <= front.feeds.size) this.#join(front, this.#close(rear));
+      // A lane that has read only checkpoints stays, because further feeds can join it from far behind.
+      if (met !== undefined && rear.feeds.size <= front.feeds.size && !(this.#firstSeeks > 0 && rear.recent.isEmpty))
+        this.#join(front, this.#close(rear));
       else this.#join(rear, this.#close(front));
     }
     for (const { reader } of this.#lanes) reader.resume();
   }
 
   /** Whether searches cost less than the lane that so many feeds would share. */
-  #paysToSeek({ maySeek, position, owner }: Feed, feeds: number): boolean {
+  #paysToSeek(feed: Feed, feeds: number): boolean {
+    const { maySeek, owner } = feed;
     const stream = this.facts.latest;
     if (!maySeek || stream === undefined) return false;
+    const position = Math.max(feed.position, this.#lanes.findLast((lane) => isNear(lane, feed))?.position ?? 0);
     const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
     const work = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
     return (
-      work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * (feeds + this.#seeking.size) &&
+      work >
+        NEAR_SEQUENCES +
+          SEEK_COST_MESSAGES * (feeds + Math.max(this.#seeking.size, feed.hasSought ? 0 : this.#firstSeeks)) &&
       isCheapToSearch(stream, owner.topology.filters(owner.name))
     );
   }
 
   async #seek(feed: Feed): Promise<void> {
     this.#seeking.add(feed);
+    if (!feed.hasSought) this.#firstSeeks++;
+    feed.hasSought = true;
     feed.maySeek = await this.requests
       .run(async () => seek(this.#jetstream, await this.facts.read(), feed))
       .catch((err: unknown) => {
@@ -321,8 +356,9 @@ export class Sorter {
 
   #tick(): void {
     this.facts.forgetGaps();
-
+    this.#firstSeeks >>= 1;
     for (const lane of this.#lanes) {
+      if (!this.#mayFilter) lane.dropFilters();
       lane.tick();
       if (lane.idleTicks > MAX_IDLE_TICKS) this.#close(lane);
     }
@@ -343,6 +379,6 @@ function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
   return (isWanted || waiters > 0) && !isFull;
 }
 
-function isNear({ recent, position }: Lane<Feed>, feed: Feed): boolean {
-  return recent.above <= feed.position && feed.position <= position + NEAR_SEQUENCES;
+function isNear({ start, position }: Lane<Feed>, feed: Feed): boolean {
+  return start <= feed.position && feed.position <= position + NEAR_SEQUENCES;
 }

@@ -1,9 +1,11 @@
 /** What the stream's leader has said lately. Thousands of feeds share these requests. */
 import { type JetStream, JetStreamUnavailable, type StreamState } from "../ports/jetstream.ts";
+import { CommittedReads } from "../storage/transaction.ts";
 
 export class StreamFacts {
   /** The latest answer, which may be old. */
   latest: StreamState | undefined;
+  readonly committed: CommittedReads;
   readonly #jetstream: JetStream;
   #next: Promise<StreamState> | undefined;
   /** For a sequence: up to where no message follows it. */
@@ -12,6 +14,7 @@ export class StreamFacts {
 
   constructor(jetstream: JetStream) {
     this.#jetstream = jetstream;
+    this.committed = new CommittedReads(jetstream);
   }
 
   /** All calls of one tick share one request, which is sent after them. */

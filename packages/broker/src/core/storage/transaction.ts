@@ -91,6 +91,35 @@ export async function readCommitted(
   return new Set(subjects.map((subject) => Number(subject.slice(subject.lastIndexOf(".") + 1))));
 }
 
+/** As {@link readCommitted}. The takeovers of one tick share a request, until one finds that their virtual host has transactions. */
+export class CommittedReads {
+  readonly #jetstream: LoginJetStream;
+  readonly #next: Map<string, Promise<boolean>> = new Map();
+  readonly #rootsWithRecords: Set<string> = new Set();
+
+  constructor(jetstream: LoginJetStream) {
+    this.#jetstream = jetstream;
+  }
+
+  async read(root: string, queue: string): Promise<ReadonlySet<number>> {
+    const mayHaveRecords = this.#rootsWithRecords.has(root) || (await this.#hasRecords(root));
+    return mayHaveRecords ? await readCommitted(this.#jetstream, root, queue) : new Set();
+  }
+
+  #hasRecords(root: string): Promise<boolean> {
+    const asking =
+      this.#next.get(root) ??
+      Promise.resolve().then(async () => {
+        this.#next.delete(root);
+        const subjects = await this.#jetstream.subjectsOn(`${root}.${RECORD_TOKEN}.>`).catch(() => undefined);
+        if (subjects?.length !== 0) this.#rootsWithRecords.add(root);
+        return subjects?.length !== 0;
+      });
+    this.#next.set(root, asking);
+    return asking;
+  }
+}
+
 /** The records of a queue, by the name of its consumer, which begins with the tenant's where there is one: `acme@orders`. */
 export function recordFilter(root: string, consumer: string): string {
   const { queue, tenant } = splitConsumerName(consumer);

@@ -9,7 +9,6 @@ import { shownName } from "../../../ports/shown-name.ts";
 import type { Feed } from "../../../reader/feed.ts";
 import { toPulled } from "../../../reader/recent.ts";
 import { readCheckpoint } from "../../../storage/checkpoints.ts";
-import { readCommitted } from "../../../storage/transaction.ts";
 import { pause } from "../../clock.ts";
 import type { Level } from "../../state/view.ts";
 import type { OwnerParts } from "../parts.ts";
@@ -60,7 +59,7 @@ async function attempt(parts: OwnerParts, storage: Recovering): Promise<void> {
   // Only a message that a client has had can be part of a transaction.
   const mayBeCommitted =
     level.ready.length > 0 || (!hasInherited && (level.progress.epoch !== undefined || level.flaggedUpTo > 0));
-  const committed = mayBeCommitted ? await readCommitted(jetstream, topology.root, level.name) : new Set<number>();
+  const committed = mayBeCommitted ? await sorter.facts.committed.read(topology.root, level.name) : new Set<number>();
   if (!hasInherited) await inherit(parts, storage);
   for (let [sequence] = unread; sequence !== undefined; [sequence] = unread) {
     const message = await jetstream.readMessage(sequence);
