@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
 import { drawLimits, prepareSource } from "./source.ts";
-import { runVirtually } from "./time.ts";
+import { installVirtualTime, runVirtually } from "./time.ts";
 
 const LIMIT_MS = 400_000;
 
@@ -18,6 +18,7 @@ const patches = plant === undefined ? [] : PLANTED[plant];
 if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(PLANTED).join("; ")}`);
 if (!Number.isInteger(first) || !(count > 0)) throw new Error("the seed and the count are whole numbers");
 
+installVirtualTime();
 const checkPatches = prepareSource(patches);
 const { record, violate } = await import("./site.ts");
 const { randomRun } = await import("./run.ts");

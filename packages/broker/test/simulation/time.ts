@@ -1,4 +1,4 @@
-// Replaces Node's timers, clocks and random numbers, so that unchanged source runs on virtual time. Only main.ts may load this.
+// Replaces Node's timers, clocks and random numbers, so that unchanged source runs on virtual time.
 import { AsyncLocalStorage } from "node:async_hooks";
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
@@ -95,37 +95,41 @@ class Timer {
 
 const clear = (timer?: Timer) => timer?.close();
 const randomBytes = (length: number) => Buffer.from(Array.from({ length }, () => random.integer(0, 255)));
-Object.assign(globalThis, {
-  setTimeout: (run: () => void, ms = 1) => new Timer(run, Math.max(1, ms)),
-  setInterval: (run: () => void, ms: number) => new Timer(run, Math.max(1, ms), true),
-  setImmediate: (run: () => void) => new Timer(run, 0),
-  clearTimeout: clear,
-  clearInterval: clear,
-  clearImmediate: clear,
-});
-Object.assign(timers, {
-  setImmediate: () => new Promise((resolve) => setImmediate(resolve)),
-  setTimeout: (ms: number, value: unknown, { signal }: { signal?: AbortSignal } = {}) =>
-    new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const abort = () => {
-        clearTimeout(timer);
-        reject(signal?.reason);
-      };
-      const timer = setTimeout(() => {
-        signal?.removeEventListener("abort", abort);
-        resolve(value);
-      }, ms);
-      signal?.addEventListener("abort", abort);
-    }),
-});
-Object.assign(crypto, { randomBytes, randomUUID: () => randomBytes(16).toString("hex") });
-Object.defineProperty(performance, "timeOrigin", { value: EPOCH_MS });
-performance.now = () => time.now;
-performance.eventLoopUtilization = () => ({ active: 0, idle: time.now, utilization: 0 });
-Date.now = () => EPOCH_MS + Math.floor(time.now);
-Math.random = () => random.next();
-syncBuiltinESMExports();
+
+/** For a process of its own, before it loads the source. */
+export function installVirtualTime() {
+  Object.assign(globalThis, {
+    setTimeout: (run: () => void, ms = 1) => new Timer(run, Math.max(1, ms)),
+    setInterval: (run: () => void, ms: number) => new Timer(run, Math.max(1, ms), true),
+    setImmediate: (run: () => void) => new Timer(run, 0),
+    clearTimeout: clear,
+    clearInterval: clear,
+    clearImmediate: clear,
+  });
+  Object.assign(timers, {
+    setImmediate: () => new Promise((resolve) => setImmediate(resolve)),
+    setTimeout: (ms: number, value: unknown, { signal }: { signal?: AbortSignal } = {}) =>
+      new Promise((resolve, reject) => {
+        signal?.throwIfAborted();
+        const abort = () => {
+          clearTimeout(timer);
+          reject(signal?.reason);
+        };
+        const timer = setTimeout(() => {
+          signal?.removeEventListener("abort", abort);
+          resolve(value);
+        }, ms);
+        signal?.addEventListener("abort", abort);
+      }),
+  });
+  Object.assign(crypto, { randomBytes, randomUUID: () => randomBytes(16).toString("hex") });
+  Object.defineProperty(performance, "timeOrigin", { value: EPOCH_MS });
+  performance.now = () => time.now;
+  performance.eventLoopUtilization = () => ({ active: 0, idle: time.now, utilization: 0 });
+  Date.now = () => EPOCH_MS + Math.floor(time.now);
+  Math.random = () => random.next();
+  syncBuiltinESMExports();
+}
 
 /** Runs `main` to its end. All promises settle between two tasks. */
 export function runVirtually(seed: number, limitMs: number, main: () => Promise<void>): Promise<void> {
