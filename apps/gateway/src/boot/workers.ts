@@ -11,6 +11,7 @@ import cluster, { type Worker } from "node:cluster";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { within } from "@amqp/jetstream/util";
 import { BootError } from "../boot-error.ts";
 import type { ConfigOnNats } from "../config/config.ts";
 import type { Reporting } from "../http/ops/listener.ts";
@@ -143,12 +144,10 @@ class WorkerSupervisor {
     const id = ++this.#lastReportId;
     const answer = new Promise<Report | undefined>((resolve) => this.#pendingReports.set(id, resolve));
     worker.send({ kind: "report", id, detail } satisfies ToWorker);
-    const late = new AbortController();
     try {
       const timeoutMs = detail === "problems" ? REPORT_TIMEOUT_MS : METRICS_TIMEOUT_MS;
-      return await Promise.race([answer, sleep(timeoutMs, undefined, { signal: late.signal })]);
+      return await within(timeoutMs, answer);
     } finally {
-      late.abort();
       this.#pendingReports.delete(id);
     }
   }

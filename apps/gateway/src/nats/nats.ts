@@ -9,6 +9,7 @@ import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
 import { Code, clientRequests, JetStreamError, limitIn } from "@amqp/jetstream/internal";
+import { within } from "@amqp/jetstream/util";
 import {
   type Authenticator,
   AuthorizationError,
@@ -344,8 +345,7 @@ async function closeAll(connections: readonly Promise<NatsConnection>[]): Promis
       if (connection.isClosed()) return;
       // Draining needs a reachable server; otherwise just close.
       const drained = connection.drain().catch(() => connection.close());
-      const late = new Promise<void>((resolve) => setTimeout(resolve, SERVER_TIMEOUT_MS).unref());
-      await Promise.race([drained, late]);
+      await within(SERVER_TIMEOUT_MS, drained);
       await connection.close();
     }),
   );

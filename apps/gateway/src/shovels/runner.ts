@@ -1,6 +1,7 @@
 /** Runs the stored shovels while this gateway is the topology leader of `/`. The next leader takes them over. */
 import { isDeepStrictEqual } from "node:util";
 import { type BrokerManagement, changeProperties, isLoginRefused, type Management } from "@amqp/broker/internal";
+import { Lifetime } from "@amqp/jetstream/util";
 import type { Logger } from "../telemetry/log.ts";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";
@@ -30,7 +31,7 @@ export class Shovels {
   readonly #options: ShovelsOptions;
   readonly #root: Management;
   readonly #running: Map<string, Running> = new Map();
-  readonly #timer: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
 
   /** Closes `root` when it is closed. */
   constructor(root: Management, options: ShovelsOptions) {
@@ -42,11 +43,11 @@ export class Shovels {
         return status === undefined || stopped !== undefined ? [] : [{ vhost, name, ...status }];
       }),
     );
-    this.#timer = setInterval(() => this.#follow(), FOLLOW_INTERVAL_MS).unref();
+    this.#lifetime.every(FOLLOW_INTERVAL_MS, () => this.#follow());
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#lifetime.end();
     await Promise.all([...this.#running].map(([key, running]) => this.#stop(key, running)));
     await this.#root.close();
   }

@@ -5,6 +5,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { stat } from "node:fs/promises";
 import type { TlsOptions } from "@amqp/broker";
+import { Lifetime } from "@amqp/jetstream/util";
 import { BootError } from "../boot-error.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
@@ -67,7 +68,7 @@ export class CertificateWatch {
   readonly #files: TlsConfig;
   readonly #log: Logger;
   readonly #serve: (certificate: TlsOptions) => void;
-  readonly #timer: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   #seen = "";
   #polling: Promise<void> | undefined;
 
@@ -76,8 +77,7 @@ export class CertificateWatch {
     this.#files = files;
     this.#log = log;
     this.#serve = serve;
-    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS);
-    this.#timer.unref();
+    this.#lifetime.every(POLL_INTERVAL_MS, () => void this.#poll());
   }
 
   /** Starts watching the files. `certificate` is the one currently served. */
@@ -102,7 +102,7 @@ export class CertificateWatch {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#lifetime.end();
   }
 
   async #poll(): Promise<void> {

@@ -9,7 +9,9 @@
 import { createInbox } from "@nats-io/nats-core";
 import type { PullLimits } from "../api/errors.ts";
 import type { StreamRequests } from "../stream/stream-requests.ts";
+import { Lifetime } from "../util/lifetime.ts";
 import { toNatsTime } from "../util/nats-time.ts";
+import { sleep } from "../util/wait.ts";
 import { LOCAL_SERVER_TURNS, type TurnTaker } from "./backlog-turns.ts";
 import type { Delivery } from "./delivery.ts";
 import type { PullsOptions } from "./pull-request.ts";
@@ -101,7 +103,7 @@ export class Pulls<Message extends Delivery> {
   readonly #byConsumer: Map<string, Set<NatsPull>> = new Map();
   /** Kept between a consumer's pulls, until {@link forget}. */
   readonly #sizes: Map<string, MessageSizes> = new Map();
-  readonly #tick: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   readonly #unfollow: () => void;
 
   constructor(options: PullsOptions<Message>) {
@@ -115,12 +117,11 @@ export class Pulls<Message extends Delivery> {
       sizes: (consumer) => this.#sizesOf(consumer),
       forget: (consumer) => this.#sizes.delete(consumer),
     };
-    this.#tick = setInterval(() => {
+    this.#lifetime.every(1_000, () => {
       const now = performance.now();
       for (const pull of this.#pulls) pull.overdue(now);
       if (now - this.#reducedAt > BUDGET_RESTORE_MS) this.#context.budget.scale = 1;
-    }, 1_000);
-    this.#tick.unref();
+    });
     this.#unfollow = options.connection.follow({ down: () => this.#down(), up: () => this.#up() });
   }
 
@@ -208,7 +209,7 @@ export class Pulls<Message extends Delivery> {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#tick);
+    this.#lifetime.end();
     this.#unfollow();
     await Promise.all([...this.#pulls].map((pull) => pull.drain()));
   }
@@ -313,7 +314,7 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
       this.#context.turns?.leave(this);
     }
     const until = performance.now() + timeoutMs;
-    while (mustWait() && performance.now() < until) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (mustWait() && performance.now() < until) await sleep(5);
   }
 
   async drain(): Promise<void> {

@@ -9,6 +9,7 @@ import type { Latency } from "../latency.ts";
 import { RECORD_BYTES } from "../stream/space.ts";
 import type { Stream } from "../stream/stream.ts";
 import { Fifo } from "../util/fifo.ts";
+import { Lifetime } from "../util/lifetime.ts";
 import type { WriteOutcome, WriteSink } from "./in-flight.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import { Sender, type SenderOptions } from "./sender.ts";
@@ -46,7 +47,7 @@ export class Publisher {
   /** A function is a write of another kind, which waits for its turn. */
   readonly #held: Fifo<Publish | (() => void)> = new Fifo();
   readonly #sender: Sender;
-  readonly #tick: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   /** The next number at each tick: finds overdue publishes without a timestamp for each. */
   readonly #marks: { readonly at: number; readonly number: number }[] = [];
   #isUp: boolean = true;
@@ -69,8 +70,7 @@ export class Publisher {
       stalled: (reason) => this.#stalled(reason),
     });
     // A publish is found overdue up to two ticks late.
-    this.#tick = setInterval(() => this.#overdue(), Math.min(1_000, options.timeout / 10));
-    this.#tick.unref();
+    this.#lifetime.every(Math.min(1_000, options.timeout / 10), () => this.#overdue());
   }
 
   /** False while the window is full or publishes are held. */
@@ -161,7 +161,7 @@ export class Publisher {
   }
 
   close(): void {
-    clearInterval(this.#tick);
+    this.#lifetime.end();
     this.#isUp = false;
     this.#sender.close();
     this.#refuseHeld();

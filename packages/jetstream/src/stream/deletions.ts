@@ -7,6 +7,7 @@ import type { Connection } from "../connection/connection.ts";
 import type { Frame } from "../connection/frame.ts";
 import type { WireSubscription } from "../connection/wire.ts";
 import type { Log } from "../log.ts";
+import { Lifetime } from "../util/lifetime.ts";
 import type { Stream } from "./stream.ts";
 
 /** The answer to a deletion. */
@@ -41,7 +42,7 @@ export class Deletions {
   readonly #inbox: string = `${createInbox()}.`;
   readonly #answers: WireSubscription;
   readonly #waiting: Map<number, Deletion> = new Map<number, Deletion>();
-  readonly #tick: NodeJS.Timeout;
+  readonly #lifetime: Lifetime = new Lifetime();
   readonly #unfollow: readonly (() => void)[];
   #latest = 0;
 
@@ -54,7 +55,7 @@ export class Deletions {
       (frame) => this.#answered(frame),
       (error) => log.error({}, `answers to deletions: ${error.message}`),
     );
-    this.#tick = setInterval(() => this.#repeat(), RESEND_CHECK_INTERVAL_MS).unref();
+    this.#lifetime.every(RESEND_CHECK_INTERVAL_MS, () => this.#repeat());
     this.#unfollow = [
       stream.onElected(() => this.#resend()),
       connection.follow({
@@ -90,7 +91,7 @@ export class Deletions {
   }
 
   close(): void {
-    clearInterval(this.#tick);
+    this.#lifetime.end();
     this.#answers.unsubscribe();
     for (const unfollow of this.#unfollow) unfollow();
     this.#abandon();
