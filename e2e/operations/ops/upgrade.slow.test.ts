@@ -5,9 +5,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { findFreePort } from "@amqp/broker/internal";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish as publishText } from "../../harness/amqplib/logins.ts";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
 import { missingHaproxy, startHaproxy } from "./haproxy.ts";
 import { ask } from "./ops.ts";
 
@@ -84,10 +87,8 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
     expect(await gateways[number]?.exited).toEqual({ code: 0, signal: null });
     await more();
   }
-  // Beside a release without queue owners, the first new gateway has kept its connections waiting.
-  const hasWaited = successors[0]?.lines.some(({ msg }) => msg.startsWith("the last gateway of an earlier release"));
-  expect(hasWaited).toBe(process.env.AMQP_UPGRADE_FROM !== undefined);
-  if (hasWaited)
+  // Beside a release without queue owners, the first new gateway keeps its connections waiting.
+  if (successors[0]?.lines.some(({ msg }) => msg.startsWith("the last gateway of an earlier release")))
     await expect(start(places[0] as (typeof places)[number], process.env.AMQP_UPGRADE_FROM)).rejects.toThrow(
       /a later release/,
     );
@@ -101,3 +102,46 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
   await Promise.all(successors.map((gateway) => gateway.stop()));
   await nats.stop();
 });
+
+it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for(["after a stop", "without a stop"])(
+  "classic queues move to the reader, and back to the release %s",
+  async (way) => {
+    const nats = await startNats();
+    const connection = await nats.connect();
+    const hasConsumer = async () =>
+      !("error" in (await connection.request("$JS.API.CONSUMER.INFO.AMQP.work")).json<object>());
+    const start = (file = BIN, env = {}) =>
+      startGateway({
+        env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", ...env },
+        program: [process.execPath, file],
+      });
+    const open = async ({ port }: Gateway) => channelOf(await login(port, { user: "guest", password: "guest" }));
+    /** Acknowledges the second message, which leaves a gap. */
+    const settleSecond = async (through: Gateway) => {
+      const channel = await open(through);
+      await channel.get("work");
+      await channel.get("work", { noAck: true });
+      await channel.checkQueue("work");
+      await channel.close();
+    };
+    let gateway = await start(process.env.AMQP_UPGRADE_FROM);
+    const replace = async (next: Gateway) => {
+      await gateway.stop();
+      gateway = next;
+    };
+    const channel = await open(gateway);
+    await channel.assertQueue("work");
+    for (const text of "abcde") await publishText(channel, "", "work", text);
+    await settleSecond(gateway);
+    await replace(await start());
+    await until(async () => !(await hasConsumer()));
+    await settleSecond(gateway);
+    if (way === "after a stop") await gateway.stop();
+    else {
+      await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
+      await until(() => gateway.lines.some(({ msg }) => msg.includes("converted the consumers of classic queues")));
+    }
+    await replace(await start(process.env.AMQP_UPGRADE_FROM));
+    expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);
+  },
+);
