@@ -1,8 +1,11 @@
 // What every test file leaves as it found it, for the next one in the same process: vitest runs this before each file
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
+
+import { createRequire } from "node:module";
 import { takeCoverage } from "node:v8";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeEach } from "vitest";
+import { keepErrorListener } from "../../packages/jetstream/src/connection/late-errors.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
@@ -10,6 +13,16 @@ import { beginTest } from "./platform.ts";
 
 const environment = { ...process.env };
 const cpuAtStart = cpuSeconds();
+
+// The tests' own NATS connections meet closing servers too. This file runs again for each test file of a process.
+const { prototype: transport } = createRequire(import.meta.url)(
+  "@nats-io/transport-node/lib/node_transport.js",
+).NodeTransport;
+transport.setupOwnHandlers ??= transport.setupHandlers;
+transport.setupHandlers = function () {
+  keepErrorListener(this.socket);
+  this.setupOwnHandlers();
+};
 
 fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 

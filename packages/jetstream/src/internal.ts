@@ -26,6 +26,7 @@ export {
   unguarded,
 } from "./connection/connection.ts";
 export { ClientFrame, type Frame } from "./connection/frame.ts";
+export { ignoreLateErrors } from "./connection/late-errors.ts";
 export { PeerWatch } from "./connection/peers.ts";
 export { encodeHeaders, type SharedInbox } from "./connection/reply-inbox.ts";
 export { hasSpareSubscriptions } from "./connection/subscription-limit.ts";

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
-import { Code, clientRequests, JetStreamError, limitIn } from "@amqp/jetstream/internal";
+import { Code, clientRequests, ignoreLateErrors, JetStreamError, limitIn } from "@amqp/jetstream/internal";
 import { within } from "@amqp/jetstream/util";
 import {
   type Authenticator,
@@ -26,7 +26,7 @@ import {
   tokenAuthenticator,
   usernamePasswordAuthenticator,
 } from "@nats-io/nats-core";
-import { connect } from "@nats-io/transport-node";
+import { connect as connectClient } from "@nats-io/transport-node";
 import { BootError } from "../boot-error.ts";
 import { readNamedFile } from "../config/named-file.ts";
 import type { Login, NatsTls } from "../config/nats-config.ts";
@@ -349,4 +349,8 @@ async function closeAll(connections: readonly Promise<NatsConnection>[]): Promis
       await connection.close();
     }),
   );
+}
+
+async function connect(options: Parameters<typeof connectClient>[0]): Promise<NatsConnection> {
+  return ignoreLateErrors(await connectClient(options));
 }

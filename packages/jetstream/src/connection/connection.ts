@@ -7,6 +7,7 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../log.ts";
 import { permissionViolationIn } from "./client-errors.ts";
+import { ignoreLateErrors } from "./late-errors.ts";
 import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
 import { ReplyInbox, type RequestOptions } from "./reply-inbox.ts";
@@ -316,6 +317,7 @@ const shared: WeakMap<NatsConnection, Shared> = new WeakMap<NatsConnection, Shar
 export function sharedBy(connection: NatsConnection): Shared {
   let found = shared.get(connection);
   if (found === undefined) {
+    ignoreLateErrors(connection);
     const seams = clientInternals(connection);
     const wire = seams === undefined ? new ClientWire(connection) : new RawWire(connection, seams);
     const replies = new ReplyInbox(wire);
