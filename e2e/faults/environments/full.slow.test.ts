@@ -187,6 +187,23 @@ it.each(["hip", "rabbitmq"])(
   },
 );
 
+it("under the profile, tells a connection that the storage is full only when it publishes", async () => {
+  const booted = await gateway({ AMQP_STREAM_MAX_BYTES: `${MIB}`, AMQP_PROFILE: "rabbitmq" });
+  const told: string[] = [];
+  const open = async (name: string) =>
+    await channelOf((await login(booted.port, GUEST)).once("blocked", () => told.push(name)));
+  const [publisher, worker] = [await open("publisher"), await open("worker")];
+  await worker.assertQueue("work");
+  await worker.consume("work", () => undefined);
+  await burst(publisher, "work", 20, BODY_BYTES);
+  await until(() => told.includes("publisher"));
+  // A notice would arrive before this answer.
+  await worker.checkQueue("work");
+  expect(told).toEqual(["publisher"]);
+  await burst(worker, "work", 5, BODY_BYTES);
+  await until(() => told.includes("worker"));
+});
+
 it("blocks the messages without confirms that piled up while their priority was declared", async () => {
   const tap = await NatsTap.start((await server("")).port);
   const booted = await gateway({ NATS_URL: tap.url, AMQP_STREAM_MAX_BYTES: `${2 * MIB}`, AMQP_PROFILE: "rabbitmq" });

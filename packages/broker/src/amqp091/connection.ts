@@ -25,7 +25,7 @@ import { atMost, atMostUntil, free } from "@amqp/jetstream/util";
 import { serves } from "../core/ports/behaviours.ts";
 import type { PublishOutcome } from "../core/ports/jetstream.ts";
 import type { Delivery } from "../core/ports/message.ts";
-import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
+import { type Client, STREAM_FULL, type VirtualHost } from "../core/ports/virtual-host.ts";
 import { toRefusal } from "../nats-limits.ts";
 import { isRefusal, type Refusal, refuse, UNCONFIRMED_LOSS } from "../refusals.ts";
 import { Admission } from "../server/admission.ts";
@@ -84,6 +84,7 @@ export class Connection
 
   /** The client was told that publishers should pause. */
   #blocked: boolean = false;
+  #isPublisher: boolean = false;
   #notStored = 0;
   #closeTimer: NodeJS.Timeout | undefined;
   #ackTimeout: AckTimeout | undefined;
@@ -295,8 +296,12 @@ export class Connection
   // LoginOwner.
 
   /** Notifies clients with the connection.blocked capability of each change, once the connection is open. */
-  blocked(reason: string | undefined): void {
+  blocked(cause: string | undefined): void {
     if (this.#state !== "running" || !this.#handshake.client.connectionBlocked) return;
+    // Clients such as pika close a connection that stays blocked, and only consumers can make room.
+    const isSpared =
+      cause === STREAM_FULL && !this.#isPublisher && serves(this.virtualHost.profile, "blocked-publishers-only");
+    const reason = isSpared ? undefined : cause;
     if (this.#blocked === (reason !== undefined)) return;
     this.#blocked = reason !== undefined;
     if (reason === undefined) this.outbox.method(0, "connection.unblocked", {});
@@ -332,6 +337,11 @@ export class Connection
 
   get wantsCancel(): boolean {
     return this.#handshake.client.consumerCancelNotify;
+  }
+
+  publisherStarted(): void {
+    this.#isPublisher = true;
+    this.blocked(this.login.blockedReason);
   }
 
   /** Where JetStream's window of publishes is full, the socket is not read until there is capacity. */

@@ -46,6 +46,8 @@ export interface PublisherConnection {
   readonly limits: Limits;
   readonly outbox: Outbox;
   readonly traffic: Traffic;
+  /** A channel is about to publish for the first time. */
+  publisherStarted(): void;
   /** A publish was sent. */
   published(): void;
   /** A publish without confirm was not stored. */
@@ -269,6 +271,7 @@ export class ChannelPublisher {
     if (!this.#isPublisher && this.#channel.isOpen) {
       this.#isPublisher = true;
       this.#connection.traffic.publishers++;
+      this.#connection.publisherStarted();
     }
     if (routes === undefined) {
       routes = new Map<string, Route>();

@@ -10,7 +10,7 @@
  */
 import type { Log } from "../../logger.ts";
 import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.ts";
-import type { FrontEnd } from "../ports/virtual-host.ts";
+import { type FrontEnd, STREAM_FULL } from "../ports/virtual-host.ts";
 
 /** What the virtual host does when JetStream's state changes. */
 export interface HealthListener {
@@ -207,7 +207,7 @@ export class Health implements JetStreamListener {
   #reason(): string | undefined {
     if (this.#failures.has("jetstream")) return "JetStream is unavailable";
     if (this.#isLeaderless) return "the stream has no leader";
-    return this.#isFull ? "the stream is full" : undefined;
+    return this.#isFull ? STREAM_FULL : undefined;
   }
 }
 

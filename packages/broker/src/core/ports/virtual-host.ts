@@ -423,6 +423,9 @@ export interface VirtualHost {
   leave(frontEnd: FrontEnd): void;
 }
 
+/** The one reason of {@link FrontEnd.blocked} with which deliveries go on. */
+export const STREAM_FULL = "the stream is full";
+
 /** Receives changes of JetStream's state: one for each connection, or one for each server. */
 export interface FrontEnd {
   /** Publishes are blocked for this reason; `undefined`: they are accepted again. */
