@@ -160,6 +160,14 @@ it("each series of RabbitMQ's published alerts and dashboard exists, or the manu
   });
 });
 
+it("the disk's limit is the reserve at which publishers are refused", async () => {
+  const limits = async (): Promise<readonly unknown[]> => [
+    (await scrape(opsPort)).get("rabbitmq_disk_space_available_limit_bytes"),
+    (await http.get("nodes"))[0].disk_free_limit,
+  ];
+  await expect.poll(limits, { interval: 500 }).toEqual([100_000_000, 100_000_000]);
+});
+
 it("a delayed exchange counts its messages, also for a monitor without rights", async () => {
   const channel = await open();
   for (const name of ["later", "other"]) await declareDelayed(channel, name, "topic");
@@ -167,6 +175,27 @@ it("a delayed exchange counts its messages, also for a monitor without rights", 
   await http.ask("PUT", "users/monitor", { password: "secret", tags: "monitoring" });
   await http.ask("PUT", "permissions/%2F/monitor", { configure: "", write: "", read: "" });
   expect(await new Http(http.url, "monitor:secret").get("exchanges/%2F/later")).toMatchObject({ messages_delayed: 3 });
+});
+
+it("the count of delayed messages goes on beyond those that are searched", async () => {
+  await http.ask("PUT", "vhosts/deep", {});
+  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost: "deep" }));
+  await declareDelayed(channel, "many");
+  for (let sent = 0; sent < 10_500; sent++)
+    channel.publish("many", "k", Buffer.alloc(0), { headers: { "x-delay": 3_600_000 } });
+  await channel.waitForConfirms();
+  expect(await http.get("exchanges/deep/many")).toMatchObject({
+    messages_delayed: 10_500,
+    messages_delayed_complete: false,
+  });
+});
+
+it("user set --no-password creates a user whom no password logs in", async () => {
+  expect(await start(["user", "set", "CN=app", "--no-password", "--nats-url", nats.url]).end).toMatchObject({
+    code: 0,
+  });
+  await expect.poll(() => http.get("users/CN=app")).toMatchObject({ password_hash: "" });
+  await expect(login(gateway.port, { user: "CN=app", password: "" })).rejects.toThrow("403");
 });
 
 it("a protected user is neither changed nor deleted", async () => {

@@ -51,7 +51,7 @@ export { type Deleted, Deletions, unansweredDeletion } from "./stream/deletions.
 export { listStreams, readStreamList, type StreamList } from "./stream/list.ts";
 export { cancelling, OverdueSchedules, type Schedule } from "./stream/overdue.ts";
 export { RollbackGuard, STALE_LEADER_MS, StorageRolledBack } from "./stream/rollback.ts";
-export { accountUsage, MIN_DISK_RESERVE_BYTES, orUnlimited } from "./stream/room.ts";
+export { accountUsage, MIN_DISK_RESERVE_BYTES, orUnlimited, roomOf } from "./stream/room.ts";
 export { type ArchivedMessage, type MessageRun, Snapshots, type StreamDescription } from "./stream/snapshots.ts";
 export { fullSpaces, RECORD_BYTES, StreamSpace } from "./stream/space.ts";
 export { Stream, type StreamOptions } from "./stream/stream.ts";

@@ -55,16 +55,18 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     "set reader --password - < password.txt",
   )
     .option("--password <text>", "the password; - reads it from standard input")
+    .option("--no-password", "the user logs in only by certificate")
     .option("--tags <tag,...>", TAGS.join(", "));
-  addPlace(set).action(async (name: string, options: { password?: string; tags?: string }) => {
+  addPlace(set).action(async (name: string, options: { password?: string | false; tags?: string }) => {
     const password = options.password === "-" ? await readPassword() : options.password;
     if (password === "") throw new BootError("the password is empty");
     const unknown = options.tags?.split(/[\s,]+/).find((tag) => tag !== "" && !TAGS.includes(tag));
     if (unknown !== undefined) throw new BootError(`unknown tag ${unknown}`, `use ${TAGS.join(", ")}`);
     await withUsers(set, (users) =>
       users.change(name, (user) => {
-        if (user === undefined && password === undefined) throw new BootError("a new user needs --password");
-        return readUser(name, { password, tags: options.tags }, user);
+        if (user === undefined && password === undefined)
+          throw new BootError("a new user needs --password or --no-password");
+        return readUser(name, { password: password === false ? "" : password, tags: options.tags }, user);
       }),
     );
   });

@@ -1,6 +1,14 @@
 /** The room for messages, which monitors know as RabbitMQ's free disk space. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningBroker } from "@amqp/broker";
+import { roomOf } from "@amqp/jetstream/internal";
+
+export interface FreeStorage {
+  /** The bytes until the message stream meets its nearest limit. */
+  readonly freeBytes: number;
+  /** A message that would leave fewer bytes free is refused. */
+  readonly reserveBytes: number;
+}
 
 type Broker = Pick<RunningBroker, "storage" | "streams">;
 
@@ -9,10 +17,11 @@ const MAX_AGE_MS = 10_000;
 /** A monitor must not wait for a JetStream that does not answer. */
 const TIMEOUT_MS = 1_000;
 
-const latest: WeakMap<Broker, { readonly at: number; readonly reading: Promise<number | undefined> }> = new WeakMap();
+const latest: WeakMap<Broker, { readonly at: number; readonly reading: Promise<FreeStorage | undefined> }> =
+  new WeakMap();
 
-/** The bytes until the message stream meets its nearest limit; undefined if none is known. Never rejects. */
-export function readFreeBytes(broker: Broker): Promise<number | undefined> {
+/** Undefined if no limit is known. Never rejects. */
+export function readFreeStorage(broker: Broker): Promise<FreeStorage | undefined> {
   const at = performance.now();
   let known = latest.get(broker);
   if (known === undefined || at - known.at > MAX_AGE_MS) {
@@ -22,9 +31,19 @@ export function readFreeBytes(broker: Broker): Promise<number | undefined> {
   return Promise.race([known.reading, sleep(TIMEOUT_MS, undefined, { ref: false })]);
 }
 
-async function read(broker: Broker): Promise<number | undefined> {
+async function read(broker: Broker): Promise<FreeStorage | undefined> {
   const [streams, stored] = await Promise.all([broker.streams(), broker.storage("/")]);
   const name = streams.find(({ vhost, hasTopology }) => vhost === "/" && hasTopology)?.stream;
-  const { maxBytes = Number.NaN, bytes = Number.NaN } = stored.find((stream) => stream.name === name) ?? {};
-  return Number.isNaN(maxBytes - bytes) ? undefined : Math.max(0, maxBytes - bytes);
+  const { maxBytes = Number.NaN, bytes = Number.NaN, limitedBy } = stored.find((stream) => stream.name === name) ?? {};
+  const freeBytes = Math.max(0, maxBytes - bytes);
+  if (Number.isNaN(freeBytes)) return undefined;
+  const accountBytes = stored.reduce((sum, stream) => sum + (stream.bytes || 0), 0);
+  const { reserveBytes } = roomOf({
+    streamBytes: bytes,
+    accountBytes,
+    streamLimit: limitedBy === "stream" ? maxBytes : Number.POSITIVE_INFINITY,
+    accountLimit: limitedBy === "account" ? accountBytes + freeBytes : Number.POSITIVE_INFINITY,
+    diskFree: limitedBy === "disk" ? freeBytes : Number.POSITIVE_INFINITY,
+  });
+  return { freeBytes, reserveBytes };
 }

@@ -148,13 +148,13 @@ function ready(reports: readonly Report[], isReady: boolean, prefix: string): re
 
 /** Those of one process. */
 function toMetrics(
-  { statistics, streams, virtualHosts, entities, freeBytes, troubles }: Report,
+  { statistics, streams, virtualHosts, entities, freeBytes, reserveBytes = 0, troubles }: Report,
   prefix: string,
 ): readonly Metric[] {
   return [
     ...ofConnections(statistics, prefix),
     ...ofResources(statistics, freeBytes, prefix),
-    ...(prefix === PREFIX ? [] : ofRabbitMqRules(statistics, prefix)),
+    ...(prefix === PREFIX ? [] : ofRabbitMqRules(statistics, reserveBytes, prefix)),
     ...ofTraffic(statistics.traffic, prefix),
     ...ofLatencies(statistics.latencies, prefix),
     ofBackground(statistics, prefix),
@@ -194,11 +194,12 @@ function ofResources(
 /** Figures that exist under other names, as RabbitMQ's published alerts and dashboard read them. */
 function ofRabbitMqRules(
   { fullStreams = [], traffic: { amqp091, amqp10 } }: BrokerStatistics,
+  reserveBytes: number,
   prefix: string,
 ): readonly Metric[] {
   const shared = [
     gauge(`${prefix}_alarms_free_disk_space_watermark`, "1 while a stream is full", Math.sign(fullStreams.length)),
-    gauge(`${prefix}_disk_space_available_limit_bytes`, "Always 0: the room counts down to the limit", 0),
+    gauge(`${prefix}_disk_space_available_limit_bytes`, "Room that publishers cannot use", reserveBytes),
     gauge(`${prefix}_erlang_uptime_seconds`, "Time since the gateway's start", process.uptime()),
   ];
   const unroutable = MESSAGES.filter(([name]) => name.startsWith("unroutable"));

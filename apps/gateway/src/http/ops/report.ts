@@ -5,7 +5,7 @@ import type { QueueSize } from "@amqp/broker/internal";
 import { within } from "@amqp/jetstream/util";
 import type { Registry } from "prom-client";
 import type { HealthWatch } from "../../admin/health/watch.ts";
-import { readFreeBytes } from "../free-storage.ts";
+import { readFreeStorage } from "../free-storage.ts";
 
 /** A scrape goes without sizes rather than wait for them. */
 const SIZES_TIMEOUT_MS = 2_000;
@@ -42,6 +42,8 @@ export interface Report {
   readonly entities: readonly (EntityStatus & { readonly bytes?: number | undefined })[];
   /** The bytes that the message stream can still take; absent if no limit is known. */
   readonly freeBytes?: number | undefined;
+  /** The part of `freeBytes` that publishers cannot use. */
+  readonly reserveBytes?: number | undefined;
   /** Of the process: memory, CPU time, lag of the event loop. */
   readonly process: readonly object[];
 }
@@ -105,12 +107,12 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
       statistics,
       process: await processMetrics(),
     };
-  const [streams, led, entities, ofProcess, freeBytes, found] = await Promise.all([
+  const [streams, led, entities, ofProcess, storage, found] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
     detail === "queues" ? readEntities(broker).catch(() => []) : [],
     processMetrics(),
-    readFreeBytes(broker),
+    readFreeStorage(broker),
     health.forMetrics(),
   ]);
   const inspectors = new Map(broker.inspectors().map(({ vhost, inspector }) => [vhost, inspector]));
@@ -120,7 +122,7 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
     ),
   );
   const troubles = [...ofOutage, ...found];
-  return { problems, troubles, statistics, streams, virtualHosts, entities, freeBytes, process: ofProcess };
+  return { problems, troubles, statistics, streams, virtualHosts, entities, ...storage, process: ofProcess };
 }
 
 async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined> {

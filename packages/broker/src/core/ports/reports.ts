@@ -273,6 +273,8 @@ export interface DelayedReport {
   /** The twenty that are due first. */
   readonly next: readonly WaitingMessage[];
   readonly scanned: number;
+  /** All delayed messages of the virtual host, if the limit has ended the search. */
+  readonly total?: number;
   readonly isComplete: boolean;
 }
 

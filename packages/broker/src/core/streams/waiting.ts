@@ -20,7 +20,7 @@ export async function readWaiting(stream: DelayStream, query: DelayedQuery, log:
   signal?.addEventListener("abort", close);
   try {
     while (signal?.aborted !== true && (await tail.hasMore())) {
-      if (cost >= limit) return { count, next, scanned, isComplete: false };
+      if (cost >= limit) return { count, next, scanned, total: (await stream.state()).messages, isComplete: false };
       const { body } = tail.take() as PulledMessage;
       scanned++;
       cost += Math.max(1, body.length / BYTES_PER_SCANNED_MESSAGE);

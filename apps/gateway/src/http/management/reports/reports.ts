@@ -22,6 +22,7 @@ import { toClient } from "../../../admin/health/clients.ts";
 import { toByteFields } from "../../../admin/queue-bytes.ts";
 import { hasFlag } from "../../../admin/vhost-flags.ts";
 import type { NamedFile } from "../../../config/named-file.ts";
+import type { FreeStorage } from "../../free-storage.ts";
 import { notFound } from "../answer.ts";
 import type { Costly } from "../lists.ts";
 import type * as shown from "../responses.ts";
@@ -286,9 +287,10 @@ export async function showExchange(session: Session, vhost: string, name: string
   // As in RabbitMQ, the count needs no right to read the exchange.
   const management = await (session.record === undefined ? session : session.unrestricted).manage(vhost);
   const delayed = await management.readDelayed({ kind: "exchange", name, limit: MAX_COUNTED_DELAYED });
-  return "count" in delayed
-    ? { ...found, messages_delayed: delayed.count, messages_delayed_complete: delayed.isComplete }
-    : found;
+  if (!("count" in delayed)) return found;
+  const { count, scanned, total, isComplete } = delayed;
+  const estimate = total === undefined ? count : Math.round((count / scanned) * total);
+  return { ...found, messages_delayed: estimate, messages_delayed_complete: isComplete };
 }
 
 export interface BindingFilter {
@@ -536,7 +538,7 @@ async function gateways(session: Session): Promise<readonly GatewayReport[]> {
   return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
 }
 
-export async function listNodes(session: Session, diskFree: number | undefined): Listed<shown.GatewayNode> {
+export async function listNodes(session: Session, storage: FreeStorage | undefined): Listed<shown.GatewayNode> {
   const nodes = new Map<string, Item & shown.GatewayNode>();
   const all = await gateways(session);
   const nodeName = await nodeNamesOf(session, all);
@@ -550,11 +552,11 @@ export async function listNodes(session: Session, diskFree: number | undefined):
       os_pid: String(gateway.pid),
       uptime: Date.now() - gateway.startedAt,
       mem_used: gateway.memory,
-      ...resourcesOf(gateway, diskFree),
+      ...resourcesOf(gateway, storage?.freeBytes),
       ...(nodes.get(name)?.disk_free_alarm === true && { disk_free_alarm: true }),
       ...ERLANG_NODE,
       ...{ rabbitmq_version: RABBITMQ_VERSION, rates_mode: "basic", mem_calculation_strategy: "rss" },
-      disk_free_limit: 0,
+      disk_free_limit: storage?.reserveBytes ?? 0,
       being_drained: false,
       partitions: [],
       leads: isLeader,

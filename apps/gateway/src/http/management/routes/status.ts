@@ -3,7 +3,7 @@
 import { readLargest } from "../../../admin/health/largest.ts";
 import { STORAGE_REMEDY } from "../../../admin/health/troubles.ts";
 import { hasTenants } from "../../../config/auth/tenants.ts";
-import { readFreeBytes } from "../../free-storage.ts";
+import { readFreeStorage } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
 import { type Answer, found, ok } from "../answer.ts";
 import { named, toItem } from "../lists.ts";
@@ -37,7 +37,7 @@ const seesEntities = (request: ApiRequest, api: Api): boolean =>
 const tagsOf = ({ record }: Session): readonly string[] => record?.tags ?? ["administrator"];
 
 const listNodes: Handler<ApiRequest, readonly reports.Item[]> = async ({ session }, api) =>
-  reports.listNodes(session, isShared(api) ? undefined : await readFreeBytes(api.broker));
+  reports.listNodes(session, isShared(api) ? undefined : await readFreeStorage(api.broker));
 
 export const STATUS_ROUTES: readonly Route[] = [
   route("GET overview", OBSERVER, {
