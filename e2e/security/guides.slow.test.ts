@@ -1,7 +1,7 @@
 // The kinds of set-up in RabbitMQ's guides for TLS and OAuth 2: each starts, admits its clients, and refuses the others.
 import { createPrivateKey, createPublicKey } from "node:crypto";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { createServer, get } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { KeyServer, type Signing, signing, token } from "../../packages/broker/t
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
-import { Authority, pem } from "./authority.ts";
+import { Authority, type Pair, pem } from "./authority.ts";
 import * as probe from "./door-probes.ts";
 
 let root: Authority;
@@ -106,6 +106,31 @@ describe("TLS", () => {
     const gateway = await startWith(["verify = verify_peer", `depth = ${depth}`]);
     for (const [count, authority] of [root, middle, new Authority("low", middle)].entries())
       expect(await admits(gateway, clientOf(authority)), `${count}`).toBe(count <= depth);
+  });
+
+  it("a trust store admits its valid certificates beside the CA's, until their files are removed", async () => {
+    const [folder, foreign] = [temporaryFolder("trusted"), new Authority("foreign")];
+    const [listed, twin, expired] = [foreign.issue("app"), foreign.issue("app"), foreign.issueExpired("app")];
+    const files = { listed: pem(listed.cert), expired: pem(expired.cert), issuer: pem(foreign.ca), notes: "text" };
+    for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
+    const { tlsPort, lines } = await startWith(
+      ["verify = verify_peer"],
+      `trust_store.directory = ${folder}\nssl_cert_login_from = common_name\ndefault_user = app\ndefault_pass = secret
+      auth_mechanisms.1 = EXTERNAL\nauth_mechanisms.2 = PLAIN`,
+    );
+    const opens = async (pair: Pair | undefined, more: object = {}): Promise<boolean> => {
+      const client = { ca: pem(root.ca), ...(pair && { cert: pem(pair.cert), key: pem(pair.key) }), ...more };
+      return (await outcome(`amqps://app:secret@localhost:${tlsPort}`, client)) === "open";
+    };
+    const pairs = [listed, root.issue("app"), twin, expired, undefined];
+    for (const more of [{}, { maxVersion: "TLSv1.2" }, { credentials: credentials.external() }])
+      expect(await Promise.all(pairs.map((pair) => opens(pair, more)))).toEqual([true, true, false, false, false]);
+    expect(JSON.stringify(lines)).toMatch(/notes.*holds no certificate/);
+    rmSync(join(folder, "listed"));
+    writeFileSync(join(folder, "twin"), pem(twin.cert));
+    await expect.poll(() => Promise.all([opens(listed), opens(twin)]), { interval: 500 }).toEqual([false, true]);
+    rmSync(folder, { recursive: true });
+    await expect.poll(() => opens(twin), { interval: 500 }).toBe(false);
   });
 
   it("EXTERNAL alone refuses passwords, and still finds a user in OpenSSL's spelling", async () => {

@@ -23,6 +23,11 @@ export const RABBITMQ_PLUGINS: readonly PluginRow[] = [
     isBuiltIn: true,
     advice: "give the gateway the keys auth_mechanisms, ssl_options and ssl_cert_login_from of your rabbitmq.conf",
   },
+  {
+    names: ["trust_store"],
+    isBuiltIn: true,
+    advice: "give the gateway the key trust_store.directory; the HTTP provider is not available",
+  },
   { names: ["auth_backend"], isBuiltIn: false, advice: "other logins are not available: use stored users or OAuth 2" },
   {
     names: ["federation", "exchange_federation", "queue_federation"],

@@ -188,7 +188,9 @@ it.each<[string, string, Env?]>([
     "management.restrictions.quorum_queue_replica_operations.disabled = true\nmanagement.restrictions.new = true",
     "restrictions.new",
   ],
-  [`${TLS}trust_store.directory = /trusted`, "restricts access"],
+  [`${TLS}trust_store.directory = /trusted`, "ssl_options.verify = verify_peer"],
+  [`${CLIENTS}trust_store.providers.1 = http`, "restricts access"],
+  [`${OAUTH}auth_oauth2.default_key = shared`, "advanced.config is not read"],
   [`${TLS}ssl_options.verify = verify-peer`, "cannot be"],
   [`${TLS}ssl_options.verfy = verify_peer`, "restricts access"],
   ["management.listener.port = 1\nmanagement.listener.ssl = yes", "cannot be"],
@@ -223,6 +225,14 @@ it("reads values from files, included files and patterns of files", () => {
 it.each([
   ["auth_oauth2.resource_server_id = mq", "add auth_backends.1 = internal and auth_backends.2 = oauth2"],
   ["ssl_cert_login_from = common_name", "add EXTERNAL to auth_mechanisms"],
+  ["management.oauth_client_id = page", "without management.oauth_enabled"],
+  [
+    `${ISSUER}management.oauth_enabled = true\nmanagement.oauth_initiated_logon_type = idp_initiated`,
+    "use sp_initiated",
+  ],
+  [`${ISSUER}management.oauth_enabled = true\nmanagement.oauth_initiated_logon_type = idp`, "use sp_initiated"],
+  ["prometheus.tcp.port = 9419", "set AMQP_OPS_PORT"],
+  ["disk_free_limit.absolute = 1GB", "set AMQP_STREAM_MAX_BYTES"],
 ])("%s alone names what it lacks", (conf, remedy) => {
   const warnings = config([], environment(conf)).warnings.join();
   expect(warnings).toContain(remedy);

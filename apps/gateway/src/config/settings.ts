@@ -139,6 +139,12 @@ export const SETTINGS = {
       value: "FILE",
       about: "CA file used to verify client certificates (PEM)",
     },
+    tlsTrustStore: {
+      env: "AMQP_TLS_TRUST_STORE",
+      flag: "--tls-trust-store",
+      value: "DIRECTORY",
+      about: "client certificates that are accepted beside those of AMQP_TLS_CA, one in each file",
+    },
     tlsOptions: {
       env: "AMQP_TLS_OPTIONS",
       flag: "--tls-options",

@@ -18,6 +18,8 @@ export interface TlsConfig {
   readonly verify: boolean;
   /** Clients are asked for such a certificate, and may connect without one. */
   readonly isOptional?: true;
+  /** A folder with client certificates that are accepted whoever has signed them. */
+  readonly trustStore?: NamedFile;
   /** Without `ca`: certificates that complete the chain of `cert`. */
   readonly chain?: NamedFile | undefined;
   /** Of `key`. */
@@ -49,7 +51,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
   const mode = read(given, "tlsVerify");
   const asks = mode === "require" || mode === "optional";
   if (cert === undefined || key === undefined) {
-    const alone = cert ?? key ?? ca ?? port ?? given.tlsOptions ?? (asks ? verify : undefined);
+    const alone = cert ?? key ?? ca ?? port ?? given.tlsOptions ?? given.tlsTrustStore ?? (asks ? verify : undefined);
     if (alone === undefined) return undefined;
     throw bad(alone, "is for TLS, which needs a certificate and its key", {
       instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
@@ -63,12 +65,18 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
       instead: "set AMQP_TLS_VERIFY=require",
     });
   }
+  if (given.tlsTrustStore !== undefined && mode !== "require") {
+    throw bad(given.tlsTrustStore, "needs a port that requires client certificates", {
+      instead: "set AMQP_TLS_VERIFY=require, or ssl_options.verify = verify_peer and fail_if_no_peer_cert = true",
+    });
+  }
   return {
     port: read(given, "tlsPort") ?? AMQPS_PORT,
     cert: toFile(cert),
     key: toFile(key),
     ca: ca && toFile(ca),
     ...readTlsOptions(given.tlsOptions, "ssl_options."),
+    ...(given.tlsTrustStore && { trustStore: toFile(given.tlsTrustStore) }),
     verify: mode === "require",
     ...(mode === "optional" && { isOptional: true }),
     ...(development && { development: development.tls }),

@@ -10,6 +10,10 @@ import { BootError } from "../boot-error.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
 import type { Logger } from "../telemetry/log.ts";
+import { readTrustStore, trustStoreFiles } from "./trust-store.ts";
+
+/** With the warnings about its trust store. */
+type Certificate = TlsOptions & { readonly warnings?: readonly string[] };
 
 /** Each poll is one stat per file. */
 const POLL_INTERVAL_MS = 2_000;
@@ -17,7 +21,7 @@ const POLL_INTERVAL_MS = 2_000;
 const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
 
 /** Reads the certificate's files. @throws BootError with the setting that names the file, and the remedy */
-export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
+export async function readCertificate(files: TlsConfig): Promise<Certificate> {
   const authority = files.ca ?? files.chain;
   const [cert, key, ca] = await Promise.all([
     readNamedFile(files.cert),
@@ -40,6 +44,7 @@ export async function readCertificate(files: TlsConfig): Promise<TlsOptions> {
   }
   return {
     ...files.rules,
+    ...(files.trustStore && (await readTrustStore(files.trustStore))),
     cert,
     key: passphrase === undefined ? key : privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
     requireClientCertificate: files.verify,
@@ -83,7 +88,7 @@ export class CertificateWatch {
   /** Starts watching the files. `certificate` is the one currently served. */
   static async start(
     files: TlsConfig,
-    certificate: TlsOptions,
+    certificate: Certificate,
     log: Logger,
     serve: (certificate: TlsOptions) => void,
   ): Promise<CertificateWatch> {
@@ -134,9 +139,10 @@ export class CertificateWatch {
 }
 
 /** A value that changes when a file is written or replaced, or its symlink changes. */
-async function fingerprint({ cert, key, chain, ca = chain }: TlsConfig): Promise<string> {
-  const files = [cert, key, ...(ca === undefined ? [] : [ca])];
-  const states = await Promise.all(files.map(({ path }) => stat(path).catch(() => undefined)));
+async function fingerprint({ cert, key, chain, ca = chain, trustStore }: TlsConfig): Promise<string> {
+  const files = [cert, key, ...(ca === undefined ? [] : [ca])].map(({ path }) => path);
+  const trusted = trustStore === undefined ? [] : await trustStoreFiles(trustStore);
+  const states = await Promise.all([...files, ...trusted].map((path) => stat(path).catch(() => undefined)));
   return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");
 }
 
@@ -151,10 +157,11 @@ export function expiryOf({ cert }: TlsOptions): { readonly text: string; readonl
   };
 }
 
-function logCertificate(log: Logger, options: TlsOptions, what: string): void {
+function logCertificate(log: Logger, options: Certificate, what: string): void {
   const { subject, validTo, fingerprint256 } = new X509Certificate(options.cert);
   const fields = { subject: subject?.replaceAll("\n", ", "), validTo, fingerprint: fingerprint256 };
   log.info(fields, what);
+  for (const warning of options.warnings ?? []) log.warn(warning);
   const expiry = expiryOf(options);
   if (expiry !== undefined) log.warn(fields, `the certificate ${expiry.text}: renew it`);
 }

@@ -22,6 +22,8 @@ export interface TlsOptions {
   readonly requireClientCertificate?: boolean;
   /** Clients may connect without a certificate, but one that they send must be signed by `ca`. */
   readonly requestClientCertificate?: boolean;
+  /** Client certificates that are accepted whoever has signed them, as `X509Certificate.fingerprint256` names them. */
+  readonly trustedFingerprints?: readonly string[];
   /** Both by default. */
   readonly versions?: readonly ("TLSv1.2" | "TLSv1.3")[];
   /** OpenSSL's names, the preferred one first. */
@@ -59,11 +61,13 @@ export class Tls {
    */
   #closed: Secured | undefined;
   #options: TlsOptions;
+  readonly #requiresCertificate: boolean;
 
   /** @throws CertificateError */
   constructor(options: TlsOptions) {
     this.#options = options;
     const { requireClientCertificate = false } = options;
+    this.#requiresCertificate = requireClientCertificate;
     const requestCert = requireClientCertificate || options.requestClientCertificate === true;
     if (requestCert && options.ca === undefined) {
       throw new CertificateError("client certificates are required, but no CA is set to verify them");
@@ -72,12 +76,12 @@ export class Tls {
       createServer({
         ...toSecureContext(options),
         requestCert,
-        rejectUnauthorized: requireClientCertificate,
+        rejectUnauthorized: requireClientCertificate && options.trustedFingerprints === undefined,
         handshakeTimeout: HANDSHAKE_TIMEOUT_MS, // the connection's own clock is shorter
       }),
     );
     this.#server.on("secureConnection", (socket: TLSSocket) => {
-      const fault = requestCert ? clientCertificateFault(socket, this.#options) : undefined;
+      const fault = requestCert ? this.#checkClient(socket) : undefined;
       if (fault === undefined) return this.#ended(socket, socket);
       socket.on("error", () => undefined);
       // Node.js can crash if the underlying socket is destroyed within this event.
@@ -115,6 +119,16 @@ export class Tls {
     this.#server.setTicketKeys(randomBytes(TICKET_KEYS_BYTES));
   }
 
+  /** Returns why the client is refused. A trusted certificate makes the socket authorized, so that it can log a user in. */
+  #checkClient(socket: TLSSocket): string | undefined {
+    const { fingerprint256, valid_from: from, valid_to: to } = socket.getPeerCertificate() ?? {};
+    if (fingerprint256 === undefined) return this.#requiresCertificate ? "the client has sent none" : undefined;
+    if (!this.#options.trustedFingerprints?.includes(fingerprint256))
+      return clientCertificateFault(socket, this.#options);
+    socket.authorized = Date.parse(from) <= Date.now() && Date.now() <= Date.parse(to);
+    return socket.authorized ? undefined : `it is valid only from ${from} to ${to}`;
+  }
+
   #ended(socket: TLSSocket, outcome: TLSSocket | Error): void {
     const peer = peerOf(socket);
     const secured = this.#waiting.get(peer);
@@ -137,7 +151,7 @@ export function toSecureContext(options: TlsOptions): SecureContextOptions {
   const { cert, key, ca, versions = ["TLSv1.2", "TLSv1.3"], ciphers, depth } = options;
   // A resumed session has lost the client's chain, and a renegotiation could replace it.
   const unless = (isAllowed: boolean | undefined, flag: number): number =>
-    isAllowed !== false && depth === undefined ? 0 : flag;
+    isAllowed !== false && depth === undefined && options.trustedFingerprints === undefined ? 0 : flag;
   return {
     cert,
     key,

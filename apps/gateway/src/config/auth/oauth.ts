@@ -36,7 +36,10 @@ export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?:
     first === undefined ||
     servers.some((each) => each.resourceServerId === "" || (each.keys ?? each.issuer ?? each.signingKeys) === undefined)
   )
-    throw bad(source, "is incomplete", { instead: "set resource_server_id, and issuer, jwks_uri or signing_keys" });
+    throw bad(source, "is incomplete", {
+      instead:
+        "set resource_server_id, and issuer, jwks_uri or signing_keys with public keys; advanced.config is not read",
+    });
   return { oauth: { ...first, others, isExclusive: read(given, "oauthOnly") } };
 }
 

@@ -31,7 +31,11 @@ export function readSignOn(
   warnings: string[],
 ): { readonly signOn?: SignOn } {
   const conf: Conf = source === undefined ? new Map() : fromJson(source, "management.oauth_");
-  if (!isOn(take(conf, "enabled"))) return {};
+  const enabled = take(conf, "enabled");
+  if (enabled === undefined)
+    for (const { from } of conf.values())
+      warnings.push(`${from} has no effect without management.oauth_enabled = true`);
+  if (!isOn(enabled)) return {};
   const hasPasswords = !isOn(take(conf, "disable_basic_auth"), true);
   const groups = new Map(
     [...takeGroups(conf, "resource_servers.")].map(([name, keys]) => [take(keys, "id")?.text ?? name, keys]),
@@ -60,7 +64,10 @@ function readClient(server: ResourceServer, keys: Conf): SignOn["clients"][numbe
   const params = (prefix: string): Record<string, string> =>
     Object.fromEntries(takeAll(keys, prefix).map(([name, value]) => [name, value.text]));
   const { resourceServerId: id, endpoints = {} } = server;
-  if (text("initiated_logon_type") === "idp_initiated" || (text("response_type") ?? "code") !== "code")
+  if (
+    (text("initiated_logon_type") ?? "sp_initiated") !== "sp_initiated" ||
+    (text("response_type") ?? "code") !== "code"
+  )
     return "only the authorization code flow is served; use sp_initiated, or enter a token as the password";
   const [clientId, issuer] = [text("client_id"), text("provider_url")];
   if (clientId === undefined) return "set management.oauth_client_id";

@@ -69,11 +69,18 @@ export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
   if (!env.RABBITMQ_CONFIG_FILE && existsSync(at("rabbitmq.conf")) && !isFile(at("rabbitmq.conf")))
     throw new BadSetting(`${at("rabbitmq.conf")} is a folder: mount an existing file there`);
   const mounted = (name: string): string | undefined => (existsSync(at(name)) ? at(name) : undefined);
-  return {
+  const named = {
     ...env,
     RABBITMQ_CONFIG_FILE: env.RABBITMQ_CONFIG_FILE || mounted("rabbitmq.conf"),
     RABBITMQ_CONFIG_FILES: env.RABBITMQ_CONFIG_FILES || mounted("conf.d"),
   };
+  if (
+    plugins?.includes("rabbitmq_trust_store") &&
+    !env.AMQP_TLS_TRUST_STORE &&
+    !readConfFiles(named).some(([key]) => key === "trust_store.directory")
+  )
+    warnings.push("the plugin rabbitmq_trust_store has no effect without trust_store.directory");
+  return named;
 }
 
 function isFile(path: string): boolean {

@@ -47,6 +47,7 @@ class Listeners {
     this.narrow("host", [address ?? plain?.address, secure?.address]);
     if (secure === undefined || secure.port.text === "none") return;
     this.#set("tlsPort", secure.port);
+    this.#trustStore();
     const [verify, offered] = ["verify", "cacertfile"].map((name) => this.#conf.get(`ssl_options.${name}`));
     const ca = this.#tlsOptions("ssl_options", "tlsCert", "tlsKey", "tlsCa");
     this.#set("tlsVerify", ca && { ...ca, text: "require" });
@@ -94,6 +95,13 @@ class Listeners {
     else if (own === undefined || own.isDefault || EVERY_ADDRESS.includes(own.text)) this.#given[name] = first;
     else if (own.text !== first.text)
       this.#warnings.push(`the address of ${first.from} is ignored because ${own.from} is set`);
+  }
+
+  #trustStore(): void {
+    this.#set("tlsTrustStore", take(this.#conf, "trust_store.directory"));
+    if (this.#given.tlsTrustStore === undefined) return;
+    const interval = take(this.#conf, "trust_store.refresh_interval");
+    if (interval !== undefined) this.#warnings.push(`${interval.from} has no effect: changes apply within two seconds`);
   }
 
   /** The gateway has one port of each kind. */

@@ -46,6 +46,12 @@ const LIMITS: Readonly<Record<string, readonly [SettingName, (value: number) => 
   connection_max: ["maxConnections", (count) => Math.min(count, 10_000_000)],
 };
 
+/** Keys without an effect, and the remedy for each. The image's health checks find the ops port only in its variable. */
+const REPLACED: Readonly<Record<string, string>> = {
+  "prometheus.tcp.port": "set AMQP_OPS_PORT",
+  "disk_free_limit.": "the reserve is not adjustable; set AMQP_STREAM_MAX_BYTES to limit the storage",
+};
+
 /** @throws BadSetting */
 export function withRabbitMqSettings(
   own: Gathered,
@@ -90,6 +96,8 @@ export function withRabbitMqSettings(
   // These keys had to stay for the check above.
   if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
   warnings.push(...takeInactive(given, conf));
+  for (const [prefix, remedy] of Object.entries(REPLACED))
+    for (const [, { from }] of takeAll(conf, prefix)) warnings.push(`${from} has no effect: ${remedy}`);
   for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };
 }

@@ -101,7 +101,7 @@ const RESTRICTIONS: readonly Restriction[] = [
   {
     keys: /^trust_store\./,
     holds: (_, given) => given.tlsCert === undefined,
-    instead: "remove it, and name the clients' CA in ssl_options.cacertfile",
+    instead: "use only trust_store.directory, beside listeners.ssl",
   },
   { keys: /^default_users\./, holds: (_, given) => hasLogins(given), instead: "define these users in definitions" },
   {

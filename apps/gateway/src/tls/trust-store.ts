@@ -1,0 +1,31 @@
+/** Reads the folder of client certificates that are accepted whoever has signed them. */
+import { X509Certificate } from "node:crypto";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { NamedFile } from "../config/named-file.ts";
+
+/** Empty if the folder cannot be read. Names with a leading dot are left out, as Kubernetes mounts its own under them. */
+export async function trustStoreFiles({ path }: NamedFile): Promise<readonly string[]> {
+  const names = await readdir(path).catch(() => []);
+  return names
+    .filter((name) => !name.startsWith("."))
+    .sort()
+    .map((name) => join(path, name));
+}
+
+/** Never rejects: a failed reload would keep a removed certificate trusted. */
+export async function readTrustStore(
+  folder: NamedFile,
+): Promise<{ readonly trustedFingerprints: readonly string[]; readonly warnings: readonly string[] }> {
+  const paths = await trustStoreFiles(folder);
+  const trustedFingerprints: string[] = [];
+  const warnings = paths.length === 0 ? [`the folder ${folder.path} of ${folder.from} is empty or cannot be read`] : [];
+  for (const path of paths) {
+    try {
+      trustedFingerprints.push(new X509Certificate(await readFile(path)).fingerprint256);
+    } catch {
+      warnings.push(`the file ${path} of ${folder.from} cannot be read or holds no certificate`);
+    }
+  }
+  return { trustedFingerprints, warnings };
+}
