@@ -1,17 +1,23 @@
 // A full run provokes the refusals on a real RabbitMQ and under the profile. Whatever only the gateway refuses has its reason in the manual.
-import { readFileSync } from "node:fs";
+import { createPublicKey } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { REFUSALS, type RefusalName } from "@amqp/broker";
 import { FrameType, fromPlain } from "@amqp/codec";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { signing } from "../../../packages/broker/test/auth/issuer.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { freePort } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";
-import { releaseAll } from "../../harness/owned.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
+import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { type AmqpSocket, methodOf } from "../../harness/socket.ts";
 import { CONNECTION } from "../../spec/refusals/connection-refusals.ts";
 import { newExchange, newQueue } from "../../spec/refusals/declaring.ts";
 import { NOT_IMPLEMENTED } from "../../spec/refusals/not-implemented.ts";
 import { type Case, openSocket, type Scene } from "../../spec/refusals/refused.ts";
 import { WRONG } from "../../spec/refusals/wrong.ts";
+import { type Broker, newTenant, PREPARED } from "./prepared-refusals.ts";
 import { missingRabbitMq, startRabbitMqWith } from "./rabbitmq.ts";
 
 type Attempt = Pick<Case, "when" | "from" | "env" | "provoke">;
@@ -81,16 +87,24 @@ const ATTEMPTS = [
 /** The attempts that only the gateway refuses, with the words of their rows in the manual. */
 const STATED: Readonly<Record<string, string>> = {
   "announces 140 MiB on twenty channels": "`too-much-assembling`",
+  "sends 24 KiB before it is known": "`handshake-too-long`",
   "names a queue with a tab": "a control character in the name",
   "uses a key that is not UTF-8": "is not UTF-8",
   "declares an x-local-random exchange": "an `x-local-random` exchange",
 };
 
+/** Limits that only the gateway has. Their cases lower them. */
+const OWN_LIMITS = (["too-many", "too-many-in-namespace", "too-many-from-address"] as const).flatMap((name) =>
+  (WRONG[name] ?? CONNECTION[name] ?? []).map((attempt) => [name, attempt.when, attempt] as const),
+);
+
 const MANUAL = readFileSync(new URL("../../../docs/reference/differences.md", import.meta.url), "utf8");
 const REASONS = /### Refused only here\n(.*?)\n#/s.exec(MANUAL)?.[1] ?? "";
 
 it("each refusal is compared, or has its reason in the manual", () => {
-  const others = Object.keys(REFUSALS).filter((name) => !ATTEMPTS.some(([compared]) => compared === name));
+  const others = Object.keys(REFUSALS).filter(
+    (name) => ![...ATTEMPTS, ...PREPARED].some(([compared]) => compared === name),
+  );
   expect(
     [...others.map((name) => `\`${name}\``), ...Object.values(STATED)].filter((words) => !REASONS.includes(words)),
   ).toEqual([]);
@@ -98,7 +112,13 @@ it("each refusal is compared, or has its reason in the manual", () => {
 
 let names = 0;
 
-async function isAccepted(port: number, refusal: string, { from = "channel", provoke }: Attempt): Promise<boolean> {
+/** With `awaitsClose`, no other answer ends the wait: RabbitMQ can answer the next step before it sends its refusal. */
+async function isAccepted(
+  port: number,
+  refusal: string,
+  { from = "channel", provoke }: Attempt,
+  awaitsClose: boolean = false,
+): Promise<boolean> {
   const at = { host: "127.0.0.1", port };
   const sockets: AmqpSocket[] = [];
   const open = async (stage: typeof from): Promise<AmqpSocket> => {
@@ -120,6 +140,7 @@ async function isAccepted(port: number, refusal: string, { from = "channel", pro
       if (received.kind === "closed") return false;
       if (received.kind !== "method") continue;
       if (received.method.name.endsWith(".close")) return false;
+      if (awaitsClose) continue;
       if (from !== "channel" || received.method.name === "basic.cancel-ok") return true;
     }
   } finally {
@@ -128,18 +149,62 @@ async function isAccepted(port: number, refusal: string, { from = "channel", pro
 }
 
 describe.skipIf(!isFullRun || missingRabbitMq() !== undefined)("RabbitMQ and the gateway", () => {
-  let ports: readonly number[];
+  let brokers: readonly [rabbitMq: Broker, gateway: Broker];
   beforeAll(async () => {
-    const { url } = await startRabbitMqWith("", undefined, ["rabbitmq_consistent_hash_exchange"]);
-    ports = [Number(new URL(url).port), (await bootGateway({ args: ["--profile=rabbitmq"] })).port];
+    const [folder, key, management] = [temporaryFolder("compared"), await signing("k", "RS256"), await freePort()];
+    const [keyFile, confFile] = [join(folder, "key.pem"), join(folder, "rabbitmq.conf")];
+    const conf = [
+      "auth_backends.1 = internal",
+      "auth_backends.2 = oauth2",
+      "auth_oauth2.resource_server_id = amqp",
+      `auth_oauth2.signing_keys.k = ${keyFile}`,
+    ].join("\n");
+    writeFileSync(keyFile, createPublicKey({ key: key.jwk, format: "jwk" }).export({ type: "spki", format: "pem" }));
+    writeFileSync(confFile, conf);
+    const plugins = ["rabbitmq_consistent_hash_exchange", "rabbitmq_auth_backend_oauth2"];
+    // By default, RabbitMQ looks for late acknowledgements once a minute.
+    const { url } = await startRabbitMqWith(
+      conf,
+      management,
+      plugins,
+      "+S 1 +sbwt none -rabbit channel_tick_interval 500",
+    );
+    const gateway = await bootGateway({
+      args: ["--profile=rabbitmq", "--user=guest:guest", "--management-port=0"],
+      env: { RABBITMQ_CONFIG_FILE: confFile, AMQP_LOGIN_DELAY: "0" },
+    });
+    brokers = [
+      { port: Number(new URL(url).port), http: new Http(`http://127.0.0.1:${management}`), key },
+      { port: gateway.port, http: new Http(managementUrl(gateway)), key },
+    ];
   });
   afterAll(releaseAll);
 
   it.concurrent.each(ATTEMPTS.map(([name, attempt]) => [name, attempt.when, attempt] as const))(
     "%s: a client that %s",
     async (name, when, attempt) => {
-      const [there, here] = await Promise.all(ports.map((port) => isAccepted(port, name, attempt)));
-      expect(there === true && !here, "only the gateway refuses it").toBe(when in STATED);
+      const [[rabbitMq, gateway], isStated] = [brokers, when in STATED];
+      const here = await isAccepted(gateway.port, name, attempt, isStated);
+      // An unfinished handshake is closed in any case.
+      const there = await isAccepted(rabbitMq.port, name, attempt, !here && !isStated && attempt.from !== "socket");
+      expect(there && !here, "only the gateway refuses it").toBe(isStated);
     },
   );
+
+  it.each(PREPARED)("%s: the answers are %s", async (name, expected, attempt) => {
+    const tenants = await Promise.all(brokers.map((broker) => newTenant(broker, name)));
+    const answers = await Promise.all(tenants.map((tenant) => attempt(tenant).then(String, String)));
+    const isSame = expected instanceof RegExp;
+    expect(answers).toEqual(
+      (isSame ? [expected, expected] : expected).map((pattern) => expect.stringMatching(pattern)),
+    );
+    if (!isSame) expect(REASONS).toContain(`| \`${name}\``);
+  });
+
+  it.each(OWN_LIMITS)("%s: only the gateway refuses a client that %s", async (name, _, attempt) => {
+    const limited = await bootGateway({ args: ["--profile=rabbitmq"], env: { ...attempt.env } });
+    onTestFinished(limited.stop);
+    const accepted = await Promise.all([brokers[0], limited].map(({ port }) => isAccepted(port, name, attempt)));
+    expect(accepted).toEqual([true, false]);
+  });
 });
