@@ -16,6 +16,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "checkpoint-refused": [["owner/checkpoint-writer.ts", "await this.#parts.peers.recordSettled(", "Boolean("]],
   "former-claim": [["host/peers.ts", "replica === this.self &&", ""]],
   "skip-uncounted": [["client/local-queue.ts", " + unsurveyed", ""]],
+  "former-exclusive": [["host/replica.ts", "exclusive.replica !== this.#lease.id", "false"]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],

@@ -4,6 +4,7 @@ import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { prepare as prepareSite } from "./prepare.ts";
 import { READER_RULES } from "./reader-rules.ts";
+import { Site } from "./site.ts";
 import { setLimit } from "./source.ts";
 import { random, sleep } from "./time.ts";
 
@@ -165,4 +166,20 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
       .map(([name, run]) => [`${name}, with the reader`, run]),
   ),
   ...READER_RULES,
+
+  "former-exclusive: a client may delete an exclusive queue whose declaration has outlasted a lease": async () => {
+    const site = new Site({});
+    const client = new Client(site, await site.start());
+    const { jetstream, link } = client.gateway;
+    const { lastSequence } = jetstream;
+    jetstream.lastSequence = () => {
+      jetstream.lastSequence = lastSequence;
+      link.disconnect(9_000);
+      return sleep(12_000).then(lastSequence);
+    };
+    await client.declare("own", { exclusive: true });
+    await sleep(1_000);
+    await client.delete("own");
+    await client.declare("next");
+  },
 };

@@ -43,6 +43,7 @@ export function reportBug(error: unknown) {
 export class Gateway {
   readonly number: number;
   readonly link: Link;
+  readonly jetstream: ReturnType<typeof jetstreamOf>;
   readonly hosts = new Map<string, OpenVirtualHost>();
   readonly connections = new Set<{ lose(): Promise<unknown> }>();
   readonly #site: Site;
@@ -51,6 +52,7 @@ export class Gateway {
     this.#site = site;
     this.number = number;
     this.link = new Link();
+    this.jetstream = jetstreamOf(site.nats, this.link);
     site.nats.links.push(this.link);
   }
 
@@ -60,9 +62,8 @@ export class Gateway {
   }
 
   async open({ tenants = [], ...settings }: Settings) {
-    const { link } = this;
+    const { link, jetstream } = this;
     const { nats } = this.#site;
-    const jetstream = jetstreamOf(nats, link);
     const line = ({ err, queue = "", vhost = "" }: { err?: unknown; queue?: string; vhost?: string }, text: string) => {
       reportBug(err);
       note(`g${this.number} logs: ${text} ${vhost} ${queue}`);

@@ -522,6 +522,13 @@ export class Replica {
     if (exclusive === null) return;
     if (this.#lease.isOwn(exclusive.replica)) this.exclusiveQueues.add(exclusive.connection, name);
     else if (!this.context.replicas.isAlive(exclusive)) void this.leader.replicaExpired(exclusive.replica, true);
+    // The declaration has outlasted a lease, and the leader has transferred only the queues that existed then.
+    if (this.#lease.isOwn(exclusive.replica) && exclusive.replica !== this.#lease.id)
+      this.context.lifetime.after(0, () => {
+        void this.leaderClient
+          .call("renamed", { before: exclusive.replica, after: this.#lease.id })
+          .catch(() => undefined);
+      });
   }
 
   /** Without a gateway, a visitor leads to rebuild a consumer that NATS had in memory. */
