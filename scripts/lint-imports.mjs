@@ -286,6 +286,7 @@ const repository = zone(
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
   exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),
   exempt("e2e/faults/environments/aging.mjs", deepImport),
+  exempt("e2e/harness/each-file.ts", deepImport),
   zone("apps/*/src", [natsClient, jetStreamClient, sockets], ...natsAdapters, ...gatewayFolders),
 );
 
