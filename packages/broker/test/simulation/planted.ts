@@ -17,6 +17,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "former-claim": [["host/peers.ts", "replica === this.self &&", ""]],
   "skip-uncounted": [["client/local-queue.ts", " + unsurveyed", ""]],
   "former-exclusive": [["host/replica.ts", "exclusive.replica !== this.#lease.id", "false"]],
+  "skip-forgets": [["leader/skip.ts", "request.settled ?? []", "[]"]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],

@@ -167,6 +167,18 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ),
   ...READER_RULES,
 
+  "skip-forgets: a purge whose leader dies brings no acknowledged message back": async () => {
+    setLimit("consumer/consumer-storage.ts SKIP_MIN_MESSAGES", 3);
+    const { site, leader, follower, client, handle, remaining } = await prepareSite({ type: "quorum" });
+    await handle("aha----");
+    await client.count("work");
+    client.purge("work").catch(() => undefined);
+    while (!site.nats.consumers.get("work")?.spec.filters[0]?.endsWith("$parked")) await sleep(1);
+    for (const gateway of [leader, follower]) gateway.kill();
+    await site.start();
+    deepStrictEqual(await remaining(), "1! 3! 4! 5! 6!");
+  },
+
   "former-exclusive: a client may delete an exclusive queue whose declaration has outlasted a lease": async () => {
     const site = new Site({});
     const client = new Client(site, await site.start());

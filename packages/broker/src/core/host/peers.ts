@@ -2,6 +2,7 @@
 
 import { atMost, natsNow, sleep } from "@amqp/jetstream/util";
 import type { Handover, Topology } from "@amqp/topology";
+import type { Range } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { Peers } from "../queue/queue-context.ts";
 import type { Crashes } from "../replicas/crashes.ts";
@@ -151,9 +152,11 @@ export class ReplicaPeers implements Peers {
     return await calling.catch(() => false);
   }
 
-  async skip(queue: string, above: number, upTo: number): Promise<number> {
+  async skip(queue: string, above: number, upTo: number, settled: readonly Range[]): Promise<number> {
     if (this.#options.topology.leader() === undefined || !this.#options.replicas.areCurrent) return 0;
-    return await this.#options.leader().call("skip", { queue, replica: this.self, above, upTo, at: natsNow() });
+    return await this.#options
+      .leader()
+      .call("skip", { queue, replica: this.self, above, upTo, settled, at: natsNow() });
   }
 
   readonly #leaseCheck = (): void => {

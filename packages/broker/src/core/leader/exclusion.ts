@@ -5,6 +5,7 @@
  * the queue's record gets a gap of one sequence, as from a purge, and the owner discards the message when it arrives.
  */
 
+import type { Queue } from "@amqp/topology";
 import { merged, NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import type { Delivery } from "../ports/message.ts";
@@ -52,20 +53,26 @@ export async function recordSettled(
   return await mutex.run(queueLock(name), async () => {
     const queue = topology.queue(name);
     if (queue?.epoch !== epoch || !replicas.areCurrent) return false;
-    const { from: start, purged, suspect = 0 } = queue;
-    const all = merged(
-      { ...NO_CHECKPOINT, settled },
-      { ...NO_CHECKPOINT, settled: [[0, start], ...(purged?.gaps ?? [])] },
-    );
-    const [from, gaps] = [settledUpTo(all), all.settled.slice(1)];
-    if (gaps.length > MAX_GAPS) return false;
-    await changeQueue(context, queue, () => ({
-      from,
-      purged: { at: 0, messages: 0, ...purged, gaps },
-      suspect: Math.max(suspect, seenUpTo),
-    }));
+    const change = withoutRanges(queue, settled);
+    if (change === undefined) return false;
+    await changeQueue(context, queue, () => ({ ...change, suspect: Math.max(queue.suspect ?? 0, seenUpTo) }));
     return true;
   });
+}
+
+/** The change of the record that takes those messages out of the queue; undefined if it has no room for the gaps. */
+export function withoutRanges(
+  { from, purged }: Queue,
+  settled: readonly Gap[],
+): Pick<Queue, "from" | "purged"> | undefined {
+  const all = merged(
+    { ...NO_CHECKPOINT, settled },
+    { ...NO_CHECKPOINT, settled: [[0, from], ...(purged?.gaps ?? [])] },
+  );
+  const gaps = all.settled.filter(([above]) => above > 0);
+  return gaps.length > MAX_GAPS
+    ? undefined
+    : { from: settledUpTo(all), purged: { at: 0, messages: 0, ...purged, gaps } };
 }
 
 /** The queue's gaps, without the single messages that its consumer has acknowledged since. */

@@ -17,7 +17,8 @@ import { parkedFilter } from "../storage/consumer-state.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
 import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
-import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import { changeQueue, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import { withoutRanges } from "./exclusion.ts";
 import type { Repair } from "./repair.ts";
 
 type Request = Parameters<LeaderOperations["skip"]>[0];
@@ -62,7 +63,10 @@ export class BacklogSkip {
         throw error;
       });
       const isPaused = (): boolean => performance.now() < deadline && this.#ownerOf(queue) === request.replica;
-      if (messages === 0 || !isPaused() || !(await this.#filters.write(queue, [parkedFilter(topology.root)]))) return 0;
+      if (messages === 0 || !isPaused()) return 0;
+      // The repair of a parked consumer starts it again, and then only the record knows what was settled.
+      await changeQueue(this.#context, queue, (present) => withoutRanges(present, request.settled ?? []) ?? {});
+      if (!isPaused() || !(await this.#filters.write(queue, [parkedFilter(topology.root)]))) return 0;
       if (isPaused()) return await this.#moveToEnd(queue, state, request, messages);
       // The client may have given up, and an owner's pull may have moved the parked consumer past newer messages.
       await this.#repair.restoreFilters(queue, await this.#filters.read(queue));
@@ -84,7 +88,7 @@ export class BacklogSkip {
   async #moveToEnd(queue: Queue, state: ConsumerState, { upTo, at }: Request, counted: number): Promise<number> {
     const { topology, jetstream, replicas } = this.#context;
     let [end, messages] = [upTo, counted];
-    const recordUpToEnd = async (): Promise<void> => {
+    const recordUpToEnd = async (earlier?: Pick<Queue, "purged">): Promise<void> => {
       const last = await jetstream.lastSequence();
       if (last > end) messages += await this.#count(queue, state, end, last);
       end = Math.max(end, last);
@@ -92,15 +96,18 @@ export class BacklogSkip {
         const present = topology.queue(queue.name);
         return (
           present &&
-          topology.updateQueue(present, purgedUpTo(present, state, end, { at, messages, later: messages - counted }))
+          topology.updateQueue(
+            present,
+            purgedUpTo({ ...present, ...earlier }, state, end, { at, messages, later: messages - counted }),
+          )
         );
       });
     };
     await this.#pullToEnd(state);
     await recordUpToEnd();
     await this.#filters.write(queue, topology.filters(queue.name));
-    // The pull of a former owner may have moved the consumer until now.
-    await recordUpToEnd();
+    // The pull of a former owner may have moved the consumer until now. The settled ranges have served their purpose.
+    await recordUpToEnd({ purged: queue.purged ?? { at, messages } });
     await replicas.barrier(topology.revision);
     return messages;
   }

@@ -2,6 +2,7 @@
 import type { Handover, Topology } from "@amqp/topology";
 import type { Log } from "../../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
+import type { Range } from "../ports/checkpoint.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
@@ -78,5 +79,5 @@ export interface Peers {
   /** See `LeaderOperations.recordSettled`. Never rejects. */
   recordSettled(checkpoint: RefusedCheckpoint): Promise<boolean>;
   /** See `LeaderOperations.skip`. */
-  skip(queue: string, above: number, upTo: number): Promise<number>;
+  skip(queue: string, above: number, upTo: number, settled: readonly Range[]): Promise<number>;
 }

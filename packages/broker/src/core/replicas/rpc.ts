@@ -6,7 +6,7 @@
  */
 import type { Owner, Queue } from "@amqp/topology";
 import type { Refusal } from "../../refusals.ts";
-import type { Checkpoint } from "../ports/checkpoint.ts";
+import type { Checkpoint, Range } from "../ports/checkpoint.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
@@ -148,6 +148,8 @@ export interface LeaderOperations {
     readonly above: number;
     /** The stream's end at the start of the purge. */
     readonly upTo: number;
+    /** The lowest ranges that the owner has settled. */
+    readonly settled?: readonly Range[];
     /** Identifies a repeated call. */
     readonly at: number;
   }): Promise<number>;

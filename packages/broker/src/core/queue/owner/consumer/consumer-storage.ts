@@ -3,6 +3,7 @@
  * consumer may have delivered a message that did not arrive.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
+import type { Range } from "../../../ports/checkpoint.ts";
 import {
   type ConsumerState,
   isUnanswered,
@@ -35,6 +36,8 @@ const AUDIT_INTERVAL_TICKS = 30;
 const COUNTED_MESSAGES = 64;
 /** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
+/** They go into the queue's record, which has room for a hundred. */
+const MAX_SETTLED_RANGES = 50;
 
 export interface OwnerSteps {
   /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
@@ -175,13 +178,23 @@ export class ConsumerStorage implements LevelStorage {
         await jetstream.settled(level.name);
         if (this.#parts.clock.elapsed() > deadline) return 0;
         const repeats = level.repeatsAbove(level.position);
-        const skipped = await peers.skip(level.name, level.position, upTo);
+        const skipped = await peers.skip(level.name, level.position, upTo, this.#settledRanges());
         if (skipped > 0) state.skipped(level, upTo);
         return Math.max(0, skipped - repeats);
       } finally {
         this.resync();
       }
     });
+  }
+
+  #settledRanges(): readonly Range[] {
+    const { level } = this;
+    if (!level.isSynced) return [];
+    const unsettled = this.#parts.state.ledger.entriesOf(level).map(({ sequence }) => sequence);
+    return [...unsettled.filter((sequence) => sequence <= level.position).sort((a, b) => a - b), level.position + 1]
+      .map((sequence, index, all): Range => [all[index - 1] ?? 0, sequence - 1])
+      .filter(([above, until]) => above < until)
+      .slice(0, MAX_SETTLED_RANGES);
   }
 
   get mark(): number | undefined {
