@@ -17,6 +17,8 @@ import type { StreamRequests } from "./stream-requests.ts";
 const SWEEP_INTERVAL_MS = 5_000;
 /** The pause after a long sweep, as a multiple of its duration. */
 const SWEEP_PAUSE_FACTOR = 10;
+/** A search that takes longer has waited for NATS, as during an election. That is no load, and justifies no pause. */
+const MAX_SEARCH_MS_PER_SCHEDULE = 0.05;
 /** NATS looks for due schedules four times a second. */
 const GRACE_MS = 1_000;
 const PAGE_SCHEDULES = 1_000;
@@ -96,8 +98,9 @@ export class OverdueSchedules {
     const info = await stream.info();
     const start = performance.now();
     const earlier = this.#overdue;
-    this.#overdue = await this.#findOverdue(info);
-    const searchMs = Math.min(performance.now() - start, SWEEP_INTERVAL_MS);
+    const { overdue, listed } = await this.#findOverdue(info);
+    this.#overdue = overdue;
+    const searchMs = Math.min(performance.now() - start, listed * MAX_SEARCH_MS_PER_SCHEDULE, SWEEP_INTERVAL_MS);
     const remaining = new Set(this.#overdue.map(({ subject }) => subject));
     // While NATS works through a backlog, it has loaded the copies already, and would store them a second time.
     if (earlier.length === 0 || !earlier.every(({ subject }) => remaining.has(subject))) return searchMs;
@@ -111,24 +114,30 @@ export class OverdueSchedules {
     return searchMs;
   }
 
-  async #findOverdue({ created, ts = "", state }: StreamInfo): Promise<readonly Schedule[]> {
+  async #findOverdue({
+    created,
+    ts = "",
+    state,
+  }: StreamInfo): Promise<{ overdue: readonly Schedule[]; listed: number }> {
     const isSameStream = created === this.#created && state.last_seq >= (this.#pages.at(-1)?.upTo ?? 0);
     const known = isSameStream ? this.#pages : [];
     const unread = { above: known.at(-1)?.upTo ?? 0, upTo: state.last_seq, count: 0, dueAt: 0 };
     const before = Date.parse(ts) - GRACE_MS;
     const pages: Page[] = [];
     const overdue: Schedule[] = [];
+    let listed = 0;
     for (const page of [...known, unread]) {
       if (page.dueAt >= before) append(pages, page);
       else
         for await (const schedules of this.#read(page)) {
+          listed += schedules.length;
           overdue.push(...schedules.filter(({ dueAt }) => dueAt < before));
           append(pages, toPage(schedules));
         }
     }
     this.#pages = pages;
     this.#created = created;
-    return overdue;
+    return { overdue, listed };
   }
 
   /** A listing can come from a replica that lags, so the stream's leader says where the range ends. */
