@@ -25,7 +25,9 @@ export const ACK_WAIT_MARGIN_MS = 5_000;
 const STORED_NAK_DELAY_MS = 1_000;
 /** How long later messages, and the answer to a rollback or commit, wait for a settled message. */
 const ORDERED_RETURN_TIMEOUT_MS = 2_000;
-const REMOVAL_CHECK_TIMEOUT_MS = 500;
+/** A cluster answers no read during an election, which must not hold up a renewal. A single server is only slow. */
+const CLUSTER_REMOVAL_CHECK_TIMEOUT_MS = 500;
+const REMOVAL_CHECK_TIMEOUT_MS = 5_000;
 const RENEW_RETRY_DELAY_MS = 100;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
@@ -227,9 +229,12 @@ export class Settlement implements Settler {
   }
 
   /** True only if that is certain: an operator or a reset, on any gateway, has deleted the message. */
-  async #isRemoved({ sequence }: HeldMessage): Promise<boolean> {
-    const reading = this.#store.getOrProveGone(sequence).then((stored) => stored === undefined);
-    return (await within(REMOVAL_CHECK_TIMEOUT_MS, reading).catch(() => false)) === true;
+  async #isRemoved(held: HeldMessage): Promise<boolean> {
+    const reading = this.#store.getOrProveGone(held.sequence).then((stored) => stored === undefined);
+    const timeoutMs = this.#store.isClustered
+      ? CLUSTER_REMOVAL_CHECK_TIMEOUT_MS
+      : Math.min(REMOVAL_CHECK_TIMEOUT_MS, Math.max(1, (this.exclusiveUntil(held) - performance.now()) / 4));
+    return (await within(timeoutMs, reading).catch(() => false)) === true;
   }
 
   async #writeIntent(held: HeldMessage, before: MessageRecord | undefined): Promise<MessageRecord | undefined> {

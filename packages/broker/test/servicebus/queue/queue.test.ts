@@ -2,6 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { Delivery } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
@@ -236,6 +237,17 @@ it("tells which of the messages that are completed together were removed", async
   const results = await Promise.all(all.map((held) => replica.queue.settlement.settle(held, { type: "accepted" })));
   expect(results).toEqual([false, true, true, false, true, true, true, true]);
   expect(purge).toHaveBeenCalledOnce();
+});
+
+it("refuses to complete a removed message in a transaction, although NATS answers slowly", async () => {
+  const [replica, operator] = replicas;
+  const { queue, store } = replica;
+  await replica.send("removed");
+  const { held } = await replica.receive();
+  await operator.store.remove(held.sequence);
+  vi.spyOn(store, "get").mockImplementationOnce((query) => sleep(600).then(() => store.get(query)));
+  queue.settlement.suspend(held);
+  expect(await queue.settlement.prepare(held, { type: "accepted" })).toBeUndefined();
 });
 
 it("deletes the session consumer of an earlier release once its lease has ended, and no other", async () => {
