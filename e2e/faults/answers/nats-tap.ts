@@ -13,6 +13,8 @@ export interface Passing {
 
 export class NatsTap {
   url: string = "";
+  /** The bytes that nats-server has sent. */
+  receivedBytes: number = 0;
   /** Returns true if it takes the publish over. `send` writes a command on that connection. */
   intercept: (passing: Passing, send: (command: string) => void) => boolean = () => false;
   #holding: RegExp | undefined;
@@ -89,6 +91,9 @@ export class NatsTap {
         });
     }
     far.pipe(near);
+    far.on("data", ({ length }) => {
+      this.receivedBytes += length;
+    });
     let pending = "";
     near.setEncoding("latin1").on("data", (chunk: string) => {
       pending += chunk;

@@ -18,6 +18,19 @@ async function send({ administration }: Replica, path: string, count: number, by
   await Promise.all(Array.from({ length: count }, () => administration.messaging(path).send([message])));
 }
 
+const tapOn = (url: string): Promise<NatsTap> => NatsTap.start(Number(new URL(url).port));
+
+/** The writes and requests to the stream of Service Bus that pass the tap during one send, including those of background work. */
+async function requestsOfSend(tap: NatsTap, replica: Replica, path: string): Promise<number> {
+  let requests = 0;
+  tap.intercept = ({ subject }) => {
+    if (/^amqp-sb\.|AMQP_SB/.test(subject)) requests++;
+    return false;
+  };
+  await send(replica, path, 1, 5);
+  return requests;
+}
+
 beforeAll(async () => {
   nats = await startNats();
   first = await startReplica(nats.url);
@@ -43,13 +56,15 @@ it("a topic has the size of its subscriptions, and a send does not ask for each"
   const { administration } = first;
   await administration.create("topic", "wide", { MaxSizeInMegabytes: "8" });
   for (let n = 0; n < 50; n++) await administration.create("subscription", `wide/Subscriptions/s${n}`, {});
-  await send(first, "wide", 2, 5_000);
+  const tap = await tapOn(nats.url);
+  const replica = await openReplica(tap.url);
+  await send(replica, "wide", 2, 5_000);
   expect.soft((await administration.counts("wide")).size / 500_000).toBeCloseTo(1, 1);
   await sleep(1_100);
-  const before = first.traffic().sent;
-  await send(first, "wide", 1, 5);
+  const requests = await requestsOfSend(tap, replica, "wide");
   // The copies themselves are 50.
-  expect(first.traffic().sent - before).toBeLessThan(150);
+  expect(requests).toBeGreaterThanOrEqual(50);
+  expect(requests).toBeLessThan(100);
 });
 
 it("a gateway's first send waits for no measurement, and takes no more requests beside a backlog", async () => {
@@ -58,18 +73,15 @@ it("a gateway's first send waits for no measurement, and takes no more requests 
     await creator.administration.create("topic", "small", { MaxSizeInMegabytes: "1" });
     for (let n = 0; n < 20; n++) await creator.administration.create("subscription", `small/Subscriptions/s${n}`, {});
     await send(creator, "small", 11, 5);
-    const tap = await NatsTap.start(Number(new URL(url).port));
+    const tap = await tapOn(url);
     // Each measurement begins with this request.
     tap.hold(/STREAM\.INFO/, "amqp-sb.*.m.>");
-    const replica = await openReplica(tap.url);
-    const before = replica.traffic().sent;
-    await send(replica, "small", 1, 5);
-    const requests = replica.traffic().sent - before;
+    const requests = await requestsOfSend(tap, await openReplica(tap.url), "small");
     tap.release();
     return requests;
   };
-  // Background work may add a few.
-  expect(await requestsOn(nats.url)).toBeLessThanOrEqual((await requestsOn((await startNats()).url)) + 5);
+  // Background work may add a few, but not one for each subscription.
+  expect(await requestsOn(nats.url)).toBeLessThan((await requestsOn((await startNats()).url)) + 20);
 });
 
 it("sessions take no consumers, and waiting for one reads nothing until a message arrives", async () => {
@@ -98,11 +110,12 @@ it("a new gateway counts and expires without reading the bodies of the backlog",
   await first.administration.create("queue", "expiring", {});
   await send(first, "expiring", 1, 5, { TimeToLive: 3_600 });
   await first.close();
-  first = await startReplica(nats.url);
+  const tap = await tapOn(nats.url);
+  first = await startReplica(tap.url);
   expect((await first.administration.counts("backlog")).size / BACKLOG_BYTES).toBeCloseTo(1, 1);
   await send(first, "expiring", 1, 5, { TimeToLive: 1 });
   await expect.poll(async () => (await first.administration.counts("expiring")).active, { interval: 1_000 }).toBe(1);
-  expect(first.traffic().receivedBytes).toBeLessThan(BACKLOG_BYTES / 5);
+  expect(tap.receivedBytes).toBeLessThan(BACKLOG_BYTES / 5);
 });
 
 it("a message of an earlier release, whose time to live is only in its body, expires", async () => {
@@ -123,7 +136,7 @@ it("a gateway serves before it has forwarded a backlog", async () => {
   const client = await nats.connect();
   onTestFinished(() => client.close());
   await client.request("amqp-sb.source.m.active", "x", { timeout: 30_000 });
-  const tap = await NatsTap.start(Number(new URL(nats.url).port));
+  const tap = await tapOn(nats.url);
   tap.hold(/MSG\.GET/, "amqp-sb.source.r.");
   first = await startReplica(tap.url);
   tap.release();

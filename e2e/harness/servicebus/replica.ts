@@ -13,8 +13,6 @@ export interface Replica {
   readonly port: number;
   /** What it has logged at level info and above. */
   readonly lines: readonly string[];
-  /** The messages to NATS and the bytes from it, on the connections of Service Bus. */
-  traffic(): { readonly sent: number; readonly receivedBytes: number };
   close(): Promise<void>;
 }
 
@@ -53,9 +51,5 @@ export async function startReplica(
     });
     return closing;
   };
-  const traffic: Replica["traffic"] = () => {
-    const [one, other] = [own.publishing.stats(), own.delivering.stats()];
-    return { sent: one.outMsgs + other.outMsgs, receivedBytes: one.inBytes + other.inBytes };
-  };
-  return { administration, traffic, connection: connectionString(port), port, lines, close };
+  return { administration, connection: connectionString(port), port, lines, close };
 }

@@ -89,8 +89,14 @@ it.for([
 });
 
 it("a session's next holder gets no message that only the deposed leader still has", async () => {
-  const { store, last } = await deposeLeader({});
+  const { cluster, store, last } = await deposeLeader({});
   await store.removeUpTo(SESSION, last - 1, 30_000);
+  // The follower applies the deletion later than the leader does, but before this write.
+  const next = (await store.append([{ subject: `${ROOT}.probe`, payload: bytes("") }], { mayWait: true })) ?? 0;
+  await until(async () => {
+    const copies = await Promise.all(cluster.servers.map((server) => server.copy("SB")));
+    return copies.filter(({ lastSequence }) => lastSequence >= next).length >= 2;
+  });
   for (let round = 0; round < 10; round++)
     expect([await store.isDeleted(last - 1), await store.isDeleted(last)]).toEqual([true, false]);
   for (let round = 0; round < 5; round++) {

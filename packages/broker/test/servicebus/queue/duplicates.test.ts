@@ -11,11 +11,13 @@ import { Duplicates } from "../../../src/servicebus/queue/duplicates.ts";
 import { Lines } from "../../nats/harness.ts";
 
 let store: Store;
+let publishing: NatsConnection;
 let observer: NatsConnection;
 
 beforeAll(async () => {
   const server = await startNats(LARGE_PAYLOADS);
-  const [publishing, delivering] = [await server.connect(), await server.connect()];
+  publishing = await server.connect();
+  const delivering = await server.connect();
   store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 10_000, log: new Lines() });
   await store.open();
   observer = await server.connect();
@@ -100,6 +102,8 @@ async function watchBatches(): Promise<() => Promise<string[][]>> {
   const subscription = observer.subscribe(`${ROOT}.>`, { callback: (_, message) => void seen.push(message) });
   await observer.flush();
   return async () => {
+    // The server may confirm a batch before it has passed its last message to the observer.
+    await publishing.flush();
     await subscription.drain();
     const batches = Map.groupBy(seen, ({ headers }) => headers?.get("Nats-Batch-Id"));
     return [...batches.values()].map((batch) => batch.map(({ subject }) => subject));
