@@ -5,6 +5,19 @@ import { OutageWatch } from "../src/admin/health/outage.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
+it("does not call an outage lasting at its first finding, during which the gateway itself may have stood still", async () => {
+  let now = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => now);
+  const problems = async (): Promise<string[]> => {
+    now += 3_000;
+    return ["the bucket does not answer"];
+  };
+  const servers = [`nats://127.0.0.1:${await freePort()}`];
+  const watch = new OutageWatch({ problems }, { servers, tls: undefined, login: { kind: "none" }, domain: undefined });
+  expect(await watch.find()).toMatchObject({ isLost: true, isLasting: false });
+  expect(await watch.find()).toMatchObject({ isLost: true, isLasting: true });
+});
+
 it("stays while the servers are lost, until the check would have noticed a lost quorum", async () => {
   const now = performance.now.bind(performance);
   let skippedMs = 0;

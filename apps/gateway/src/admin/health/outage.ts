@@ -63,7 +63,8 @@ export class OutageWatch {
     const found = await (isLost ? within(0, checking) : checking);
     if (found?.length === 0 && !(isLost && mayBeDeposed)) return undefined;
     const problems = found?.length ? found : ["JetStream does not answer"];
-    const isLasting = performance.now() - since > (isLost ? RESTART_MS : ELECTION_MS);
+    // One finding proves too little: its timeouts also expire while this process is busy.
+    const isLasting = earlier !== undefined && performance.now() - since > (isLost ? RESTART_MS : ELECTION_MS);
     return { problems, troubles: [...ofServers(servers), ...unready(problems)], isLost, isLasting, since };
   }
 }
