@@ -66,12 +66,15 @@ export class Sampler {
     clearTimeout(this.#timer);
   }
 
-  #schedule(pauseMs: number): void {
+  #schedule(pauseMs: number, previousRoundMs: number = 0): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(async () => {
       const start = performance.now();
       if (!this.#broker.isAway) await this.#sample();
-      this.#schedule(Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * (performance.now() - start))));
+      const roundMs = performance.now() - start;
+      // One slow round, as during an election, must not leave a gap of minutes in the charts.
+      const usualMs = Math.min(roundMs, previousRoundMs);
+      this.#schedule(Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * usualMs)), roundMs);
     }, pauseMs).unref();
   }
 
