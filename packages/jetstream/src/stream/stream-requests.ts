@@ -19,6 +19,8 @@ export interface StreamState {
   readonly lastSequence: number;
   /** How many different subjects its messages have. */
   readonly subjects: number;
+  /** How many consumers it has, durable or not. */
+  readonly consumers?: number;
   /** When it was created: a new stream of the same name starts at sequence 1. */
   readonly created: string;
   /** Whether a purge by filter leaves consumers with other filters alone: since nats-server 2.15.1. */
@@ -97,6 +99,7 @@ export class StreamRequests {
       firstSequence: state.first_seq,
       lastSequence: state.last_seq,
       subjects: state.num_subjects ?? 0,
+      consumers: state.consumer_count,
       created,
       canPurge: canPurge(config.metadata),
       maxBytes: orUnlimited(config.max_bytes),

@@ -54,6 +54,9 @@ const PAGE_BYTES = 256 * 1024;
 const SEARCH_CONCURRENCY = 32;
 /** As many as one page of JetStream's consumer list has. */
 const MAX_SINGLY_COUNTED_QUEUES = 256;
+/** A smaller part of the stream's consumers is cheaper to read singly than from their list. */
+const MIN_LISTED_QUEUES = 8;
+const MIN_LISTED_RATIO = 0.2;
 /** Parts of the stream that are searched for a queue's oldest message. */
 const MAX_SEARCHES_PER_QUEUE = 32;
 const MAX_LISTED_DELIVERIES = 10;
@@ -467,13 +470,10 @@ export class ReplicaInspector implements Inspector {
 
   async #readNumbers(only?: readonly Queue[]): Promise<QueueNumbers> {
     const startedAt = Date.now();
-    const { topology, jetstream } = this.#context;
+    const { topology } = this.#context;
     const wanted = (): readonly Queue[] => only ?? [...topology.queues()];
-    // JetStream's list has the consumers of all virtual hosts on the stream, so a small part of them is cheaper to read singly.
-    const isPart = only !== undefined || jetstream instanceof NamespacedJetStream;
-    const skipsList = isPart && wanted().length <= MAX_SINGLY_COUNTED_QUEUES;
     const [all, known, uses] = await Promise.all([
-      skipsList || (wanted().length > 0 && wanted().every(usesReader)) ? [] : ownConsumers(jetstream),
+      this.#listConsumers(wanted(), only === undefined),
       knownReaderStates(this.#context, wanted()),
       this.#gather<QueueUse>("queues"),
     ]);
@@ -500,6 +500,20 @@ export class ReplicaInspector implements Inspector {
     const at = uses.missing.length === 0 ? startedAt : undefined;
     const [retained] = await Promise.all([this.#countStreams(wanted()), atMost(GATEWAY_TIMEOUT_MS, reading)]);
     return { consumers, retained, uncounted, uses: sum(uses.items), missing: uses.missing, at };
+  }
+
+  /** JetStream's list has the consumers of all virtual hosts on the stream. Empty if these queues are cheaper to read singly. */
+  async #listConsumers(queues: readonly Queue[], isAll: boolean): Promise<readonly ConsumerState[]> {
+    const { jetstream } = this.#context;
+    const isRoot = isAll && !(jetstream instanceof NamespacedJetStream);
+    const count = queues.filter((queue) => !usesReader(queue)).length;
+    if (count > (isRoot ? 0 : MAX_SINGLY_COUNTED_QUEUES)) return await ownConsumers(jetstream);
+    // An overview must fail during an outage, even without a queue.
+    if (isRoot && queues.length === 0) await jetstream.streamState();
+    // On a cluster, the list asks each consumer too.
+    if (count < MIN_LISTED_QUEUES || jetstream.isClustered) return [];
+    const { consumers = count } = await jetstream.streamState();
+    return count >= MIN_LISTED_RATIO * consumers ? await ownConsumers(jetstream) : [];
   }
 
   /** Leaves out a stream that does not answer in time. */

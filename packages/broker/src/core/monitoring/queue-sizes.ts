@@ -58,7 +58,9 @@ export class QueueSizes {
       const all = this.#newest(name, ready + unacked);
       if (all === undefined) return [];
       const readyBytes = this.#newest(name, ready)?.bytes ?? 0;
-      const unackedBytes = held === 0 ? all.bytes - readyBytes : Math.round((heldBytes * unacked) / held);
+      // Deliveries that were counted but not reported have mostly been settled since, so they resemble the latest ones, not the held ones.
+      const unreportedBytes = (this.#newest(name, ready + Math.max(0, unacked - held))?.bytes ?? 0) - readyBytes;
+      const unackedBytes = unacked === 0 ? 0 : heldBytes + unreportedBytes;
       return [
         [name, { readyBytes, unackedBytes, storedBytes: readyBytes + unackedBytes + all.overheadBytes }] as const,
       ];
