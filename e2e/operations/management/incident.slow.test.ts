@@ -144,7 +144,9 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
         fields: { exchange: "orders", routingKey: "work.eu" },
         properties: { messageId: "m-1042", headers: { at: { "!": "timestamp", value: 1e9 }, region: "eu" } },
       });
-      expect((await large.channel.checkQueue("failed")).messageCount).toBe(HAYSTACK_MESSAGES - 1);
+      await expect
+        .poll(() => large.channel.checkQueue("failed"))
+        .toMatchObject({ messageCount: HAYSTACK_MESSAGES - 1 });
     });
 
     it("finds one of Service Bus and repairs it, and a receiver gets it", async () => {
@@ -183,7 +185,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
     await page.route("**/api/overview", (route) => released.then(() => route.continue()));
     await page.getByRole("link", { name: "Overview" }).click();
-    await page.getByText("Loading…").waitFor();
+    await page.getByText("Loading…").first().waitFor();
     release();
     await page.getByText(`amqp ${(await http.get("overview")).product_version}`).waitFor();
     await page.close();
@@ -237,7 +239,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     expect(await page.content()).not.toContain("secret-1");
     expect(await faultsOf(page)).toEqual([]);
     await act(page, "Delete the shovel mover");
-    expect(await site.http.get("shovels")).toEqual([]);
+    await expect.poll(() => site.http.get("shovels")).toEqual([]);
     for (const queue of ["shovel-in", "shovel-out"]) await site.http.ask("DELETE", `queues/%2F/${queue}`);
     await page.close();
   });
@@ -460,14 +462,9 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const page = await open("queues/%2F/dead", {}, http.url);
     await page.getByText("read-only").waitFor();
     await page.getByRole("button", { name: "rejected" }).waitFor();
-    expect(await page.getByRole("button").allInnerTexts()).toEqual([
-      "Log out",
-      "10 minutes",
-      "1 hour",
-      "rejected",
-      "Search",
-      "Refresh",
-    ]);
+    await expect
+      .poll(() => page.getByRole("button").allInnerTexts())
+      .toEqual(["Log out", "10 minutes", "1 hour", "rejected", "Search", "Refresh"]);
     await page.close();
   });
 });

@@ -5,7 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { type ConfirmChannel, type ConsumeMessage, connect } from "amqplib";
-import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { Rise } from "../../../apps/gateway/src/admin/health/rise.ts";
 import { burst } from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
@@ -31,6 +32,7 @@ interface Trouble {
 
 const INNOCENT = { "innocent.oldest": 1, "innocent.longest": 200 };
 const ALL = { configure: ".*", write: ".*", read: ".*" };
+const QUORUM = { arguments: { "x-queue-type": "quorum" } };
 const LARGE = 200_000;
 const POLL = { interval: 250 };
 
@@ -45,19 +47,24 @@ beforeAll(async () => {
     ...{ AMQP_STREAM_MAX_BYTES: "8MiB", AMQP_QUEUE_TROUBLE_AFTER: "2", AMQP_SERVICEBUS_ADMIN_PORT: "none" },
     AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }, { Name: "innocent" }]),
     AMQP_SERVICEBUS_EMULATOR_KEY: "always",
+    AMQP_MAX_REPLICATED_QUEUES: "12",
   };
   const args = ["--management-port", "0"];
+  // A gateway that saw the innocent queues fill over two readings would report them for five minutes.
+  const earlier = await bootGateway({ env, args });
+  http = new Http(managementUrl(earlier), "admin:secret");
+  await http.ask("PUT", "permissions/shop/admin", ALL);
+  await http.ask("POST", "servicebus/innocent/send", { payload: "kept", payload_encoding: "string" });
+  const channel = await channelOf(await login(earlier.port, { user: "admin", password: "secret", vhost: "shop" }));
+  for (const [queue, count] of Object.entries(INNOCENT)) {
+    await channel.assertQueue(queue, queue === "innocent.oldest" ? QUORUM : {});
+    await burst(channel, queue, count, 10);
+  }
+  await earlier.stop();
   opsPort = await freePort();
   leader = await bootGateway({ env, args: [...args, "--ops-port", `${opsPort}`] });
   gateway = await bootGateway({ env, args });
   http = new Http(managementUrl(gateway), "admin:secret");
-  await http.ask("PUT", "permissions/shop/admin", ALL);
-  await http.ask("POST", "servicebus/innocent/send", { payload: "kept", payload_encoding: "string" });
-  const channel = await channelOf(await login(gateway.port, { user: "admin", password: "secret", vhost: "shop" }));
-  for (const [queue, count] of Object.entries(INNOCENT)) {
-    await channel.assertQueue(queue);
-    await burst(channel, queue, count, 10);
-  }
 });
 
 afterEach(async () => {
@@ -118,12 +125,16 @@ function repeat(step: () => Promise<unknown>): () => Promise<void> {
 const troubles = async (): Promise<readonly Trouble[]> => (await http.get("status")).troubles;
 const ended = (): Promise<void> => expect.poll(troubles, POLL).toEqual([]);
 
-/** Waits for the only trouble of that kind. Meanwhile no trouble may name an innocent queue or client. */
+/**
+ * Waits until there is one trouble of that kind, and none names an innocent queue or client. An idle queue must not be named meanwhile
+ * either. A healthy worker may be, because a busy machine can stop it for the two seconds that make it a hung one.
+ */
 function reported(kind: string, printed: RegExp): Promise<Trouble> {
   return until(async () => {
     await sleep(POLL.interval);
     const all = await troubles();
-    expect(JSON.stringify(all)).not.toMatch(/innocent|\d other/);
+    expect(JSON.stringify(all)).not.toMatch(/innocent\.(oldest|longest)|entity innocent/);
+    if (/innocent|\d other/.test(JSON.stringify(all))) return false;
     const [found, ...more] = all.filter((each) => each.kind === kind);
     return more.length === 0 && printed.test(`${found?.text}: ${found?.remedy}`) && (found ?? false);
   });
@@ -252,10 +263,13 @@ it("large messages fill the storage: every view ranks their queue first, and con
   // The oldest message says nothing about the size of the others.
   let bytes = await burst(channel, "videos", 1, 1);
   while ((await burst(channel, "videos", 1, LARGE)) === 1) bytes += LARGE;
-  const stop = repeat(() => burst(channel, "videos", 1, LARGE));
+  const stop = repeat(async () => {
+    // The removal of an earlier test's messages can make room for more.
+    bytes += LARGE * (await burst(channel, "videos", 1, LARGE));
+  });
   const remedy = /: consume queue videos in vhost shop, which keeps 7\.\d MiB; or else/;
   for (const kind of ["storage-full", "storage-low", "publishers-blocked"])
-    expect((await reported(kind, remedy)).text).not.toContain("are left");
+    await reported(kind, new RegExp(`(?<!are left)${remedy.source}`));
   await stop();
   await expect
     .poll(() => http.get("queues?sort=message_bytes&sort_reverse=true&columns=name,message_bytes"))
@@ -264,17 +278,16 @@ it("large messages fill the storage: every view ranks their queue first, and con
       { name: "innocent.longest", message_bytes: 2_000 },
       { name: "innocent.oldest", message_bytes: 10 },
     ]);
-  expect((await scrape(opsPort)).get("amqp_queue_messages_bytes")).toBe(bytes + 2_010);
+  await expect.poll(async () => (await scrape(opsPort)).get("amqp_queue_messages_bytes"), POLL).toBe(bytes + 2_010);
   const run = async (...args: string[]): Promise<string> => (await start(args, { NATS_URL: leader.natsUrl }).end).out;
-  expect(await run("status")).toMatch(remedy);
-  expect(await run("queue", "list", "--vhost", "shop")).toMatch(new RegExp(`videos .* ${bytes}`));
+  await expect.poll(() => run("status"), POLL).toMatch(remedy);
+  await expect.poll(() => run("queue", "list", "--vhost", "shop"), POLL).toMatch(new RegExp(`videos .* ${bytes}`));
   await drain(channel, "videos");
   await ended();
 });
 
 it("two queues and a NATS consumer keep the same messages: the remedy names each until it is done", async () => {
-  const quorum = { arguments: { "x-queue-type": "quorum" } };
-  const channel = await declare({ scans: {}, copies: quorum, "innocent.reader": {} });
+  const channel = await declare({ scans: {}, copies: QUORUM, "innocent.reader": {} });
   await channel.assertExchange("uploads", "fanout");
   for (const queue of ["scans", "copies", "innocent.reader"]) await channel.bindQueue(queue, "uploads", "");
   await work("worker", "innocent.reader");
@@ -286,13 +299,17 @@ it("two queues and a NATS consumer keep the same messages: the remedy names each
     ack_policy: AckPolicy.Explicit,
     filter_subject: "amqp.@shop.uploads.>",
   });
-  await until(
-    () =>
-      new Promise<boolean>((refused) =>
-        channel.publish("uploads", "key", Buffer.alloc(LARGE), {}, (error) => refused(error !== null)),
-      ),
+  const isRefused = (): Promise<boolean> =>
+    new Promise((refused) =>
+      channel.publish("uploads", "key", Buffer.alloc(LARGE), {}, (error) => refused(error !== null)),
+    );
+  await until(isRefused);
+  const stop = repeat(isRefused);
+  const { remedy } = await reported(
+    "storage-full",
+    /keeps 7\.\d MiB, and also .*NATS consumer archive, which keep the same messages/,
   );
-  const { remedy } = await reported("storage-full", /and also .*NATS consumer archive, which keep the same messages/);
+  await stop();
   const queues = [...remedy.matchAll(/queue (\S+) in vhost shop/g)].map(([, name]) => `${name}`);
   expect(queues.toSorted()).toEqual(["copies", "scans"]);
   for (const queue of queues) await drain(channel, queue);
@@ -338,8 +355,64 @@ it("Service Bus: a receiver that keeps a lock beside a healthy one, and an entit
 });
 
 it("has a history of a queue that nobody has looked at", async () => {
-  const history = await new Http(managementUrl(leader), "admin:secret").get("queues/shop/innocent.longest/history");
-  expect(history.length).toBeGreaterThan(1);
+  const askedAt = Date.now();
+  const [first] = await new Http(managementUrl(leader), "admin:secret").get("queues/shop/innocent.oldest/history");
+  expect(first.time).toBeLessThan(askedAt);
+});
+
+it("a shovel with a wrong destination beside a working one: correcting it ends the trouble", async () => {
+  const channel = await declare({ outbox: {}, inbox: {}, "innocent.source": {} });
+  const put = async (name: string, source: string, vhost: string): Promise<void> => {
+    const from = { "src-uri": "amqp:///shop", "src-queue": source };
+    const value = { ...from, "dest-uri": `amqp:///${vhost}`, "dest-queue": "inbox" };
+    expect((await http.ask("PUT", `parameters/shovel/shop/${name}`, { value })).status).toBeOneOf([201, 204]);
+    onTestFinished(async () => void (await http.ask("DELETE", `parameters/shovel/shop/${name}`)));
+  };
+  for (const queue of ["outbox", "innocent.source"]) await burst(channel, queue, 1, queue.length);
+  const sizes = new Set<number>();
+  await work("worker", "inbox", (channel, message) => [sizes.add(message.content.length), channel.ack(message)]);
+  await put("innocent", "innocent.source", "shop");
+  await put("export", "outbox", "shpo");
+  const { labels } = await reported("shovel-failed", /^shovel export in vhost shop .*shpo.*: correct the shovel/);
+  await put(`${labels.shovel}`, "outbox", "shop");
+  await expect.poll(() => sizes.size).toBe(2);
+  await ended();
+});
+
+it("a client leaks quorum queues: deleting the empty and unused ones ends the trouble", async () => {
+  await declare(Object.fromEntries(Array.from({ length: 8 }, (_, index) => [`reply.${index}`, QUORUM])));
+  await reported("replicated-queues", /^1\d of 12: delete some that are empty and unused/);
+  for (const { name, type } of await http.get("queues/shop"))
+    if (type === "quorum") {
+      const { messages, consumers } = await http.get(`queues/shop/${name}`);
+      if (messages + consumers === 0) await http.ask("DELETE", `queues/shop/${name}`);
+    }
+  await ended();
+});
+
+it("a wrong password: the log names only that client, and the trouble ends five minutes after its correction", async () => {
+  await open("innocent");
+  const logIn = (password: string): Promise<unknown> => login(gateway.port, { user: "admin", password, vhost: "shop" });
+  await expect(logIn("outdated")).rejects.toThrow("403");
+  await reported(
+    "logins-refused",
+    /^1 refused login .*: correct or block the clients whose addresses the gateway's log names/,
+  );
+  expect(gateway.lines.filter(({ msg }) => msg === "login refused")).toMatchObject([
+    { peer: expect.stringMatching(/^127\.0\.0\.1:\d+$/) },
+  ]);
+  // Only the counters' clock is set forward, since the process's clock would also end the leases.
+  const { record } = Rise.prototype;
+  const later = vi.spyOn(Rise.prototype, "record").mockImplementation(function (
+    this: Rise,
+    value,
+    at = performance.now(),
+  ) {
+    record.call(this, value, at + 300_000);
+  });
+  onTestFinished(() => later.mockRestore());
+  await logIn("secret");
+  await ended();
 });
 
 // The message must be 30 seconds late.

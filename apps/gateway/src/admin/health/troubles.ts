@@ -45,7 +45,7 @@ const KINDS = {
   "clock-differs": ["warning", "synchronise the clocks of the gateways and the NATS servers, for example with NTP"],
   "replicated-queues": [
     "warning",
-    "delete some, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
+    "delete some that are empty and unused, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
   ],
 } as const;
 
