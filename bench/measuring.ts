@@ -38,10 +38,13 @@ async function measure(load: Amqpload, isWatched: boolean): Promise<Sample> {
     }),
   });
   const done = new AbortController();
+  let [polls, measuredBytes] = [0, 0];
   const watch = async (): Promise<void> => {
     const http = new Http(managementUrl(target.gateway));
     while (isWatched && !done.signal.aborted) {
-      await Promise.all([scrape(opsPort(target.gateway)), ...PATHS.map((path) => http.get(path))]);
+      const [metrics] = await Promise.all([scrape(opsPort(target.gateway)), ...PATHS.map((path) => http.get(path))]);
+      measuredBytes ||= metrics.get("amqp_queue_messages_bytes") ?? 0;
+      polls++;
       await sleep(POLL_INTERVAL_MS, undefined, done).catch(() => undefined);
     }
   };
@@ -52,7 +55,7 @@ async function measure(load: Amqpload, isWatched: boolean): Promise<Sample> {
     );
     const [sample] = await Promise.all([load.run(flows, target).finally(() => done.abort()), watch()]);
     console.log(
-      `${isWatched ? "watched " : "baseline"}  ${Math.round(sample.perSecond)} a second, ${sample.micros.toFixed(1)} µs each`,
+      `${isWatched ? "watched " : "baseline"}  ${Math.round(sample.perSecond)} a second, ${sample.micros.toFixed(1)} µs each, ${polls} polls, ${measuredBytes} bytes measured`,
     );
     return sample;
   } finally {
@@ -63,14 +66,20 @@ async function measure(load: Amqpload, isWatched: boolean): Promise<Sample> {
 const load = Amqpload.build();
 try {
   const costs: number[] = [];
+  const baselines: number[] = [];
   for (let round = 0; round < Number(options.rounds); round++) {
-    const [baseline, watched] = [await measure(load, false), await measure(load, true)];
+    // The sides take turns to begin, so that a machine that slows down charges neither.
+    const isWatchedFirst = round % 2 === 1;
+    const [first, second] = [await measure(load, isWatchedFirst), await measure(load, !isWatchedFirst)];
+    const [baseline, watched] = isWatchedFirst ? [second, first] : [first, second];
+    baselines.push(baseline.perSecond);
     costs.push(1 - watched.perSecond / baseline.perSecond);
   }
   const percent = (cost: number): string => `${(100 * cost).toFixed(1)} %`;
   console.log(
     `measuring costs ${percent(median(costs))} of the rate (${costs.map(percent).join(", ")}); the limit is ${percent(MAX_COST)}`,
   );
+  console.log(`the rounds without a monitor differ by ${percent(1 - Math.min(...baselines) / Math.max(...baselines))}`);
   process.exitCode = median(costs) > MAX_COST ? 1 : 0;
 } finally {
   load.remove();
