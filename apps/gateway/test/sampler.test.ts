@@ -12,7 +12,7 @@ it("keeps its pace after one slow round, and slows down after two", async () => 
     rounds++;
     return [];
   };
-  const sampler = new Sampler({ inspectors, serviceBus: undefined, isAway: false }, "none", createLog("error"));
+  const sampler = new Sampler({ inspectors, isAway: false }, "none", createLog("error"));
   onTestFinished(() => {
     sampler.close();
     clock.mockRestore();
