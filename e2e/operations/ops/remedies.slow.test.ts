@@ -5,8 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { type ConfirmChannel, type ConsumeMessage, connect } from "amqplib";
-import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { Rise } from "../../../apps/gateway/src/admin/health/rise.ts";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { burst } from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
@@ -387,31 +386,6 @@ it("a client leaks quorum queues: deleting the empty and unused ones ends the tr
       const { messages, consumers } = await http.get(`queues/shop/${name}`);
       if (messages + consumers === 0) await http.ask("DELETE", `queues/shop/${name}`);
     }
-  await ended();
-});
-
-it("a wrong password: the log names only that client, and the trouble ends five minutes after its correction", async () => {
-  await open("innocent");
-  const logIn = (password: string): Promise<unknown> => login(gateway.port, { user: "admin", password, vhost: "shop" });
-  await expect(logIn("outdated")).rejects.toThrow("403");
-  await reported(
-    "logins-refused",
-    /^1 refused login .*: correct or block the clients whose addresses the gateway's log names/,
-  );
-  expect(gateway.lines.filter(({ msg }) => msg === "login refused")).toMatchObject([
-    { peer: expect.stringMatching(/^127\.0\.0\.1:\d+$/) },
-  ]);
-  // Only the counters' clock is set forward, since the process's clock would also end the leases.
-  const { record } = Rise.prototype;
-  const later = vi.spyOn(Rise.prototype, "record").mockImplementation(function (
-    this: Rise,
-    value,
-    at = performance.now(),
-  ) {
-    record.call(this, value, at + 300_000);
-  });
-  onTestFinished(() => later.mockRestore());
-  await logIn("secret");
   await ended();
 });
 

@@ -2,11 +2,11 @@
 import { openBroker } from "@amqp/broker";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { Backlogs } from "../../../apps/gateway/src/admin/health/backlogs.ts";
-import { DeadLetters } from "../../../apps/gateway/src/admin/health/dead-letters.ts";
-import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { releaseAll } from "../../harness/owned.ts";
+import { channelOf, login } from "../../../e2e/harness/amqplib/logins.ts";
+import { startNats } from "../../../e2e/harness/nats-server.ts";
+import { releaseAll } from "../../../e2e/harness/owned.ts";
+import { Backlogs } from "../src/admin/health/backlogs.ts";
+import { DeadLetters } from "../src/admin/health/dead-letters.ts";
 
 const QUEUES = 40;
 const log = { debug() {}, info() {}, warn() {}, error() {} };

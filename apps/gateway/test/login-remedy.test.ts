@@ -1,0 +1,47 @@
+// The remedy for refused logins, whose test sets a clock inside the gateway. The others are in e2e/operations/ops/remedies.slow.test.ts.
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { channelOf, login, publish } from "../../../e2e/harness/amqplib/logins.ts";
+import { bootGateway } from "../../../e2e/harness/booted.ts";
+import { Http, managementUrl } from "../../../e2e/harness/http.ts";
+import { startNats } from "../../../e2e/harness/nats-server.ts";
+import { releaseAll } from "../../../e2e/harness/owned.ts";
+import { Rise } from "../src/admin/health/rise.ts";
+
+afterAll(releaseAll);
+
+it("a wrong password: the log names only that client, and the trouble ends five minutes after its correction", async () => {
+  const env = { NATS_URL: (await startNats()).url, AMQP_USER: "admin:secret", AMQP_VHOSTS: "shop" };
+  const gateway = await bootGateway({ env, args: ["--profile", "rabbitmq", "--management-port", "0"] });
+  const http = new Http(managementUrl(gateway), "admin:secret");
+  await http.ask("PUT", "permissions/shop/admin", { configure: ".*", write: ".*", read: ".*" });
+  const troubles = async (): Promise<unknown> => (await http.get("status")).troubles;
+  const logIn = (password: string): ReturnType<typeof login> =>
+    login(gateway.port, { user: "admin", password, vhost: "shop" });
+  const innocent = await channelOf(await logIn("secret"));
+  await innocent.assertQueue("innocent");
+  await publish(innocent, "", "innocent", "kept");
+  await expect(logIn("outdated")).rejects.toThrow("403");
+  await expect.poll(troubles).toMatchObject([
+    {
+      kind: "logins-refused",
+      text: expect.stringMatching(/^1 refused login /),
+      remedy: expect.stringMatching(/^correct .* log names/),
+    },
+  ]);
+  expect(gateway.lines.filter(({ msg }) => msg === "login refused")).toMatchObject([
+    { peer: expect.stringMatching(/^127\.0\.0\.1:\d+$/) },
+  ]);
+  // Only the counters' clock is set forward, since the process's clock would also end the leases.
+  const { record } = Rise.prototype;
+  const later = vi.spyOn(Rise.prototype, "record").mockImplementation(function (
+    this: Rise,
+    value,
+    at = performance.now(),
+  ) {
+    record.call(this, value, at + 300_000);
+  });
+  onTestFinished(() => later.mockRestore());
+  await logIn("secret");
+  await expect.poll(troubles).toEqual([]);
+  expect(await innocent.checkQueue("innocent")).toMatchObject({ messageCount: 1 });
+});
