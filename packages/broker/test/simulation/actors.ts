@@ -1,5 +1,6 @@
 // The applications of a random run. Each works on one queue, through any gateway, and drains it at the end.
 import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
+import { refuse } from "../../src/refusals.ts";
 import { Client, Failed, type Received } from "./client.ts";
 import { EXCHANGE, type Site, violate } from "./site.ts";
 import { random, sleep, time, until } from "./time.ts";
@@ -68,6 +69,11 @@ export class Actor {
 
   /** Ends the drain, and deletes the queues. */
   async finish() {
+    // An exclusive queue's connection has lived through the faults, and is told to connect again if they have voided an acknowledgement.
+    if (this.#role === "exclusive" && this.#drainer?.isOpen)
+      await this.#drainer.count(this.queue).catch((error: Error) => {
+        if (error.message !== refuse("stood-still").text) throw error;
+      });
     if (!this.#drainer?.isOpen) await this.drain();
     const client = this.#drainer as Client;
     const left = await client.count(this.queue);

@@ -18,6 +18,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "skip-uncounted": [["client/local-queue.ts", " + unsurveyed", ""]],
   "former-exclusive": [["host/replica.ts", "exclusive.replica !== this.#lease.id", "false"]],
   "skip-forgets": [["leader/skip.ts", "request.settled ?? []", "[]"]],
+  "crash-forgotten": [["owner/owner.ts", "Math.min(suspect, unbounded)", "0"]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],

@@ -167,6 +167,16 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ),
   ...READER_RULES,
 
+  "crash-forgotten: a delivery that a joint crash has erased is flagged after a further, orderly restart": async () => {
+    const { site, leader, follower, handle, restartAll, remaining } = await prepareSite({ type: "quorum" });
+    await handle("h");
+    for (const gateway of [leader, follower]) gateway.kill();
+    await site.nats.restart(50, true);
+    await site.start();
+    await restartAll();
+    deepStrictEqual(await remaining(), "0!");
+  },
+
   "skip-forgets: a purge whose leader dies brings no acknowledged message back": async () => {
     setLimit("consumer/consumer-storage.ts SKIP_MIN_MESSAGES", 3);
     const { site, leader, follower, client, handle, remaining } = await prepareSite({ type: "quorum" });

@@ -251,6 +251,9 @@ export class Owner {
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.suspect(flaggedUpTo);
+    // A crash of all replicas raises both. The leader that began after it may have stopped before anybody read this queue.
+    const { suspect = 0, unbounded = 0 } = this.#parts.topology.fleet();
+    if (!isVolatile(record)) level.flagUpTo(Math.min(suspect, unbounded));
     if (usesReader(record))
       level.flagUpTo(
         Math.max(
