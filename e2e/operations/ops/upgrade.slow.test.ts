@@ -21,6 +21,8 @@ const PUBLISHERS = 20;
 /** Messages that are confirmed between two steps of the upgrade. */
 const BETWEEN = 500;
 
+const isConversion = ({ msg }: { msg: string }) => msg.includes("converted the consumers of classic queues");
+
 it.skipIf(missingHaproxy())("loses no message while two gateways are replaced under load", async () => {
   const nats = await startNats();
   // The balancer knows the addresses of all four from the start, as it knows a service's names.
@@ -134,12 +136,14 @@ it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for(["after a stop", "wit
     for (const text of "abcde") await publishText(channel, "", "work", text);
     await settleSecond(gateway);
     await replace(await start());
-    await until(async () => !(await hasConsumer()));
+    await until(() => gateway.lines.some(isConversion));
+    expect(await hasConsumer()).toBe(false);
     await settleSecond(gateway);
     if (way === "after a stop") await gateway.stop();
     else {
+      const [{ lines }, seen] = [gateway, gateway.lines.length];
       await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
-      await until(() => gateway.lines.some(({ msg }) => msg.includes("converted the consumers of classic queues")));
+      await until(() => [...lines.slice(seen), ...gateway.lines].some(isConversion));
     }
     await replace(await start(process.env.AMQP_UPGRADE_FROM));
     expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);

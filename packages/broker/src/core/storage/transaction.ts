@@ -11,6 +11,7 @@
  * stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent marker.
  */
 import { randomUUID } from "node:crypto";
+import { nextTurn } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import type { LoginJetStream } from "../ports/jetstream.ts";
@@ -91,7 +92,7 @@ export async function readCommitted(
   return new Set(subjects.map((subject) => Number(subject.slice(subject.lastIndexOf(".") + 1))));
 }
 
-/** As {@link readCommitted}. The takeovers of one tick share a request, until one finds that their virtual host has transactions. */
+/** As {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host has transactions. */
 export class CommittedReads {
   readonly #jetstream: LoginJetStream;
   readonly #next: Map<string, Promise<boolean>> = new Map();
@@ -109,7 +110,7 @@ export class CommittedReads {
   #hasRecords(root: string): Promise<boolean> {
     const asking =
       this.#next.get(root) ??
-      Promise.resolve().then(async () => {
+      nextTurn().then(async () => {
         this.#next.delete(root);
         const subjects = await this.#jetstream.subjectsOn(`${root}.${RECORD_TOKEN}.>`).catch(() => undefined);
         if (subjects?.length !== 0) this.#rootsWithRecords.add(root);
