@@ -36,5 +36,6 @@ it("status names the exchange, and publishers are blocked until the keys are con
   await Promise.all([unblocked, channel.waitForConfirms().catch(() => undefined)]);
   await expect.poll(() => received + refused).toBe(sent);
   await expect.poll(troubles, { interval: 250 }).not.toContain("distinct keys");
+  expect(await reader.checkQueue("plain")).toMatchObject({ messageCount: 2_000 });
   await Promise.all([publisher.close(), consumer.close()]);
 });
