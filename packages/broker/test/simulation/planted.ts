@@ -19,6 +19,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "former-exclusive": [["host/replica.ts", "exclusive.replica !== this.#lease.id", "false"]],
   "skip-forgets": [["leader/skip.ts", "request.settled ?? []", "[]"]],
   "crash-forgotten": [["owner/owner.ts", "Math.min(suspect, unbounded)", "0"]],
+  "stop-unheard": [["queue/local-queues.ts", "!isConnected && handovers.length > 0", "false"]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],

@@ -167,6 +167,19 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ),
   ...READER_RULES,
 
+  "stop-unheard: a stop that began while NATS was down is no orderly one, although NATS returns before its end":
+    async () => {
+      const { site, leader, follower, client, handle, remaining } = await prepareSite({ type: "quorum" });
+      await leader.stop();
+      await handle("h");
+      await client.get("unread");
+      void site.nats.restart(1_000, true);
+      await sleep(100);
+      await follower.stop();
+      await site.start();
+      deepStrictEqual(await remaining(), "0!");
+    },
+
   "crash-forgotten: a delivery that a joint crash has erased is flagged after a further, orderly restart": async () => {
     const { site, leader, follower, handle, restartAll, remaining } = await prepareSite({ type: "quorum" });
     await handle("h");

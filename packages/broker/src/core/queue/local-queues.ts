@@ -21,7 +21,7 @@ const MAX_LOGGED_QUEUES = 10;
 const RESTART_DOUBT_MS = 30_000;
 
 export class LocalQueues {
-  /** {@link close} has stored neither the last checkpoints nor a record of their loss. */
+  /** {@link close} has stored neither the last checkpoints nor a record of their loss, or no handover. */
   lacksCheckpoints: boolean = false;
   readonly #context: ClaimContext;
   readonly #queues: Map<string, LocalQueue> = new Map();
@@ -215,7 +215,8 @@ export class LocalQueues {
     const stopped = await Promise.all(all.map(({ claim }) => claim.close()));
     const handovers = stopped.filter((handover) => handover !== undefined);
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
-    if (jetstream.isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
+    const { isConnected } = jetstream;
+    if (isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
     try {
       const unstored = all.filter(({ claim }) => [...claim.progress.values()].some(({ isUnstored }) => isUnstored));
       if (unstored.length > 0) {
@@ -225,7 +226,8 @@ export class LocalQueues {
         );
         await peers.recordCrash();
       }
-      this.lacksCheckpoints = false;
+      // NATS may be back by now, but has neither the handovers nor, if it was killed, the last deliveries.
+      this.lacksCheckpoints = !isConnected && handovers.length > 0;
     } catch (err) {
       failed(err);
     }
