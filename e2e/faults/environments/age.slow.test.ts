@@ -15,6 +15,7 @@ import { openChannel } from "../answers/stage.ts";
 const REPOSITORY = fileURLToPath(new URL("../../../", import.meta.url));
 const ROUNDS = 200;
 const RECONNECTS = 4;
+const MAX_SAMPLES = 8;
 
 /** The tasks that repeat by timeouts, by the end of their files' names. Those with an interval are found in the sources, and those of a lifetime register themselves. */
 const LOOPS: readonly string[] = [
@@ -112,13 +113,20 @@ it("heap, listeners and descriptors stay level while the periodic tasks run", { 
   await age(ROUNDS / 4, 1);
   const young = await held();
   await age(ROUNDS, RECONNECTS);
-  // Work that is in progress counts too, so the least of several samples is taken.
-  const old = [await held(), await held(), await held(), await held()];
+  const old = [await held()];
   const growth = (name: string): number => Math.min(...old.map((each) => Number(each[name]))) - Number(young[name]);
   // A leak leaves at least one object for each round.
-  expect.soft(growth("functions")).toBeLessThan(ROUNDS);
-  expect.soft(growth("promises")).toBeLessThan(ROUNDS);
-  expect.soft(growth("bytes")).toBeLessThan(3 * 1024 * 1024);
-  expect.soft(growth("descriptors")).toBeLessThan(RECONNECTS);
+  const limits = Object.entries({
+    functions: ROUNDS,
+    promises: ROUNDS,
+    bytes: 3 * 1024 * 1024,
+    descriptors: RECONNECTS,
+  });
+  // Work in progress counts too, and a sample stops the gateway long enough to start a recovery. Further rounds end that, but add to a leak.
+  while (old.length < MAX_SAMPLES && limits.some(([name, limit]) => growth(name) >= limit)) {
+    await age(ROUNDS / 8, 0);
+    old.push(await held());
+  }
+  for (const [name, limit] of limits) expect.soft(growth(name), name).toBeLessThan(limit);
   await gateway.stop();
 });
