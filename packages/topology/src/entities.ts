@@ -216,8 +216,11 @@ export interface UnseenMessages {
 export interface Handover {
   readonly queue: string;
   readonly queueId: number;
-  /** For each priority level: the consumer sequence at which the owner stopped, and the highest sequence that a client has seen. */
-  readonly levels: readonly (readonly [name: string, stoppedAt: number, seenUpTo: number])[];
+  /**
+   * For each priority level: the consumer sequence at which the owner stopped, the highest sequence that a client has seen, and the
+   * creation time of a consumer in memory.
+   */
+  readonly levels: readonly (readonly [name: string, stoppedAt: number, seenUpTo: number, created?: string])[];
   /** @deprecated Written by releases without stored checkpoints, and ignored. */
   readonly checkpoint?: { readonly upTo: number; readonly sequences: readonly number[] };
   /** The messages that have failed, or whose properties (in base64) were amended. */

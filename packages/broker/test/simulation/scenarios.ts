@@ -1,5 +1,6 @@
 // One order of events for each known race. A name begins with the fault of planted.ts that the scenario finds.
 import { deepStrictEqual, ok, rejects } from "node:assert";
+import { JetStreamUnavailable } from "../../src/core/ports/jetstream.ts";
 import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { prepare as prepareSite } from "./prepare.ts";
@@ -179,6 +180,35 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
       await site.start();
       deepStrictEqual(await remaining(), "0!");
     },
+
+  "handover-unstored: a stop is no orderly one if the bucket refuses its handover": async () => {
+    const { site, leader, follower, handle, remaining } = await prepareSite({ type: "quorum" });
+    await leader.stop();
+    await handle("h");
+    const { publishing } = follower.link;
+    const { write } = publishing;
+    publishing.write = () => {
+      publishing.write = write;
+      return Promise.reject(new JetStreamUnavailable("the bucket is full"));
+    };
+    await follower.stop();
+    await site.nats.restart(50, true);
+    await site.start();
+    deepStrictEqual(await remaining(), "0!");
+  },
+
+  "handover-outdated: a handover says nothing of a rebuilt consumer that has reached the same sequence": async () => {
+    const { site, handle, restartAll, connect, remaining } = await prepareSite({}, { keepsClassicConsumers: true });
+    await handle("ah-");
+    await restartAll();
+    await site.start();
+    const holder = connect();
+    await holder.get("work");
+    await holder.get("work");
+    holder.gateway.kill();
+    await sleep(10_000);
+    deepStrictEqual(await remaining(), "1! 2!");
+  },
 
   "crash-forgotten: a delivery that a joint crash has erased is flagged after a further, orderly restart": async () => {
     const { site, leader, follower, handle, restartAll, remaining } = await prepareSite({ type: "quorum" });

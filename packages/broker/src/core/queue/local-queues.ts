@@ -215,8 +215,8 @@ export class LocalQueues {
     const stopped = await Promise.all(all.map(({ claim }) => claim.close()));
     const handovers = stopped.filter((handover) => handover !== undefined);
     const failed = (err: unknown): void => log.warn({ err }, "the queues' handover was not stored");
-    const { isConnected } = jetstream;
-    if (isConnected && peers.holdsLease) await peers.bequeath(handovers).catch(failed);
+    const isHandedOver =
+      jetstream.isConnected && peers.holdsLease && (await peers.bequeath(handovers).then(() => true, failed));
     try {
       const unstored = all.filter(({ claim }) => [...claim.progress.values()].some(({ isUnstored }) => isUnstored));
       if (unstored.length > 0) {
@@ -227,7 +227,7 @@ export class LocalQueues {
         await peers.recordCrash();
       }
       // NATS may be back by now, but has neither the handovers nor, if it was killed, the last deliveries.
-      this.lacksCheckpoints = !isConnected && handovers.length > 0;
+      this.lacksCheckpoints = !isHandedOver && levels().length > 0;
     } catch (err) {
       failed(err);
     }

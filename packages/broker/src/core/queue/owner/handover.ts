@@ -2,7 +2,8 @@
  * What an owner knows that JetStream does not: which messages clients have seen, their failures, and their amended properties.
  *
  * A handover names the consumer sequence at which its owner stopped. If the next owner finds another one, a third has read the
- * queue in between, and every message that JetStream has delivered counts as seen.
+ * queue in between, and every message that JetStream has delivered counts as seen. A rebuilt consumer counts its sequences from
+ * zero again, so the handover also names the creation of a consumer in memory.
  */
 import type { Handover } from "@amqp/topology";
 import type { ConsumerState } from "../../ports/jetstream.ts";
@@ -30,16 +31,20 @@ export function toHandover(
     if (time > 0 && properties !== undefined) marks.set(sequence, [sequence, time, failures, toBase64(properties)]);
     else if (time > 0 && failures > 0) marks.set(sequence, [sequence, time, failures]);
   }
-  const levels = state.levels.map(
-    (level) => [level.name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const,
-  );
+  const levels = state.levels.map((level): Handover["levels"][number] => {
+    const { name, progress, consumerCreated } = level;
+    const positions = [name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const;
+    return progress.isVolatile && consumerCreated !== undefined ? [...positions, consumerCreated] : positions;
+  });
   return { queue, queueId, levels, marks: [...marks.values()] };
 }
 
 /** Sets the level's flags from the consumer's state, as a new owner finds it. */
 export function inherit(level: Level, state: ConsumerState, handovers: readonly Handover[]): void {
   const own = handovers.flatMap(({ levels }) => levels.filter(([name]) => name === level.name));
-  const knowsCounts = own.some(([, stoppedAt]) => stoppedAt === state.deliveredSequence);
+  const knowsCounts = own.some(
+    ([, stoppedAt, , created = state.created]) => stoppedAt === state.deliveredSequence && created === state.created,
+  );
   const unknownUpTo = knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
   // A stream that has lost its end uses those sequences again. A rebuilt consumer is merely behind.
   const seenUpTo = own.map(([, , sequence]) =>

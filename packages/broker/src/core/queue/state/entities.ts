@@ -95,6 +95,8 @@ export class Level {
   highestDelivered: number = 0;
   /** The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of takeovers. */
   knowsCounts: boolean = false;
+  /** See `ConsumerState.created`, as the latest takeover has found it. */
+  consumerCreated: string | undefined;
   /** Messages up to these sequences are removed when they arrive. */
   overflowUpTo: number = 0;
   purgeUpTo: number = 0;

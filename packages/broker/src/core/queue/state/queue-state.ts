@@ -42,7 +42,7 @@ export interface Inspection {
 export type Mark = Handover["marks"][number];
 
 /** The result of a takeover. */
-export interface Recovered extends Pick<ConsumerState, "delivered" | "pending"> {
+export interface Recovered extends Pick<ConsumerState, "created" | "delivered" | "pending"> {
   readonly undeliverable: number;
   readonly repeats?: readonly number[];
   readonly committed: ReadonlySet<number> | undefined;
@@ -133,7 +133,8 @@ export class QueueState {
    * Every unacknowledged message has an entry now, except for so many `undeliverable` ones. Reported messages that JetStream did not
    * deliver were settled before, and so were those that a transaction has `committed`.
    */
-  takeoverCompleted(level: Level, { delivered, pending, undeliverable, repeats = [], committed }: Recovered): void {
+  takeoverCompleted(level: Level, recovered: Recovered): void {
+    const { delivered, pending, undeliverable, repeats = [], committed, created } = recovered;
     const { ledger } = this;
     for (const entry of ledger.entriesOf(level)) {
       const isCommitted = entry.isReady && committed?.has(entry.sequence) === true;
@@ -143,6 +144,7 @@ export class QueueState {
       else ledger.forget(entry);
     }
     level.position = delivered;
+    level.consumerCreated = created;
     level.undeliverable = undeliverable;
     level.unknownUpTo = undeliverable > 0 ? delivered : 0;
     // From now on, only this owner raises the counts of JetStream.
