@@ -11,4 +11,5 @@ export { forEachConcurrently, Limiter } from "./util/limit.ts";
 export { memoryLimit } from "./util/memory-limit.ts";
 export { natsNow, toNatsTime } from "./util/nats-time.ts";
 export { type Backoff, backoffMs, retry } from "./util/retry.ts";
+export { UsualDuration } from "./util/usual-duration.ts";
 export { atMost, atMostUntil, nextTurn, settledOr, sleep, within } from "./util/wait.ts";

@@ -4,9 +4,9 @@ import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Alarm, RunningBroker } from "@amqp/broker";
+import type { Alarm, BrokerStatistics, RunningBroker } from "@amqp/broker";
 import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
-import { within } from "@amqp/jetstream/util";
+import { UsualDuration, within } from "@amqp/jetstream/util";
 import type { ConfigOnNats } from "../../config/config.ts";
 import { readExpectedGateways } from "../../config/expected-gateways.ts";
 import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
@@ -56,7 +56,7 @@ export class HealthWatch {
   readonly #gateway: string;
   readonly #closed: AbortController = new AbortController();
   readonly #refusedLogins: Rise = new Rise(0);
-  readonly #failedSyncs: Rise = new Rise(0);
+  readonly #failedSyncs: Rise;
   readonly #deadLetters: DeadLetters = new DeadLetters();
   readonly #backlogs: Backlogs;
   readonly #blocked: BlockedPublishers;
@@ -76,6 +76,8 @@ export class HealthWatch {
       ? `${hostname()} ${process.ppid} ${config.port ?? config.tls?.port}`
       : randomUUID();
     const { queueTroubleAfterMs = QUEUE_TROUBLE_AFTER_MS } = config;
+    // The counter belongs to the process, in which a program may have run another gateway before.
+    this.#failedSyncs = new Rise(failedSyncsOf(broker.statistics()));
     this.outage = new OutageWatch(broker, config.nats);
     this.#backlogs = new Backlogs(queueTroubleAfterMs);
     this.#blocked = new BlockedPublishers(broker, queueTroubleAfterMs);
@@ -139,6 +141,7 @@ export class HealthWatch {
 
   async #run(): Promise<void> {
     const { signal } = this.#closed;
+    const rounds = new UsualDuration();
     while (!signal.aborted) {
       const start = performance.now();
       this.#share();
@@ -157,7 +160,7 @@ export class HealthWatch {
       }
       const pauseMs = Math.min(
         MAX_PAUSE_INTERVALS * this.#intervalMs,
-        Math.max(this.#intervalMs, PAUSE_RATIO * (performance.now() - start)),
+        Math.max(this.#intervalMs, PAUSE_RATIO * rounds.after(performance.now() - start)),
       );
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
@@ -191,9 +194,9 @@ export class HealthWatch {
   }
 
   #readCounters(): void {
-    const { failedLogins, backgroundFailures } = this.#broker.statistics();
-    this.#refusedLogins.record(failedLogins);
-    this.#failedSyncs.record(backgroundFailures?.["disk-sync"] ?? 0);
+    const statistics = this.#broker.statistics();
+    this.#refusedLogins.record(statistics.failedLogins);
+    this.#failedSyncs.record(failedSyncsOf(statistics));
   }
 
   /** The troubles of this process, which need no request to NATS. */
@@ -232,6 +235,10 @@ export class HealthWatch {
     }
     return troubles;
   }
+}
+
+function failedSyncsOf({ backgroundFailures }: BrokerStatistics): number {
+  return backgroundFailures?.["disk-sync"] ?? 0;
 }
 
 export function ofCertificate(file: string, certificate: Parameters<typeof expiryOf>[0]): readonly Trouble[] {

@@ -1,4 +1,5 @@
-// The remedy for refused logins, whose test sets a clock inside the gateway. The others are in e2e/operations/ops/remedies.slow.test.ts.
+// The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/ops/remedies.slow.test.ts.
+import { TaskStatus } from "@amqp/jetstream/util";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { channelOf, login, publish } from "../../../e2e/harness/amqplib/logins.ts";
 import { bootGateway } from "../../../e2e/harness/booted.ts";
@@ -8,6 +9,20 @@ import { releaseAll } from "../../../e2e/harness/owned.ts";
 import { Rise } from "../src/admin/health/rise.ts";
 
 afterAll(releaseAll);
+
+it("the failed syncs of an earlier gateway in this process are no trouble of a later one", async () => {
+  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const syncs = new TaskStatus({ name: "disk-sync", failure: "a sync failed", log });
+  for (const _ of [1, 2]) syncs.failed("EIO");
+  const gateway = await bootGateway({ env: { NATS_URL: (await startNats()).url }, args: ["--management-port", "0"] });
+  const http = new Http(managementUrl(gateway));
+  expect(await http.get("status")).toEqual({ troubles: [] });
+  syncs.failed("EIO");
+  expect(await http.get("status")).toMatchObject({
+    troubles: [{ kind: "disk-sync-failing", text: expect.stringMatching(/^1 failed sync /) }],
+  });
+  await gateway.stop();
+});
 
 it("a wrong password: the log names only that client, and the trouble ends five minutes after its correction", async () => {
   const env = { NATS_URL: (await startNats()).url, AMQP_USER: "admin:secret", AMQP_VHOSTS: "shop" };
