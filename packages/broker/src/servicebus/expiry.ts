@@ -1,7 +1,7 @@
 // Expires the messages that no receiver reaches. Every replica lists each stored message once, and remembers for each range of
 // sequences only when its first message expires. The range is read again then.
 
-import { type Lifetime, natsNow, TaskStatus } from "@amqp/jetstream/util";
+import { type Lifetime, natsNow, TaskStatus, UsualDuration } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { Listed } from "./nats/listing.ts";
@@ -49,10 +49,11 @@ export class Expiry {
 
   /** Sweeps until the lifetime ends. */
   start(): void {
+    const sweeps = new UsualDuration();
     this.#lifetime.every(SWEEP_INTERVAL_MS, async () => {
       const start = performance.now();
       await this.sweep();
-      const afterSweepMs = (performance.now() - start) * SWEEP_PAUSE_FACTOR;
+      const afterSweepMs = sweeps.after(performance.now() - start) * SWEEP_PAUSE_FACTOR;
       return Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
     });
   }

@@ -5,7 +5,7 @@
  * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
  * docs/contributors/design-notes.md.
  */
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently, UsualDuration } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";
@@ -24,6 +24,7 @@ const MIN_GROWTH_BYTES = 32 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
 /** A compaction takes at most 1/PAUSE_FACTOR of the time. */
 const PAUSE_FACTOR = 20;
+const PLAUSIBLE_DURATION_MS = 50;
 /** Between two compactions, milliseconds: at least; with little traffic; and at most, while they remove nothing. */
 const MIN_PAUSE_MS = 1_000;
 const QUIET_PAUSE_MS = 10_000;
@@ -61,8 +62,7 @@ export class Compaction {
   readonly #scattered: ScatteredMessages;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
-  /** How long the last compaction took, milliseconds; an upper estimate before the first one. */
-  #lastDurationMs = 50;
+  readonly #durations: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   #next = Number.NEGATIVE_INFINITY;
   #nextQuiet = Number.NEGATIVE_INFINITY;
   #quietPause: number = QUIET_PAUSE_MS;
@@ -234,10 +234,7 @@ export class Compaction {
 
   #scheduleNext(durationMs: number, didRemove: boolean): void {
     const now = performance.now();
-    // One slow compaction on a busy machine says little about the next.
-    const took = Math.min(durationMs, this.#lastDurationMs);
-    this.#lastDurationMs = durationMs;
-    this.#next = now + Math.max(took * PAUSE_FACTOR, MIN_PAUSE_MS);
+    this.#next = now + Math.max(this.#durations.after(durationMs) * PAUSE_FACTOR, MIN_PAUSE_MS);
     this.#quietPause = didRemove ? QUIET_PAUSE_MS : Math.min(this.#quietPause * 2, MAX_QUIET_PAUSE_MS);
     this.#nextQuiet = this.#next + this.#quietPause;
   }

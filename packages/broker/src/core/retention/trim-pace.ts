@@ -4,6 +4,7 @@
  * A trim blocks publishes while it runs, and its duration depends on the number of consumers, not of removed messages. So it
  * runs when much can be removed, when the stream is nearly full, and when nothing is published.
  */
+import { UsualDuration } from "@amqp/jetstream/util";
 import type { StreamState } from "../ports/jetstream.ts";
 
 /** Growth since the last trim that justifies another one under traffic. */
@@ -13,6 +14,8 @@ const NEARLY_FULL_RATIO = 0.5;
 /** Under traffic, trims take less than 0.5 % of the time, and reading the consumers before them less than 2 %. */
 const TRIM_PAUSE_FACTOR = 200;
 const READ_PAUSE_FACTOR = 50;
+/** A single read or trim that takes longer has probably waited for NATS. */
+const PLAUSIBLE_DURATION_MS = 250;
 /** The shortest pause between two trims under traffic, and the longest between two reads without; milliseconds. */
 const MIN_TRIM_PAUSE_MS = 5_000;
 const MAX_QUIET_READ_PAUSE_MS = 4_000;
@@ -36,6 +39,8 @@ export class TrimPace {
   #nextRead = Number.NEGATIVE_INFINITY;
   #nextQuietRead = Number.NEGATIVE_INFINITY;
   #nextTrim = Number.NEGATIVE_INFINITY;
+  readonly #reads: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
+  readonly #trims: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
 
   /** The stream's state at `now`, milliseconds. It is quiet if it has not grown since the last call. */
   look(stream: StreamState, now: number): void {
@@ -77,13 +82,13 @@ export class TrimPace {
 
   /** All consumers were read, which took `took` milliseconds. */
   wasRead(now: number, took: number): void {
-    this.#nextRead = now + took * READ_PAUSE_FACTOR;
+    this.#nextRead = now + this.#reads.after(took) * READ_PAUSE_FACTOR;
     this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }
 
   /** The stream was trimmed, which took `took` milliseconds. */
   wasTrimmed(now: number, took: number): void {
-    this.#nextTrim = now + Math.max(took * TRIM_PAUSE_FACTOR, MIN_TRIM_PAUSE_MS);
+    this.#nextTrim = now + Math.max(this.#trims.after(took) * TRIM_PAUSE_FACTOR, MIN_TRIM_PAUSE_MS);
     this.#lastTrimMs = took;
     this.#afterLastTrim = undefined;
   }

@@ -5,6 +5,7 @@
 
 import type { RunningBroker } from "@amqp/broker";
 import type { Inspector } from "@amqp/broker/internal";
+import { UsualDuration } from "@amqp/jetstream/util";
 import type { AuthConfig } from "../../../config/auth/auth-config.ts";
 import { hasTenants } from "../../../config/auth/tenants.ts";
 import type { Logger } from "../../../telemetry/log.ts";
@@ -32,6 +33,7 @@ export class Sampler {
   readonly #hasTenants: boolean;
   readonly #log: Logger;
   readonly #watched: Map<string, { readonly history: QueueHistory; until: number }> = new Map();
+  readonly #rounds: UsualDuration = new UsualDuration();
   #timer: NodeJS.Timeout | undefined;
   #isClosed: boolean = false;
 
@@ -66,15 +68,13 @@ export class Sampler {
     clearTimeout(this.#timer);
   }
 
-  #schedule(pauseMs: number, previousRoundMs: number = 0): void {
+  #schedule(pauseMs: number): void {
     if (this.#isClosed) return;
     this.#timer = setTimeout(async () => {
       const start = performance.now();
       if (!this.#broker.isAway) await this.#sample();
-      const roundMs = performance.now() - start;
-      // One slow round, as during an election, must not leave a gap of minutes in the charts.
-      const usualMs = Math.min(roundMs, previousRoundMs);
-      this.#schedule(Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * usualMs)), roundMs);
+      const usualMs = this.#rounds.after(performance.now() - start);
+      this.#schedule(Math.min(MAX_PAUSE_MS, Math.max(INTERVAL_MS, PAUSE_RATIO * usualMs)));
     }, pauseMs).unref();
   }
 
