@@ -88,6 +88,7 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export type { SigningKey } from "./auth/signing-keys.ts";
 export type { OAuthOptions } from "./auth/users/oauth.ts";
 export type { Scopes } from "./auth/users/scopes.ts";
 export type { CertificateLogin } from "./server/certificate-name.ts";

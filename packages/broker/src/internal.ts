@@ -19,6 +19,7 @@ export {
   type LoginRefused,
 } from "./auth/authenticator.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
+export { isSharedSecret, SHARED_SECRET_ALGORITHMS } from "./auth/signing-keys.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
 export { discoveryUrlOf } from "./auth/users/oauth.ts";
 export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";

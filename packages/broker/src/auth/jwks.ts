@@ -2,7 +2,6 @@
  * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token names an
  * unknown key (rotation).
  */
-import { createPublicKey, type KeyObject } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import type { JSONWebKeySet, JWTVerifyGetKey } from "jose";
 import type { Log } from "../logger.ts";
@@ -39,28 +38,6 @@ export interface KeysOptions extends IssuerTrust {
  */
 export function openKeys(source: string, options: KeysOptions): Promise<JWTVerifyGetKey> {
   return /^https?:/i.test(source) ? remoteKeys(source, options) : fileKeys(source, options);
-}
-
-/** Adds keys from PEM files, by their ids. `defaultId` stands for a token without one. Rejects as {@link openKeys} does. */
-export async function withFixedKeys(
-  others: JWTVerifyGetKey | undefined,
-  files: Readonly<Record<string, string>>,
-  defaultId: string | undefined,
-): Promise<JWTVerifyGetKey> {
-  const fixed = new Map<string | undefined, KeyObject>();
-  for (const [id, path] of Object.entries(files)) {
-    try {
-      fixed.set(id, createPublicKey(await readFile(path, "utf8")));
-    } catch (error) {
-      throw unreadable(path, error, "name a PEM file with a public key or a certificate");
-    }
-  }
-  return (header, token) => {
-    const kid = header.kid ?? defaultId;
-    const key = fixed.get(kid) ?? others?.(kid === undefined ? header : { ...header, kid }, token);
-    if (key === undefined) throw new Error("it names none of the signing keys");
-    return key;
-  };
 }
 
 async function fetchKeys(source: URL, options: KeysOptions): Promise<JSONWebKeySet> {
@@ -175,7 +152,7 @@ function warnOfStaleKeys(log: Log, error: unknown): void {
   log.warn({}, `cannot reload the key set, keeping the known keys: ${messageOf(error)}`);
 }
 
-function unreadable(source: string, error: unknown, remedy: string): Error {
+export function unreadable(source: string, error: unknown, remedy: string): Error {
   return new Error(`the key set ${source} cannot be read (${messageOf(error)}): ${remedy}`, {
     cause: error,
   });

@@ -56,6 +56,8 @@ const CLOCK_TOLERANCE_SECONDS = 300;
 /** An absent issuer or audience is not checked. */
 type Checks = { readonly [Rule in Exclude<keyof TokenRules, "orgClaim">]?: TokenRules[Rule] | undefined } & {
   readonly requiredClaims?: string[];
+  /** The limit of `algorithms`. Only a caller whose keys include a configured secret widens it. */
+  readonly supported?: readonly string[];
 };
 
 /**
@@ -65,14 +67,14 @@ type Checks = { readonly [Rule in Exclude<keyof TokenRules, "orgClaim">]?: Token
 export async function verify(
   token: string,
   keys: JWTVerifyGetKey,
-  { issuer, audience, algorithms = ALGORITHMS, requiredClaims = ["exp", "sub"] }: Checks,
+  { issuer, audience, supported = ALGORITHMS, algorithms = supported, requiredClaims = ["exp", "sub"] }: Checks,
 ): Promise<{ readonly claims: JWTPayload; readonly expiresAt: number } | { readonly refused: string }> {
   // Imported lazily, here and in jwks.ts, so that brokers without tokens start faster.
   const { compactVerify, decodeJwt, errors, UnsecuredJWT } = await import("jose");
   let claims: JWTPayload;
   try {
     await compactVerify(token, keys, {
-      algorithms: algorithms.filter((name) => (ALGORITHMS as readonly string[]).includes(name)),
+      algorithms: algorithms.filter((name) => supported.includes(name)),
     });
     // The claims are checked without `iat`, which nothing uses and some issuers write as a text.
     const { iat: _, ...signed } = decodeJwt(token);

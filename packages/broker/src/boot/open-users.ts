@@ -63,6 +63,7 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const tokens = oauth && {
     read: await openTokens(oauth, { log: storage.virtualHost.log, issuers: options.issuers }),
     isExclusive: oauth.isExclusive,
+    hasStoredRights: oauth.hasStoredRights,
   };
   await configure(users, options);
 

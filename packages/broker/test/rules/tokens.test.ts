@@ -1,6 +1,7 @@
 // Which OAuth 2 tokens log in, as whom, and what their scopes permit.
 import { createLocalJWKSet } from "jose";
 import { expect, it } from "vitest";
+import { scopesOfDetails } from "../../src/auth/users/authorization-details.ts";
 import { type OAuthOptions, tokenReader } from "../../src/auth/users/oauth.ts";
 import { toScopes } from "../../src/auth/users/scopes.ts";
 import { now, signing, token } from "../auth/issuer.ts";
@@ -47,6 +48,37 @@ it.each([
   ["exp", -1, "refused"],
 ])("a token with %s in %i seconds gives %s", async (claim, seconds, outcome) => {
   expect(await outcomeOf({ [claim]: now() + seconds })).toBe(outcome);
+});
+
+const TYPED = { resourceServerType: "broker" };
+
+it.each<[object, string, Partial<OAuthOptions>?]>([
+  [{}, "ada reads"],
+  [{}, "ada", {}],
+  [{ type: undefined }, "ada", {}],
+  [{ type: "database" }, "ada"],
+  [{}, "ada", { ...TYPED, scopePrefix: "api://" }],
+  [{ actions: "write" }, "ada"],
+  [{ actions: ["monitoring", "tag:administrator", "impersonator", 1] }, "ada monitoring"],
+  [{ actions: "administrator", locations: "cluster:db" }, "ada"],
+  [{ locations: ["cluster:db", "vrn/cluster:m*/vhost:%2F/queue:q"] }, "ada reads"],
+  [{ locations: "cluster:m" }, "ada"],
+  [{ locations: "vhost:*" }, "ada"],
+  [{ locations: "cluster:mq/vhost:shop" }, "ada"],
+  [{ locations: "cluster:mq/queue:other" }, "ada"],
+  [{ locations: "cluster:mq/exchange:other" }, "ada"],
+  [{ locations: "cluster:mq/queue:q/exchange:other" }, "ada"],
+  [{ locations: [null, { cluster: "mq" }] }, "ada"],
+])("an authorization detail with %j gives %s", async (change, outcome, options = TYPED) => {
+  const detail = { type: "broker", locations: "cluster:mq", actions: "read", ...change };
+  expect(await outcomeOf({ authorization_details: [null, detail] }, options)).toBe(outcome);
+});
+
+it.each([
+  ["cluster:mq", "mq.write:*/*/*"],
+  ["cluster:mq/vhost:shop/exchange:events/routing-key:eu.*", "mq.write:shop/events/eu.*"],
+])("the location %s is the scope %s", (locations, scope) => {
+  expect(scopesOfDetails([{ type: "broker", locations, actions: "write" }], "broker", "mq")).toEqual([scope]);
 });
 
 // Each request is `RIGHT VHOST NAME [KEY]`.

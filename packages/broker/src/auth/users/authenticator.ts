@@ -34,6 +34,8 @@ interface TokenLogins {
   readonly read: ReadToken;
   /** Stored users cannot log in. */
   readonly isExclusive: boolean | undefined;
+  /** A token only names a stored user. */
+  readonly hasStoredRights: boolean | undefined;
 }
 
 const PERMISSIONS_CHANGED = "the user's permissions have changed; connect again";
@@ -58,38 +60,49 @@ export class UsersAuthenticator implements Authenticator {
   }
 
   async authenticate(credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> {
-    const { user, password, isCertified, allowsStale } = credentials;
+    const { user, password, isCertified } = credentials;
     if (this.#tokens?.isExclusive === true)
       return isToken(password)
-        ? await this.#withToken(password, this.#tokens.read)
+        ? await this.#withToken(credentials, this.#tokens)
         : { refused: "only OAuth 2 tokens are accepted" };
     let found: User | undefined;
-    for (const name of [...(credentials.aliases ?? []), user])
-      found ??= allowsStale === true ? this.#store.cached(name) : await this.#store.find(name);
+    for (const name of [...(credentials.aliases ?? []), user]) found ??= await this.#find(name, credentials);
     const record = found;
     if (record !== undefined && (isCertified === true || matchesPassword(record.passwordHash, password)))
-      return this.#loggedIn(record, () => this.#store.cached(record.name), this.#checks);
-    if (this.#tokens !== undefined && isToken(password)) return await this.#withToken(password, this.#tokens.read);
+      return this.#asStored(record);
+    if (this.#tokens !== undefined && isToken(password)) return await this.#withToken(credentials, this.#tokens);
     if (record !== undefined) return { refused: "the password is wrong" };
     return { refused: isCertified ? `the certificate's user ${user} does not exist` : "the user does not exist" };
   }
 
-  async #withToken(token: string, readToken: ReadToken): Promise<AuthenticatedUser | LoginRefused> {
-    const first = await readToken(token);
+  async #find(name: string, { allowsStale }: Credentials): Promise<User | undefined> {
+    return allowsStale === true ? this.#store.cached(name) : await this.#store.find(name);
+  }
+
+  #asStored(record: User): AuthenticatedUser {
+    return this.#loggedIn(record, () => this.#store.cached(record.name), this.#checks);
+  }
+
+  async #withToken(credentials: Credentials, tokens: TokenLogins): Promise<AuthenticatedUser | LoginRefused> {
+    const first = await tokens.read(credentials.password);
     if (isLoginRefused(first)) return first;
     let { record } = first;
+    const stored = tokens.hasStoredRights ? await this.#find(record.name, credentials) : undefined;
+    if (tokens.hasStoredRights && stored === undefined)
+      return { refused: `the token's user ${record.name} does not exist` };
     const checks = new Set<() => void>();
     const renew = async (secret: string, vhost: string): Promise<{ readonly expiresAt: number } | LoginRefused> => {
-      const fresh = await readToken(secret);
+      const fresh = await tokens.read(secret);
       if (isLoginRefused(fresh)) return fresh;
       if (fresh.record.name !== record.name) return { refused: "the new token belongs to another user" };
+      if (stored !== undefined) return { expiresAt: fresh.expiresAt };
       if (permissionIn(fresh.record, vhost) === undefined)
         return { refused: `the new token has no scope for the vhost ${vhost}` };
       record = fresh.record;
       for (const check of checks) check();
       return { expiresAt: fresh.expiresAt };
     };
-    const user = this.#loggedIn(record, () => record, checks);
+    const user = stored === undefined ? this.#loggedIn(record, () => record, checks) : this.#asStored(stored);
     const enter = async (vhost: string): Promise<AuthenticatedUser | undefined> => {
       const entered = await user.enter?.(vhost);
       return entered && { ...entered, renew: (secret) => renew(secret, vhost) };

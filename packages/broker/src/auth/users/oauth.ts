@@ -1,8 +1,10 @@
 /** Turns an OAuth 2 access token into a user with tags and rights, as RabbitMQ's plugin does. */
 import type { JWTVerifyGetKey } from "jose";
 import type { LoginRefused } from "../authenticator.ts";
-import { type KeysOptions, openKeys, withFixedKeys } from "../jwks.ts";
-import { verify } from "../jwt.ts";
+import { type KeysOptions, openKeys } from "../jwks.ts";
+import { ALGORITHMS, verify } from "../jwt.ts";
+import { isSharedSecret, SHARED_SECRET_ALGORITHMS, type SigningKey, withSigningKeys } from "../signing-keys.ts";
+import { scopesOfDetails } from "./authorization-details.ts";
 import { toScopes } from "./scopes.ts";
 import type { User } from "./user.ts";
 
@@ -10,6 +12,8 @@ import type { User } from "./user.ts";
 export interface OAuthOptions {
   /** Must be among a token's audiences. */
   readonly resourceServerId: string;
+  /** The entries of this type in the claim `authorization_details` give scopes too. */
+  readonly resourceServerType?: string | undefined;
   /** The issuer's key set, as a URL or a file's path. Absent: the one that the issuer's OpenID configuration names. */
   readonly keys?: string | undefined;
   /** The URL of an OpenID issuer. */
@@ -20,14 +24,16 @@ export interface OAuthOptions {
   readonly caFile?: string | undefined;
   /** The most intermediate certificates in the issuer's chain. */
   readonly depth?: number | undefined;
-  /** PEM files with public keys, by their ids. */
-  readonly signingKeys?: Readonly<Record<string, string>> | undefined;
+  /** Fixed keys, by their ids. Only these can be shared secrets. */
+  readonly signingKeys?: Readonly<Record<string, SigningKey>> | undefined;
   /** The id of the key for tokens that name none. */
   readonly defaultKey?: string | undefined;
   /** Further resource servers. A token's audience chooses one. */
   readonly others?: readonly OAuthOptions[] | undefined;
   /** Stored users cannot log in. */
   readonly isExclusive?: boolean | undefined;
+  /** A token only names a stored user, whose tags and rights apply instead of its scopes. */
+  readonly hasStoredRights?: boolean | undefined;
   readonly algorithms?: readonly string[] | undefined;
   /** True by default. */
   readonly verifiesAudience?: boolean | undefined;
@@ -74,7 +80,7 @@ export async function openTokens(options: OAuthOptions, common: KeysOptions): Pr
       const { keys: source = discoveryUrlOf(server), caFile, depth, signingKeys = {}, defaultKey } = server;
       const how = { ...common, caFile, depth, isOptional: true, isDiscovery: server.keys === undefined };
       const keys = source === undefined ? undefined : await openKeys(source, how);
-      return { ...server, read: tokenReader(await withFixedKeys(keys, signingKeys, defaultKey), server) };
+      return { ...server, read: tokenReader(await withSigningKeys(keys, signingKeys, defaultKey), server) };
     }),
   );
   const { decodeJwt } = await import("jose");
@@ -96,10 +102,12 @@ export async function openTokens(options: OAuthOptions, common: KeysOptions): Pr
 
 export function tokenReader(keys: JWTVerifyGetKey, options: OAuthOptions): ReadToken {
   const { resourceServerId: id, scopePrefix = `${id}.`, scopeClaims = [], scopeAliases = {} } = options;
+  const { resourceServerType: type, signingKeys = {} } = options;
   const rules = {
     // As in RabbitMQ, the keys alone identify the issuer: some write another URL into their tokens.
     audience: options.verifiesAudience === false ? undefined : [id],
     algorithms: options.algorithms,
+    supported: [...ALGORITHMS, ...(Object.values(signingKeys).some(isSharedSecret) ? SHARED_SECRET_ALGORITHMS : [])],
     requiredClaims: ["exp"],
   };
   return async (token) => {
@@ -111,6 +119,7 @@ export function tokenReader(keys: JWTVerifyGetKey, options: OAuthOptions): ReadT
     const scopes = [...SCOPE_CLAIMS, ...scopeClaims]
       .flatMap((path) => scopesAt(claims, path.split("."), id))
       .flatMap((scope) => [scope, ...((Object.hasOwn(scopeAliases, scope) && scopeAliases[scope]) || [])])
+      .concat(type ? scopesOfDetails(claims.authorization_details, type, id) : [])
       .flatMap((scope) => (scope.startsWith(scopePrefix) ? scope.slice(scopePrefix.length) : []));
     if (scopes.length > MAX_SCOPES) return { refused: `the token has more than ${MAX_SCOPES} scopes` };
     const tags = [...new Set(scopes.flatMap((scope) => /^tag:(.+)$/.exec(scope)?.[1] ?? []))].sort();

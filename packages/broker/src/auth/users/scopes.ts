@@ -37,7 +37,7 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
       part
         .split(/\{([^{}]*)\}/)
         .map((piece, at) => {
-          if (at % 2 === 0) return unescapeQuery(piece.replaceAll("+", " "));
+          if (at % 2 === 0) return decode(piece);
           const value = piece === "vhost" ? vhost : claims[piece];
           return typeof value === "string" ? value : piece;
         })
@@ -63,6 +63,15 @@ export function toScopes(scopes: readonly string[], claims: Readonly<Record<stri
     admit: (vhost) => inVhost(vhost).isAdmitted,
     permit: (right, vhost, name, key) => inVhost(vhost).on(name)(right, key),
   };
+}
+
+/** Whether the text matches a pattern that is written as in a scope, without variables. */
+export function matchesWildcard(pattern: string, text: string): boolean {
+  return toPattern(pattern.split("*").map(decode)).matches(text);
+}
+
+function decode(part: string): string {
+  return unescapeQuery(part.replaceAll("+", " "));
 }
 
 /** Checks the grants of one queue or exchange. They are found by the start of a key, so that a publish does not try each. */
