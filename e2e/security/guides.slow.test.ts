@@ -1,5 +1,5 @@
 // The kinds of set-up in RabbitMQ's guides for TLS and OAuth 2: each starts, admits its clients, and refuses the others.
-import { createPrivateKey, createPublicKey } from "node:crypto";
+import { createPrivateKey, createPublicKey, createSecretKey } from "node:crypto";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { createServer, get } from "node:https";
@@ -9,6 +9,7 @@ import type { ConnectionOptions } from "node:tls";
 import { connect, credentials } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { KeyServer, type Signing, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { channelOf, closing, login } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -29,8 +30,8 @@ function file(content: string | Buffer): string {
   return path;
 }
 
-async function start(conf: string): Promise<BootedGateway> {
-  const env = { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: file(conf), AMQP_LOGIN_DELAY: "0" };
+async function start(conf: string, more: object = {}): Promise<BootedGateway> {
+  const env = { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: file(conf), AMQP_LOGIN_DELAY: "0", ...more };
   const gateway = await bootGateway({ env, args: ["--management-port=0"] });
   onTestFinished(gateway.stop);
   return gateway;
@@ -218,6 +219,70 @@ describe("OAuth 2", () => {
     issuer.broken = false;
     await expect.poll(troubles, { interval: 250 }).not.toContain("issuer-unavailable");
     expect(await admits(gateway, await bearer(key, "mq"))).toBe(true);
+  });
+
+  const SECRET = "a secret of the issuer";
+  const hmac = (secret: string): Signing => ({ kid: "k", alg: "HS256", key: createSecretKey(secret, "utf8") }) as never;
+
+  /** Its tokens are signed with a secret in advanced.config. */
+  function startWithSecret(conf: string): Promise<BootedGateway> {
+    const keys = `#{<<"k">> => {map, #{<<"kty">> => <<"MAC">>, <<"value">> => <<"${SECRET}">>}}}`;
+    const terms = `[{rabbitmq_auth_backend_oauth2, [{key_config, [{signing_keys, ${keys}}]}]}].`;
+    return start(`${conf}\nauth_oauth2.resource_server_id = mq`, { RABBITMQ_ADVANCED_CONFIG_FILE: file(terms) });
+  }
+
+  it("a shared secret admits only its own tokens, and a rich authorization only those for this cluster", async () => {
+    const gateway = await startWithSecret(`${TOKENS}auth_oauth2.resource_server_type = broker`);
+    const rich = (locations: string): Promise<string> => {
+      const authorization_details = [{ type: "broker", locations, actions: ["write", "monitoring"] }];
+      return token(hmac(SECRET), { aud: "mq", authorization_details });
+    };
+    const tokens = [bearer(hmac(SECRET), "mq"), bearer(hmac("guess"), "mq"), rich("cluster:mq"), rich("cluster:db")];
+    const admitted: boolean[] = [];
+    for (const each of tokens) admitted.push(await admits(gateway, await each));
+    expect(admitted).toEqual([true, false, true, false]);
+    for (const form of [SECRET, Buffer.from(SECRET).toString("base64url")])
+      expect(JSON.stringify(gateway.lines)).not.toContain(form);
+  });
+
+  it("with authz = internal, a token has the present rights of the stored user, and none of its scopes", async () => {
+    const gateway = await startWithSecret(
+      TOKENS.replace("1 = oauth2", "1.authn = oauth2\nauth_backends.1.authz = internal"),
+    );
+    const [root, ada, renewed, bob] = await Promise.all([
+      token(hmac(SECRET), { aud: "mq", sub: "admin" }),
+      token(hmac(SECRET), { aud: "mq", scope: "mq.configure:*/* mq.tag:administrator" }),
+      token(hmac(SECRET), { aud: "mq", scope: "mq.configure:*/*" }),
+      token(hmac(SECRET), { aud: "mq", sub: "bob", scope: "mq.write:*/*/* mq.tag:administrator" }),
+    ]);
+    const [admin, http] = [new Http(managementUrl(gateway), `:${root}`), new Http(managementUrl(gateway), `:${ada}`)];
+    const grant = (configure: string): Promise<unknown> =>
+      admin.ask("PUT", "permissions/%2F/ada", { configure, write: ".*", read: "" });
+    await admin.ask("PUT", "users/ada", { password: "unused", tags: "management" });
+    await grant("^first$");
+    const admitted: boolean[] = [];
+    for (const password of [ada, bob, "secret"]) admitted.push(await admits(gateway, password));
+    expect(admitted).toEqual([true, false, false]);
+    expect((await http.get("whoami")).tags).toEqual(["management"]);
+
+    const connection = await login(gateway.port, { password: ada });
+    const declarable = async (): Promise<readonly string[]> => {
+      const names: string[] = [];
+      for (const name of ["first", "second"]) {
+        const isDeclared = await (await channelOf(connection)).assertQueue(name).then(Boolean, () => false);
+        expect((await http.ask("PUT", `queues/%2F/${name}`, { durable: true })).status < 300).toBe(isDeclared);
+        if (isDeclared) names.push(name);
+      }
+      return names;
+    };
+    expect(await declarable()).toEqual(["first"]);
+    await connection.updateSecret(Buffer.from(renewed), "renewal");
+    await grant("^second$");
+    expect(await declarable()).toEqual(["second"]);
+    const closed = closing(connection);
+    await admin.ask("DELETE", "users/ada");
+    expect(await closed).toMatchObject({ code: 320 });
+    expect(await admits(gateway, ada)).toBe(false);
   });
 
   it("disable_basic_auth refuses passwords over HTTP", async () => {

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { expect, it } from "vitest";
+import { showConfig } from "../src/cli/config.ts";
 import { gatherSettings } from "../src/config/gather.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
 import { config, type Env, error } from "./parsed.ts";
@@ -166,7 +167,13 @@ it.each<[string, string, Env?]>([
   [OAUTH, "is incomplete"],
   [`${OAUTH}auth_oauth2.jwks_uri = http://id.example`, "is not a secure URL"],
   [`${ISSUER}auth_oauth2.https.verify = verify_none`, "auth_oauth2.https.verify is not supported"],
-  [`${ISSUER}auth_oauth2.resource_servers.1.resource_server_type = x`, "is not supported"],
+  [`${ISSUER}auth_oauth2.resource_servers.1.resource_server_kind = x`, "is not supported"],
+  [`${ISSUER}auth_backends.2.authz = ldap`, "restricts access"],
+  [`${ISSUER}auth_backends.2.auth = internal`, "is not a known key"],
+  [`${ISSUER}auth_backends.1.authz = oauth2`, "restricts access"],
+  [`${ISSUER}auth_backends.3.authn = oauth2\nauth_backends.3.authz = internal`, "restricts access"],
+  [`${ISSUER}auth_backends.2.authn = oauth2\nauth_backends.2.authz = internal`, "remove auth_backends.2"],
+  ["", "none is accepted", { AMQP_OAUTH_STORED_RIGHTS: "1" }],
   [`${ISSUER}auth_oauth2.default_oauth_provider = absent`, "names no provider"],
   [`${ISSUER}auth_oauth2.algorithms.1 = HS256`, "a shared secret"],
   ["loopback_users.guest = true", "restricts access", { AMQP_ALLOW_ANONYMOUS: "1" }],
@@ -190,7 +197,7 @@ it.each<[string, string, Env?]>([
   ],
   [`${TLS}trust_store.directory = /trusted`, "ssl_options.verify = verify_peer"],
   [`${CLIENTS}trust_store.providers.1 = http`, "restricts access"],
-  [`${OAUTH}auth_oauth2.default_key = shared`, "advanced.config is not read"],
+  [`${OAUTH}auth_oauth2.default_key = shared`, "RABBITMQ_ADVANCED_CONFIG_FILE"],
   [`${TLS}ssl_options.verify = verify-peer`, "cannot be"],
   [`${TLS}ssl_options.verfy = verify_peer`, "restricts access"],
   ["management.listener.port = 1\nmanagement.listener.ssl = yes", "cannot be"],
@@ -241,6 +248,68 @@ it.each([
 
 it("does not call the backends of an OAuth login unsupported", () => {
   expect(config([], environment(ISSUER)).warnings.join()).not.toContain("not supported");
+});
+
+it.each<[string, boolean | undefined, boolean | undefined]>([
+  ["1.authn = oauth2", undefined, true],
+  ["1.authn = oauth2,1.authz = internal", true, true],
+  ["1 = oauth2,1.authz = internal", true, true],
+  ["1.authn = oauth2,1.authz = internal,2 = internal", true, undefined],
+])("the backends %s give stored rights: %s, and only tokens: %s", (backends, hasStoredRights, isExclusive) => {
+  const conf = ISSUER.replace(/^auth_backends.*/gm, "") + backends.replace(/^|,/g, "\nauth_backends.");
+  expect(config([], environment(conf)).oauth).toMatchObject({ hasStoredRights, isExclusive });
+});
+
+/** With these terms in the OAuth 2 section of advanced.config. */
+function withAdvanced(terms: string, conf: string = ISSUER, others: string = ""): Env {
+  const text = `% "a comment\n[${others}{rabbitmq_auth_backend_oauth2, [${terms}]}].`;
+  return environment(conf, { RABBITMQ_ADVANCED_CONFIG_FILE: file("advanced.config", text) });
+}
+const keyTerm = (key: string): string => `{key_config, [{signing_keys, #{<<"k.1">> => ${key}}}]}`;
+const MAC = keyTerm('{map, #{<<"kty">> => <<"MAC">>, <<"alg">> => <<"HMACSHA256">>, <<"value">> => <<"hunter2%">>}}');
+
+it.each<[string, object, string?]>([
+  [
+    MAC,
+    { signingKeys: { "k.1": { kty: "oct", alg: "HS256", k: "aHVudGVyMiU" } }, algorithms: ["HS256"] },
+    `${OAUTH}auth_oauth2.algorithms.1 = HS256\nauth_oauth2.signing_keys.replaced = /k.pem`,
+  ],
+  [keyTerm('{json, "{\\"kty\\":" "\\"oct\\"}"}'), { signingKeys: { "k.1": { kty: "oct" } } }],
+  [keyTerm('{pem_file, "/k.pem"}'), { signingKeys: { "k.1": resolve("/k.pem") } }],
+  [
+    '{scope_aliases, #{<<"a.b">> => [<<"mq.read:*/é f"/utf8>>, <<"mq.tag:x">>]}}',
+    { scopeAliases: { "a.b": ["mq.read:*/é%20f", "mq.tag:x"] } },
+  ],
+  ['{resource_server_id, <<"own">>}, {verify_aud, false}', { resourceServerId: "own", verifiesAudience: false }],
+  ['{extra_scopes_source, <<"roles">>}', { scopeClaims: ["roles"] }],
+  ['{key_config, [{algorithms, [<<"RS256">>]}, {depth, 2}]}', { algorithms: ["RS256"], depth: 2 }],
+])("advanced.config with %s gives %j", (terms, expected, conf) => {
+  const { oauth } = config([], withAdvanced(terms, conf, "{lager, [{ratio, 0.5}]}, "));
+  expect(oauth).toEqual(expect.objectContaining(expected));
+});
+
+it.each<[string, string, string?]>([
+  ["{key_config, [{peer_verification, verify_none}]}", "is not supported"],
+  ['{resource_servers, #{<<"hunter2">> => []}}', "is not supported"],
+  [keyTerm('{json, "hunter2"}'), "is not supported"],
+  [keyTerm('{json, "{hunter2"}'), "is not a key"],
+  [MAC.replace("=> {map", "{map"), "invalid term at line 2"],
+  ['"hunter2"', "is not a list of pairs"],
+  [MAC, "restricts access", "{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}, "],
+  ["", "restricts access", "{rabbit, [{ssl_options, [{verify, verify_peer}]}]}, "],
+])("advanced.config with %s stops the start, and shows no secret", (terms, reason, others) => {
+  const text = error([], withAdvanced(terms, ISSUER, others));
+  expect(text).toContain(reason);
+  expect(text).not.toContain("hunter2");
+});
+
+it("the image reads a mounted advanced.config, and `config` hides its secret", () => {
+  const env = withAdvanced(MAC, OAUTH);
+  const mounted = { ...inImage(OAUTH), ETC_RABBITMQ: site.folder };
+  const { oauth, warnings } = config([], mounted);
+  expect(oauth?.signingKeys).toHaveProperty(["k.1"]);
+  expect(warnings.join()).not.toContain("advanced.config");
+  expect(showConfig(withRabbitMqSettings(gatherSettings({}, env), env).given)).toMatch(/^oauth = "\*\*\*"/m);
 });
 
 /** The image without a profile, beside the emulator's Config.json. */

@@ -27,7 +27,8 @@ export function showConfig(gathered: Gathered): string {
 
 function shown(name: SettingName, { text }: Given): string | number | boolean {
   const { secret, value } = SETTINGS[name];
-  if (secret) return MASK;
+  // A signing key can be a shared secret.
+  if (secret || (name === "oauth" && text.includes("signing_keys"))) return MASK;
   if (value === undefined) return text === "1" || text === "true";
   if (/^(0|[1-9]\d{0,14})$/.test(text)) return Number(text);
   // A login in a URL.

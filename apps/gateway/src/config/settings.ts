@@ -353,6 +353,12 @@ export const SETTINGS = {
       type: SWITCH,
       about: "1 accepts only OAuth 2 tokens, and no stored user",
     },
+    oauthStoredRights: {
+      env: "AMQP_OAUTH_STORED_RIGHTS",
+      flag: "--oauth-stored-rights",
+      type: SWITCH,
+      about: "1 gives an OAuth 2 token the tags and rights of the stored user that it names, and ignores its scopes",
+    },
     authMechanisms: {
       env: "AMQP_AUTH_MECHANISMS",
       flag: "--auth-mechanisms",

@@ -2,11 +2,14 @@
 
 import { resolve } from "node:path";
 import type { OAuthOptions } from "@amqp/broker";
+import { isSharedSecret, SHARED_SECRET_ALGORITHMS } from "@amqp/broker/internal";
 import type { Gathered, Given } from "../gather.ts";
+import { ADVANCED_FILE } from "../rabbitmq/advanced.ts";
 import { type Conf, fromJson, take, takeAll, takeGroups, takeList } from "../rabbitmq/conf.ts";
 import { integer } from "../setting-types.ts";
 import { bad, parseAs, profileHas, read, toggle } from "../values.ts";
 import type { AuthConfig } from "./auth-config.ts";
+import { readSigningKey } from "./signing-key.ts";
 import { algorithms, keySet } from "./tokens.ts";
 
 /** Values that ask for what is always done. */
@@ -20,9 +23,8 @@ export type ResourceServer = OAuthOptions & { readonly endpoints?: Readonly<Reco
 export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?: OAuthOptions } {
   const { oauth: source } = given;
   if (source === undefined) {
-    const alone = [given.oauthOnly, auth.kind === "jwt" ? undefined : given.managementTokensOnly].find(
-      (each) => each && toggle(each),
-    );
+    const forHttp = auth.kind === "jwt" ? undefined : given.managementTokensOnly;
+    const alone = [given.oauthOnly, given.oauthStoredRights, forHttp].find((each) => each && toggle(each));
     if (alone === undefined) return {};
     throw bad(alone, "restricts access to tokens, but none is accepted", {
       instead: "configure OAuth 2, or remove it",
@@ -37,10 +39,10 @@ export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?:
     servers.some((each) => each.resourceServerId === "" || (each.keys ?? each.issuer ?? each.signingKeys) === undefined)
   )
     throw bad(source, "is incomplete", {
-      instead:
-        "set resource_server_id, and issuer, jwks_uri or signing_keys with public keys; advanced.config is not read",
+      instead: `set resource_server_id, and issuer, jwks_uri or signing_keys; name an advanced.config in ${ADVANCED_FILE}`,
     });
-  return { oauth: { ...first, others, isExclusive: read(given, "oauthOnly") } };
+  const [isExclusive, hasStoredRights] = [read(given, "oauthOnly"), read(given, "oauthStoredRights")];
+  return { oauth: { ...first, others, isExclusive, hasStoredRights } };
 }
 
 /** A resource server inherits the rules at the top. A provider inherits nothing. */
@@ -74,7 +76,9 @@ function readProvider(conf: Conf): Partial<ResourceServer> {
     (key) => take(conf, key),
   );
   const keys = uri ?? url;
-  const [allowed, files] = [takeList(conf, "algorithms."), takeAll(conf, "signing_keys.")];
+  const allowed = takeList(conf, "algorithms.");
+  const fixed = takeAll(conf, "signing_keys.").map(([id, value]) => [id, readSigningKey(value)] as const);
+  const shared = fixed.some(([, key]) => isSharedSecret(key)) ? SHARED_SECRET_ALGORITHMS : [];
   const path = take(conf, "discovery_endpoint_path")?.text.replace(/^\//, "") ?? ".well-known/openid-configuration";
   const query = new URLSearchParams(
     takeAll(conf, "discovery_endpoint_params.").map(([name, { text }]): [string, string] => [name, text]),
@@ -89,9 +93,8 @@ function readProvider(conf: Conf): Partial<ResourceServer> {
     discoveryUrl: issuer && `${issuer.text.replace(/\/$/, "")}/${path}${query.size > 0 ? `?${query}` : ""}`,
     caFile: ca && resolve(ca.text),
     depth: depth && parseAs(integer(0, 255), depth),
-    algorithms: allowed.length === 0 ? undefined : allowed.flatMap(algorithms),
-    signingKeys:
-      files.length === 0 ? undefined : Object.fromEntries(files.map(([id, { text }]) => [id, resolve(text)])),
+    algorithms: allowed.length === 0 ? undefined : allowed.flatMap((each) => algorithms(each, shared)),
+    signingKeys: fixed.length === 0 ? undefined : Object.fromEntries(fixed),
     defaultKey: take(conf, "default_key")?.text,
     endpoints: Object.fromEntries(endpoints),
   };
@@ -102,9 +105,11 @@ function readRules(conf: Conf): Partial<OAuthOptions> {
   const [audience, prefix, claims] = ["verify_aud", "scope_prefix", "additional_scopes_key"].map((key) =>
     take(conf, key),
   );
+  const type = take(conf, "resource_server_type");
   const scopeAliases = readAliases(conf);
   const usernameClaims = takeList(conf, "preferred_username_claims.").map(({ text }) => text);
   return {
+    ...(type && { resourceServerType: type.text }),
     ...(audience && { verifiesAudience: toggle(audience) }),
     ...(prefix && { scopePrefix: prefix.text.replace(/^""$/, "") }),
     ...(claims && { scopeClaims: wordsOf(claims) }),

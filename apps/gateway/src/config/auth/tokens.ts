@@ -27,11 +27,12 @@ export function keySet(given: Given): string {
   throw bad(given, "is not a secure URL", { instead });
 }
 
-export function algorithms(given: Given): string[] {
-  const known: readonly string[] = TOKEN_ALGORITHMS;
+/** `shared`: those of a shared secret, if one is configured. */
+export function algorithms(given: Given, shared: readonly string[] = []): string[] {
+  const known: readonly string[] = [...TOKEN_ALGORITHMS, ...shared];
   const chosen = list(given);
   if (chosen.length > 0 && chosen.every((name) => known.includes(name))) return chosen;
   throw bad(given, `cannot be ${quoted(given)}`, {
-    instead: `use ${known.join(", ")} (a shared secret lets anybody in)`,
+    instead: `use ${known.join(", ")} (a shared secret is accepted only in the signing keys of OAuth 2)`,
   });
 }

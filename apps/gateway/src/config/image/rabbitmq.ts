@@ -5,6 +5,7 @@ import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
 import type { Machine } from "../folders.ts";
 import { BadSetting } from "../gather.ts";
 import { unreadable } from "../named-file.ts";
+import { ADVANCED_FILE, RESTRICTING_FILE_TERMS } from "../rabbitmq/advanced.ts";
 import { readConfFiles } from "../rabbitmq/conf.ts";
 
 type Env = Machine["env"];
@@ -18,10 +19,8 @@ const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
 /** Only a server reads these. Clients and Kubernetes set others, such as RABBITMQ_URL and RABBITMQ_PORT. */
 const SERVER_VARIABLE =
   /^RABBITMQ_(DEFAULT_\w+|CONFIG_FILES?|NODENAME|NODE_PORT|ERLANG_COOKIE|SERVER_ADDITIONAL_ERL_ARGS)$/;
-/** Erlang terms and shell variables, which the gateway does not read. */
+/** Erlang terms and shell variables, of which the gateway reads only the OAuth 2 section of advanced.config. */
 const UNREAD_FILES = ["rabbitmq.config", "advanced.config", "rabbitmq-env.conf"];
-const RESTRICTING_TERMS =
-  /auth_backends|auth_mechanisms|default_(user|pass|permissions)|(tcp|ssl)_listeners|ssl_config|node_ip_address|config_file|loopback_users *, *\[ *<</i;
 
 const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
 const findVariable = (env: Env, names: RegExp): string | undefined =>
@@ -38,7 +37,7 @@ export function findRabbitMqRules(env: Env): Readonly<Record<"login" | "restrict
       findVariable(env, LOGIN_VARIABLE) ??
       find(LOGIN_KEY) ??
       (erlang.includes("load_definitions") ? ERLANG_ARGUMENTS : undefined),
-    restriction: find(RESTRICTING_KEY) ?? (RESTRICTING_TERMS.test(erlang) ? ERLANG_ARGUMENTS : undefined),
+    restriction: find(RESTRICTING_KEY) ?? (RESTRICTING_FILE_TERMS.test(erlang) ? ERLANG_ARGUMENTS : undefined),
   };
 }
 
@@ -57,10 +56,11 @@ export function ignoredRabbitMqFiles(env: Env): readonly string[] {
 /** Names the mounted files in RabbitMQ's variables. @throws BadSetting if a file that is not read restricts access */
 export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
   const at = (name: string): string => join(folderOf(env), name);
+  const advanced = env[ADVANCED_FILE] || [at("advanced.config")].find(isFile);
   for (const path of UNREAD_FILES.map(at).filter(isFile)) {
-    if (RESTRICTING_TERMS.test(withoutComments(path)))
+    if (RESTRICTING_FILE_TERMS.test(withoutComments(path)))
       throw new BadSetting(`${path} restricts access, and is not read: move those settings to rabbitmq.conf`);
-    warnings.push(`${path} is not supported and has no effect`);
+    if (path !== advanced) warnings.push(`${path} is not supported and has no effect`);
   }
   const plugins = isFile(at("enabled_plugins")) ? withoutComments(at("enabled_plugins")).match(/\w+/g) : undefined;
   for (const plugin of plugins?.filter((name) => !isBuiltInPlugin(name)) ?? [])
@@ -73,6 +73,7 @@ export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
     ...env,
     RABBITMQ_CONFIG_FILE: env.RABBITMQ_CONFIG_FILE || mounted("rabbitmq.conf"),
     RABBITMQ_CONFIG_FILES: env.RABBITMQ_CONFIG_FILES || mounted("conf.d"),
+    [ADVANCED_FILE]: advanced,
   };
   if (
     plugins?.includes("rabbitmq_trust_store") &&

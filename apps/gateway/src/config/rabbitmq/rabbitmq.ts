@@ -9,6 +9,7 @@ import { storesQueueType } from "../profile-settings.ts";
 import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { bad, parseAs, profileHas } from "../values.ts";
+import { ADVANCED_FILE, applyAdvanced } from "./advanced.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, FILE_VARIABLES, readConfFiles, readValue, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
@@ -25,9 +26,11 @@ const VARIABLES: Readonly<Record<string, string>> = {
   RABBITMQ_NODE_PORT: "listeners.tcp.default",
 };
 const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
-const SUPPORTED: readonly string[] = [...Object.keys(VARIABLES), ...FILE_VARIABLES, ERLANG_ARGUMENTS];
+/** Variables that stand for no single key. */
+const SOURCES: readonly string[] = [...FILE_VARIABLES, ADVANCED_FILE, ERLANG_ARGUMENTS];
+const SUPPORTED: readonly string[] = [...Object.keys(VARIABLES), ...SOURCES];
 const LOAD_DEFINITIONS = /-rabbit(?:mq_management)?\s+load_definitions\s+['"\\]*([^'"\\\s]+)['"\\]*/;
-/** config/image/rabbitmq.ts looks for the same terms in Erlang's configuration files. */
+/** advanced.ts looks for the same terms in Erlang's configuration files. */
 const RESTRICTING_TERMS =
   /\b(auth_backends|auth_mechanisms|default_user|default_pass|default_permissions|default_user_tags|tcp_listeners|ssl_listeners)\b/;
 
@@ -111,10 +114,11 @@ function collect(env: Machine["env"], warnings: string[], hasImageDefaults: bool
   const conf: Conf = new Map(hasImageDefaults ? IMAGE_DEFAULTS : []);
   for (const [key, { isFinal, ...value }] of readConfFiles(env))
     conf.set(key, isFinal ? value : interpolate(value, env));
+  const advanced = env[ADVANCED_FILE];
+  if (advanced) applyAdvanced(conf, { text: advanced, from: ADVANCED_FILE }, warnings);
   for (const [from, text] of Object.entries(env)) {
     // Kubernetes sets RABBITMQ_PORT and RABBITMQ_SERVICE_HOST for a service of that name.
-    if (!text || !/^RABBITMQ_(?!PORT|SERVICE_)/.test(from) || [...FILE_VARIABLES, ERLANG_ARGUMENTS].includes(from))
-      continue;
+    if (!text || !/^RABBITMQ_(?!PORT|SERVICE_)/.test(from) || SOURCES.includes(from)) continue;
     const key = VARIABLES[from];
     conf.set(key ?? from, key !== undefined && from.endsWith("_FILE") ? readValue({ text, from }) : { text, from });
   }

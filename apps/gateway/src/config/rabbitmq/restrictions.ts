@@ -56,11 +56,12 @@ function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathere
 }
 
 const RESTRICTIONS: readonly Restriction[] = [
+  { keys: /^auth_backends\.[^.]+\.(?!auth[nz]$)/, holds: (_, given) => hasOtherBackend(given), instead: UNKNOWN },
   {
     keys: /^auth_backends\./,
     holds: (values, given) =>
       hasOtherBackend(given) || values.every((text) => /^(rabbit_auth_backend_)?internal$/.test(text)),
-    instead: "use the backends internal and oauth2, or set AMQP_AUTH=jwt or nats",
+    instead: "use the backends internal and oauth2, each for one kind of login, or set AMQP_AUTH=jwt or nats",
   },
   {
     keys: /^anonymous_login_user$/,
