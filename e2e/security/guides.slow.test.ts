@@ -134,6 +134,76 @@ describe("TLS", () => {
     await expect.poll(() => opens(twin), { interval: 500 }).toBe(false);
   });
 
+  /** Whether the AMQP port admits this client. */
+  async function accepts({ tlsPort }: BootedGateway, client: ConnectionOptions): Promise<boolean> {
+    return (await outcome(`amqps://localhost:${tlsPort}`, { ca: pem(root.ca), ...client })) === "open";
+  }
+
+  it("the TLS terms of advanced.config refuse other versions, ciphers, authorities and longer chains", async () => {
+    const { cert, key } = root.issue("server");
+    const terms = `[{rabbit, [{ssl_listeners, [0]}, {ssl_options, [{certfile, "${cert}"}, {keyfile, "${key}"},
+      {cacertfile, "${root.ca}"}, {verify, verify_peer}, {fail_if_no_peer_cert, true}, {depth, 0},
+      {versions, ['tlsv1.2']}, {ciphers, ["ECDHE-ECDSA-AES128-GCM-SHA256", "TLS_AES_128_GCM_SHA256"]}]}]}].`;
+    const gateway = await start("", { RABBITMQ_ADVANCED_CONFIG_FILE: file(terms) });
+    const good = clientOf(root);
+    const refused: Record<string, ConnectionOptions> = {
+      version: { ...good, minVersion: "TLSv1.3" },
+      cipher: { ...good, ciphers: "ECDHE-ECDSA-AES256-GCM-SHA384" },
+      authority: clientOf(new Authority("foreign")),
+      chain: clientOf(middle),
+      anonymous: {},
+    };
+    expect(await accepts(gateway, good)).toBe(true);
+    for (const [name, client] of Object.entries(refused)) expect(await accepts(gateway, client), name).toBe(false);
+  });
+
+  it("a trust store follows its HTTP provider, and keeps the last list while that answers badly", async () => {
+    const foreign = new Authority("foreign");
+    const clients = [clientOf(foreign), clientOf(foreign)];
+    const listOf = (...ids: number[]): string =>
+      JSON.stringify({ certificates: ids.map((id) => ({ id, path: `/${id}` })) });
+    const [server, own] = [root.issue("server"), root.issue("gateway")];
+    let [status, list] = [503, listOf(0)];
+    const secure = { cert: pem(server.cert), key: pem(server.key), ca: pem(root.ca), requestCert: true };
+    const provider = createServer(secure, ({ url = "" }, response) => {
+      if (url === "/list") response.writeHead(status).end(list);
+      else response.end(clients[Number(url.replace("/list/", ""))]?.cert ?? "no certificate");
+    }).listen(0, "127.0.0.1");
+    onTestFinished(() => void provider.close());
+    await once(provider, "listening");
+    const gateway = await start(`listeners.ssl.default = 0
+      ssl_options.certfile = ${server.cert}
+      ssl_options.keyfile = ${server.key}
+      ssl_options.cacertfile = ${root.ca}
+      ssl_options.verify = verify_peer
+      trust_store.providers.1 = http
+      trust_store.url = https://127.0.0.1:${(provider.address() as AddressInfo).port}/list
+      trust_store.refresh_interval = 1
+      trust_store.ssl_options.certfile = ${own.cert}
+      trust_store.ssl_options.keyfile = ${own.key}
+      trust_store.ssl_options.cacertfile = ${root.ca}`);
+    const admitted = (): Promise<boolean[]> => Promise.all(clients.map((client) => accepts(gateway, client)));
+    const warned = (text: string): Promise<void> =>
+      expect.poll(() => gateway.lines.some(({ msg }) => msg.includes(text))).toBe(true);
+    await warned("status 503");
+    expect(await admitted()).toEqual([false, false]);
+    status = 200;
+    await expect.poll(admitted, { interval: 250 }).toEqual([true, false]);
+    for (const [answer, warning] of [
+      ['{"certificates":[{"id":1}]}', "not a list"],
+      [listOf(1).padEnd(2 ** 20 + 1), "more than"],
+    ] as const) {
+      list = answer;
+      await warned(warning);
+      expect(await admitted()).toEqual([true, false]);
+    }
+    // Neither a broken entry nor a broken renewal of the gateway's own key delays a removal.
+    writeFileSync(server.key, "");
+    list = listOf(7, 1);
+    await expect.poll(admitted, { interval: 250 }).toEqual([false, true]);
+    await warned("the certificate /7");
+  });
+
   it("EXTERNAL alone refuses passwords, and still finds a user in OpenSSL's spelling", async () => {
     const user = "POSTALCODE=80331,L=München";
     const logins = `auth_mechanisms.1 = EXTERNAL\ndefault_user = ${user}\ndefault_pass = secret`;

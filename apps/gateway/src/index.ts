@@ -22,6 +22,7 @@ export type { LOG_LEVELS, SETTINGS as SETTING_ROWS, Setting, SettingName } from 
 export type { SyncMode } from "./config/sync.ts";
 export type { TenantStreamsConfig } from "./config/tenant-streams.ts";
 export type { DevelopmentTls, TlsConfig } from "./config/tls-config.ts";
+export type { TrustProvider } from "./config/trust-provider.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export type { Reporting } from "./http/ops/listener.ts";
 export type { Detail as ReportDetail, QueueCounts, Report, VirtualHostCounts } from "./http/ops/report.ts";

@@ -26,7 +26,7 @@ export const RABBITMQ_PLUGINS: readonly PluginRow[] = [
   {
     names: ["trust_store"],
     isBuiltIn: true,
-    advice: "give the gateway the key trust_store.directory; the HTTP provider is not available",
+    advice: "give the gateway the trust_store keys of your rabbitmq.conf",
   },
   { names: ["auth_backend"], isBuiltIn: false, advice: "other logins are not available: use stored users or OAuth 2" },
   {

@@ -296,11 +296,76 @@ it.each<[string, string, string?]>([
   [MAC.replace("=> {map", "{map"), "invalid term at line 2"],
   ['"hunter2"', "is not a list of pairs"],
   [MAC, "restricts access", "{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}, "],
-  ["", "restricts access", "{rabbit, [{ssl_options, [{verify, verify_peer}]}]}, "],
+  ["", "restricts access", "{other, [{ssl_options, [{verify, verify_peer}]}]}, "],
 ])("advanced.config with %s stops the start, and shows no secret", (terms, reason, others) => {
   const text = error([], withAdvanced(terms, ISSUER, others));
   expect(text).toContain(reason);
   expect(text).not.toContain("hunter2");
+});
+
+/** With these terms in the section `rabbit` of the image's advanced.config. */
+function withRabbit(terms: string, conf: string = CLIENTS): Env {
+  file("advanced.config", `[{rabbit, [{vm_memory_high_watermark, 0.5}, ${terms}]}].`);
+  return { ...inImage(conf), ETC_RABBITMQ: site.folder };
+}
+
+it.each<[string, object, string?]>([
+  ['{ssl_listeners, [{"::1", 1}]}', { host: "::1", tls: { port: 1 } }],
+  ["{ssl_listeners, []}", { tls: undefined }],
+  [
+    '{ssl_options, [{depth, 2}, {password, <<"a:$(b)">>},]}',
+    { tls: { verify: true, passphrase: "a:$(b)", rules: { depth: 2 } } },
+  ],
+  ["{ssl_options, [{fail_if_no_peer_cert, false}]}", { tls: { isOptional: true } }],
+  [
+    "{ssl_options, [{versions, ['tlsv1.3']}]}",
+    { tls: { rules: { versions: ["TLSv1.3"] } } },
+    `${TLS}ssl_options.versions.a = tlsv1.2`,
+  ],
+  [
+    '{ssl_options, [{ciphers, "AES128-SHA:AES256-SHA"}]}',
+    { tls: { rules: { ciphers: ["AES128-SHA", "AES256-SHA"] } } },
+  ],
+  ["{ssl_options, [{verify_fun, {fun m:f/3, []}}]}", { tls: undefined }, ""],
+])("advanced.config with %s applies", (terms, expected, conf) => {
+  expect(config([], withRabbit(terms, conf))).toMatchObject(expected);
+});
+
+it.each<[string, RegExp]>([
+  ["{ssl_options, [{verify_fun, {fun m:f/3, []}}]}", /verify_fun in .*end TLS in a proxy/],
+  ["{ssl_options, [{partial_chain, fun m:f/1}]}", /partial_chain in .*end TLS in a proxy/],
+  ["{ssl_options, [{eccs, [secp384r1]}]}", /eccs in .*cannot be enforced/],
+  ["{ssl_options, [{crl_check, true}]}", /crl_check in .*revocation lists/],
+  ["{ssl_options, [{ciphers, [{rsa, aes_256_cbc, sha}]}]}", /ciphers in .*cannot be enforced/],
+  ["{ssl_options, [{versions, []}]}", /versions in .*cannot be enforced/],
+  ["{ssl_options, [{verify, verify_peer}, {verify, verify_none}]}", /verify in .*twice/],
+  ["{ssl_options, []}, {ssl_options, [{depth, 0}]}", /restricts access/],
+  ["{ssl_options, [inet6]}", /not a list of pairs/],
+  ["{ssl_listeners, [{{127, 0, 0, 1}, 5671}]}", /unknown form/],
+  ["{ssl_listeners, 5671}", /is not a list/],
+])("advanced.config with %s stops the start", (terms, reason) => {
+  expect(error([], withRabbit(terms))).toMatch(reason);
+});
+
+const PROVIDER = "trust_store.providers.1 = http\ntrust_store.url = https://certs.example/a\n";
+
+it.each<[string, string]>([
+  [TLS + PROVIDER, "requires client certificates"],
+  [CLIENTS + PROVIDER.replace("https", "http"), "has no https URL"],
+  [`${CLIENTS}trust_store.url = https://certs.example`, "trust_store.providers.1 = http"],
+  [`${CLIENTS}${PROVIDER}trust_store.providers.2 = own_module`, "restricts access"],
+  [`${CLIENTS}${PROVIDER}trust_store.ssl_options.verify = verify_none`, "is not supported"],
+])("the trust store of %j stops the start", (conf, reason) => {
+  expect(error([], environment(conf))).toContain(reason);
+});
+
+it("a trust store uses only the listed providers", () => {
+  const conf = `${CLIENTS}${PROVIDER}trust_store.directory = /trusted\n`;
+  expect(config([], environment(conf)).tls).not.toHaveProperty("trustStore");
+  expect(config([], environment(`${conf}trust_store.providers.2 = file`)).tls).toMatchObject({
+    trustStore: { path: resolve("/trusted") },
+    trustProvider: { url: "https://certs.example/a", interval: 30_000 },
+  });
 });
 
 it("the image reads a mounted advanced.config, and `config` hides its secret", () => {

@@ -28,7 +28,11 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       .addHelpText("after", examples(`amqp-gateway user ${example}`));
   const withUsers = (command: Command, use: (users: Users) => Promise<unknown>): Promise<void> =>
     visit(readPlace(command, machine), async ({ users }) => {
-      if (users === undefined) throw new BootError("this broker has no users", "start it with AMQP_USER=NAME:PASSWORD");
+      if (users === undefined)
+        throw new BootError(
+          "this broker has no users",
+          "start it with AMQP_USER=NAME:PASSWORD, or on your own NATS servers run this command with AMQP_AUTH=users",
+        );
       await use(users).catch((error: unknown) => {
         throw error instanceof InvalidUser ? new BootError(error.message) : error;
       });

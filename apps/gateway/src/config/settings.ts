@@ -145,6 +145,14 @@ export const SETTINGS = {
       value: "DIRECTORY",
       about: "client certificates that are accepted beside those of AMQP_TLS_CA, one in each file",
     },
+    tlsTrustProvider: {
+      env: "AMQP_TLS_TRUST_PROVIDER",
+      flag: "--tls-trust-provider",
+      value: "JSON",
+      secret: true,
+      about:
+        'a server that lists further accepted client certificates, by the trust_store keys of rabbitmq.conf: {"url":"https://…"}',
+    },
     tlsOptions: {
       env: "AMQP_TLS_OPTIONS",
       flag: "--tls-options",

@@ -5,6 +5,7 @@ import { dataFolder, type Machine } from "./folders.ts";
 import type { Gathered, Given } from "./gather.ts";
 import { type NamedFile, toFile } from "./named-file.ts";
 import { readTlsOptions } from "./tls-options.ts";
+import { readTrustProvider, type TrustProvider } from "./trust-provider.ts";
 import { bad, list, quoted, read, required } from "./values.ts";
 
 /** A port with TLS. The files are PEM. */
@@ -20,6 +21,8 @@ export interface TlsConfig {
   readonly isOptional?: true;
   /** A folder with client certificates that are accepted whoever has signed them. */
   readonly trustStore?: NamedFile;
+  /** A server that lists more such certificates. */
+  readonly trustProvider?: TrustProvider;
   /** Without `ca`: certificates that complete the chain of `cert`. */
   readonly chain?: NamedFile | undefined;
   /** Of `key`. */
@@ -50,8 +53,9 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
   const verify = required(given, "tlsVerify");
   const mode = read(given, "tlsVerify");
   const asks = mode === "require" || mode === "optional";
+  const trust = given.tlsTrustStore ?? given.tlsTrustProvider;
   if (cert === undefined || key === undefined) {
-    const alone = cert ?? key ?? ca ?? port ?? given.tlsOptions ?? given.tlsTrustStore ?? (asks ? verify : undefined);
+    const alone = cert ?? key ?? ca ?? port ?? given.tlsOptions ?? trust ?? (asks ? verify : undefined);
     if (alone === undefined) return undefined;
     throw bad(alone, "is for TLS, which needs a certificate and its key", {
       instead: "set AMQP_TLS_CERT and AMQP_TLS_KEY",
@@ -65,8 +69,8 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
       instead: "set AMQP_TLS_VERIFY=require",
     });
   }
-  if (given.tlsTrustStore !== undefined && mode !== "require") {
-    throw bad(given.tlsTrustStore, "needs a port that requires client certificates", {
+  if (trust !== undefined && mode !== "require") {
+    throw bad(trust, "needs a port that requires client certificates", {
       instead: "set AMQP_TLS_VERIFY=require, or ssl_options.verify = verify_peer and fail_if_no_peer_cert = true",
     });
   }
@@ -77,6 +81,7 @@ export function readTls(given: Gathered, machine: Machine): TlsConfig | undefine
     ca: ca && toFile(ca),
     ...readTlsOptions(given.tlsOptions, "ssl_options."),
     ...(given.tlsTrustStore && { trustStore: toFile(given.tlsTrustStore) }),
+    ...(given.tlsTrustProvider && { trustProvider: readTrustProvider(given.tlsTrustProvider) }),
     verify: mode === "require",
     ...(mode === "optional" && { isOptional: true }),
     ...(development && { development: development.tls }),

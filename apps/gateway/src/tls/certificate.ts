@@ -10,6 +10,7 @@ import { BootError } from "../boot-error.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
 import type { Logger } from "../telemetry/log.ts";
+import { type Listing, listingOf, refreshListing } from "./trust-provider.ts";
 import { readTrustStore, trustStoreFiles } from "./trust-store.ts";
 
 /** With the warnings about its trust store. */
@@ -44,7 +45,7 @@ export async function readCertificate(files: TlsConfig): Promise<Certificate> {
   }
   return {
     ...files.rules,
-    ...(files.trustStore && (await readTrustStore(files.trustStore))),
+    ...(await readTrustStore(files)),
     cert,
     key: passphrase === undefined ? key : privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
     requireClientCertificate: files.verify,
@@ -83,6 +84,7 @@ export class CertificateWatch {
     this.#log = log;
     this.#serve = serve;
     this.#lifetime.every(POLL_INTERVAL_MS, () => void this.#poll());
+    if (files.trustProvider?.interval) this.#lifetime.every(files.trustProvider.interval, () => this.#refresh());
   }
 
   /** Starts watching the files. `certificate` is the one currently served. */
@@ -96,11 +98,13 @@ export class CertificateWatch {
     served.set(files, certificate);
     watch.#seen = await fingerprint(files);
     logCertificate(log, certificate, "the certificate is read");
+    if (files.trustProvider) watch.#warnOf(await listingOf(files.trustProvider));
     return watch;
   }
 
   /** Reads the files even if they are unchanged. Never rejects: an unusable certificate is logged, and the old one stays. */
   async reload(): Promise<void> {
+    await this.#refresh();
     await this.#polling;
     this.#seen = await fingerprint(this.#files);
     await this.#read();
@@ -108,6 +112,18 @@ export class CertificateWatch {
 
   stop(): void {
     this.#lifetime.end();
+  }
+
+  async #refresh(): Promise<void> {
+    const { trustProvider } = this.#files;
+    if (trustProvider === undefined) return;
+    this.#warnOf(await refreshListing(trustProvider));
+    await this.#polling;
+    if (!this.#lifetime.hasEnded) await this.#poll();
+  }
+
+  #warnOf({ warning }: Listing): void {
+    if (warning !== undefined) this.#log.warn(warning);
   }
 
   async #poll(): Promise<void> {
@@ -134,16 +150,22 @@ export class CertificateWatch {
       // Only one file of the pair may have been written so far; writing the other triggers another reload.
       const why = error instanceof Error ? error.message : String(error);
       this.#log.error(`keeping the previous certificate: ${why}`);
+      // A client that has left the trust store is refused all the same.
+      const [trusted, previous] = [await readTrustStore(this.#files), served.get(this.#files)];
+      if (trusted && previous) this.#serve({ ...previous, ...trusted });
     }
   }
 }
 
-/** A value that changes when a file is written or replaced, or its symlink changes. */
-async function fingerprint({ cert, key, chain, ca = chain, trustStore }: TlsConfig): Promise<string> {
+/** A value that changes when a file is written or replaced, its symlink changes, or the provider lists other certificates. */
+async function fingerprint({ cert, key, chain, ca = chain, trustStore, trustProvider }: TlsConfig): Promise<string> {
   const files = [cert, key, ...(ca === undefined ? [] : [ca])].map(({ path }) => path);
   const trusted = trustStore === undefined ? [] : await trustStoreFiles(trustStore);
   const states = await Promise.all([...files, ...trusted].map((path) => stat(path).catch(() => undefined)));
-  return states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")).join(",");
+  const listed = trustProvider === undefined ? [] : [...(await listingOf(trustProvider)).fingerprints.values()].sort();
+  return [...states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")), ...listed].join(
+    ",",
+  );
 }
 
 /** Undefined unless the certificate has expired, or will soon. */

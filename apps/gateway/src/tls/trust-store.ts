@@ -1,8 +1,15 @@
-/** Reads the folder of client certificates that are accepted whoever has signed them. */
+/** Reads the client certificates that are accepted whoever has signed them. */
 import { X509Certificate } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NamedFile } from "../config/named-file.ts";
+import type { TlsConfig } from "../config/tls-config.ts";
+import { listingOf } from "./trust-provider.ts";
+
+interface Trusted {
+  readonly trustedFingerprints: readonly string[];
+  readonly warnings: readonly string[];
+}
 
 /** Empty if the folder cannot be read. Names with a leading dot are left out, as Kubernetes mounts its own under them. */
 export async function trustStoreFiles({ path }: NamedFile): Promise<readonly string[]> {
@@ -14,9 +21,17 @@ export async function trustStoreFiles({ path }: NamedFile): Promise<readonly str
 }
 
 /** Never rejects: a failed reload would keep a removed certificate trusted. */
-export async function readTrustStore(
-  folder: NamedFile,
-): Promise<{ readonly trustedFingerprints: readonly string[]; readonly warnings: readonly string[] }> {
+export async function readTrustStore({ trustStore, trustProvider }: TlsConfig): Promise<Trusted | undefined> {
+  const own = trustStore && (await readFolder(trustStore));
+  if (trustProvider === undefined) return own;
+  const { fingerprints } = await listingOf(trustProvider);
+  return {
+    trustedFingerprints: [...(own?.trustedFingerprints ?? []), ...fingerprints.values()],
+    warnings: own?.warnings ?? [],
+  };
+}
+
+async function readFolder(folder: NamedFile): Promise<Trusted> {
   const paths = await trustStoreFiles(folder);
   const trustedFingerprints: string[] = [];
   const warnings = paths.length === 0 ? [`the folder ${folder.path} of ${folder.from} is empty or cannot be read`] : [];

@@ -1,4 +1,4 @@
-/** Reads a JSON document of a token issuer. Unlike `fetch`, it can trust the issuer's own CA. It follows no redirect. */
+/** Reads a document of a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no redirect. */
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
@@ -12,13 +12,30 @@ export interface IssuerTrust {
   readonly depth?: number | undefined;
 }
 
-export async function requestJson(url: URL, { caFile, depth }: IssuerTrust, signal: AbortSignal): Promise<unknown> {
+export interface RequestTrust extends IssuerTrust {
+  /** For a server that asks for a client certificate. */
+  readonly client?:
+    | { readonly certFile: string; readonly keyFile: string; readonly passphrase?: string | undefined }
+    | undefined;
+}
+
+export async function requestJson(url: URL, trust: RequestTrust, signal: AbortSignal): Promise<unknown> {
+  return JSON.parse(await requestText(url, trust, signal, "application/json, application/jwk-set+json"));
+}
+
+export async function requestText(
+  url: URL,
+  { caFile, depth, client: own }: RequestTrust,
+  signal: AbortSignal,
+  accept: string = "*/*",
+): Promise<string> {
   const ca = caFile && (await readFile(caFile, "utf8"));
   const options: RequestOptions = {
     signal,
     ca,
+    ...(own && { cert: await readFile(own.certFile), key: await readFile(own.keyFile), passphrase: own.passphrase }),
     headers: {
-      accept: "application/json, application/jwk-set+json",
+      accept,
       connection: "close",
       "user-agent": "amqp-gateway",
     },
@@ -44,5 +61,5 @@ export async function requestJson(url: URL, { caFile, depth }: IssuerTrust, sign
     chunks.push(chunk);
   }
   if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
-  return JSON.parse(new TextDecoder().decode(Buffer.concat(chunks)));
+  return new TextDecoder().decode(Buffer.concat(chunks));
 }

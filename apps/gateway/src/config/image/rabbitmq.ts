@@ -19,7 +19,7 @@ const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
 /** Only a server reads these. Clients and Kubernetes set others, such as RABBITMQ_URL and RABBITMQ_PORT. */
 const SERVER_VARIABLE =
   /^RABBITMQ_(DEFAULT_\w+|CONFIG_FILES?|NODENAME|NODE_PORT|ERLANG_COOKIE|SERVER_ADDITIONAL_ERL_ARGS)$/;
-/** Erlang terms and shell variables, of which the gateway reads only the OAuth 2 section of advanced.config. */
+/** Erlang terms and shell variables, of which the gateway reads only parts of advanced.config. */
 const UNREAD_FILES = ["rabbitmq.config", "advanced.config", "rabbitmq-env.conf"];
 
 const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
@@ -58,9 +58,10 @@ export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
   const at = (name: string): string => join(folderOf(env), name);
   const advanced = env[ADVANCED_FILE] || [at("advanced.config")].find(isFile);
   for (const path of UNREAD_FILES.map(at).filter(isFile)) {
+    if (path === advanced) continue;
     if (RESTRICTING_FILE_TERMS.test(withoutComments(path)))
       throw new BadSetting(`${path} restricts access, and is not read: move those settings to rabbitmq.conf`);
-    if (path !== advanced) warnings.push(`${path} is not supported and has no effect`);
+    warnings.push(`${path} is not supported and has no effect`);
   }
   const plugins = isFile(at("enabled_plugins")) ? withoutComments(at("enabled_plugins")).match(/\w+/g) : undefined;
   for (const plugin of plugins?.filter((name) => !isBuiltInPlugin(name)) ?? [])
@@ -78,9 +79,10 @@ export function withRabbitMqFiles(env: Env, warnings: string[]): Env {
   if (
     plugins?.includes("rabbitmq_trust_store") &&
     !env.AMQP_TLS_TRUST_STORE &&
-    !readConfFiles(named).some(([key]) => key === "trust_store.directory")
+    !env.AMQP_TLS_TRUST_PROVIDER &&
+    !readConfFiles(named).some(([key]) => /^trust_store\.(directory|url)$/.test(key))
   )
-    warnings.push("the plugin rabbitmq_trust_store has no effect without trust_store.directory");
+    warnings.push("the plugin rabbitmq_trust_store has no effect without trust_store.directory or trust_store.url");
   return named;
 }
 

@@ -1,13 +1,14 @@
 /**
- * Translates the OAuth 2 plugin's section of advanced.config into keys of rabbitmq.conf, because RabbitMQ takes a shared secret
- * only there. The other sections have no effect, and stop the start if they restrict access.
+ * Translates the OAuth 2 plugin's section and the TLS terms of advanced.config into keys of rabbitmq.conf.
+ * The other terms have no effect, and stop the start if they restrict access.
  */
 import { existsSync } from "node:fs";
 import { BadSetting, type Given } from "../gather.ts";
 import { toFile, unreadable } from "../named-file.ts";
 import { bad } from "../values.ts";
+import { TLS_TERMS } from "./advanced-tls.ts";
 import { type Conf, readValue, takeAll } from "./conf.ts";
-import { type Term, takeTerm, tokenize } from "./erlang-terms.ts";
+import { findSetting, isTexts, pairOf, type Term, takeTerm, tokenize } from "./erlang-terms.ts";
 
 export const ADVANCED_FILE: string = "RABBITMQ_ADVANCED_CONFIG_FILE";
 /** What must not be ignored in a file of Erlang terms or shell variables. */
@@ -26,17 +27,28 @@ export function applyAdvanced(conf: Conf, file: Given, warnings: string[]): void
     return;
   }
   const tokens = tokenize(readValue(file).text);
-  const start = tokens.findIndex(({ text }) => text.replaceAll("'", "") === PLUGIN) - 1;
-  let section: Term = { tuple: [PLUGIN, []] };
-  try {
-    if (start >= 0) section = takeTerm(tokens, start);
-  } catch (error) {
-    throw new BadSetting(unreadable(toFile(file), error));
+  const termAt = (start: number): Term | undefined => {
+    try {
+      return start < 0 ? undefined : takeTerm(tokens, start);
+    } catch (error) {
+      throw new BadSetting(unreadable(toFile(file), error));
+    }
+  };
+  const section = termAt(tokens.findIndex(({ text }) => text.replaceAll("'", "") === PLUGIN) - 1) ?? {
+    tuple: [PLUGIN, []],
+  };
+  for (const [name, apply] of Object.entries(TLS_TERMS)) {
+    const term = termAt(findSetting(tokens, "rabbit", name));
+    if (term === undefined) continue;
+    const [, list] = pairOf(term) ?? [];
+    if (!Array.isArray(list)) throw new BadSetting(`${name} in ${file.text} is not a list: write {${name}, [...]}`);
+    apply(conf, list, file.text);
   }
   const others = tokens.map(({ text }) => text).join("");
   if (RESTRICTING_FILE_TERMS.test(others) || others.includes(PLUGIN))
     throw new BadSetting(`${file.text} restricts access in terms that are not read: move those to rabbitmq.conf`);
-  if (/\w/.test(others)) warnings.push(`${file.text} has no effect except for ${PLUGIN}`);
+  if (/\w/.test(others.replace("{rabbit,", "")))
+    warnings.push(`${file.text} has no effect except for ssl_listeners, ssl_options and ${PLUGIN}`);
   for (const [name, term] of propertiesOf([section], file)) {
     const source = { text: "", from: `${name} in ${file.text}` };
     const key = `auth_oauth2.${keyOf(name)}`;
@@ -90,13 +102,4 @@ function aliasOf(alias: string, term: Term, at: number): readonly Entry[] | unde
     [`.${at}.alias`, alias],
     [`.${at}.scope`, scopes.map((scope) => scope.replaceAll(" ", "%20")).join(" ")],
   ];
-}
-
-function pairOf(term: Term): readonly [string, Term] | undefined {
-  const [name, value, third] = typeof term === "object" && "tuple" in term ? term.tuple : [];
-  return typeof name === "string" && value !== undefined && third === undefined ? [name, value] : undefined;
-}
-
-function isTexts(term: Term): term is readonly string[] {
-  return Array.isArray(term) && term.every((each) => typeof each === "string");
 }

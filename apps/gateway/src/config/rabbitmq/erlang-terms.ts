@@ -1,6 +1,6 @@
 /** Reads the Erlang terms in RabbitMQ's configuration files. They can hold secrets, so an error names only the line. */
 
-/** Atoms, numbers, strings and binaries are all texts. */
+/** Atoms, numbers, strings and binaries are all texts. `fun module:name/1` is a tuple. */
 export type Term = string | readonly Term[] | { readonly tuple: readonly Term[] } | ReadonlyMap<Term, Term>;
 
 export interface Token {
@@ -21,6 +21,26 @@ export function tokenize(source: string): Token[] {
   });
 }
 
+/** Where the pair `{name, …}` of an application's section begins, or -1. */
+export function findSetting(tokens: readonly Token[], application: string, name: string): number {
+  const open: (string | undefined)[] = [];
+  return tokens.findIndex(({ text }, at) => {
+    if (text === "{") open.push(tokens[at + 1]?.text.replaceAll("'", ""));
+    else if (text === "#{") open.push(undefined);
+    else if (text === "}") open.pop();
+    return open.length === 2 && open[0] === application && open[1] === name;
+  });
+}
+
+export function pairOf(term: Term): readonly [string, Term] | undefined {
+  const [name, value, third] = typeof term === "object" && "tuple" in term ? term.tuple : [];
+  return typeof name === "string" && value !== undefined && third === undefined ? [name, value] : undefined;
+}
+
+export function isTexts(term: Term): term is readonly string[] {
+  return Array.isArray(term) && term.every((each) => typeof each === "string");
+}
+
 /** Removes the term that begins at `start` from `tokens`, and returns it. @throws SyntaxError */
 export function takeTerm(tokens: Token[], start: number): Term {
   let at = start;
@@ -36,8 +56,9 @@ export function takeTerm(tokens: Token[], start: number): Term {
   const items = <T>(end: string, item: () => T): T[] => {
     const found: T[] = [];
     while (!skip(end)) {
-      if (found.length > 0) expect(",");
       found.push(item());
+      // Erlang refuses a comma before the end, but RabbitMQ's TLS guide has one.
+      if (tokens[at]?.text !== end) expect(",");
     }
     return found;
   };
@@ -68,6 +89,10 @@ export function takeTerm(tokens: Token[], start: number): Term {
     if (skip("[")) return items("]", term);
     if (skip("{")) return { tuple: items("}", term) };
     if (skip("#{")) return new Map(items("}", pair));
+    if (tokens[at]?.text === "fun") {
+      const parts = [word(), word(), expect(":"), word(), expect("/"), word()];
+      return { tuple: parts.filter((part) => typeof part === "string") };
+    }
     return skip("<<") ? items(">>", segment).join("") : word();
   };
   const result = term();

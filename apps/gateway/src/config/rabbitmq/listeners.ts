@@ -98,9 +98,21 @@ class Listeners {
   }
 
   #trustStore(): void {
-    this.#set("tlsTrustStore", take(this.#conf, "trust_store.directory"));
+    const conf = this.#conf;
+    const providers = [...conf].filter(([key]) => key.startsWith("trust_store.providers."));
+    const keysOf = (kind: string): readonly string[] =>
+      providers.flatMap(([key, { text }]) => ([kind, `rabbit_trust_store_${kind}_provider`].includes(text) ? key : []));
+    const [file, http] = [keysOf("file"), keysOf("http")];
+    const directory = take(conf, "trust_store.directory");
+    if (providers.length === 0 || file.length > 0) this.#set("tlsTrustStore", directory);
+    else if (directory) this.#warnings.push(`${directory.from} has no effect: add file to trust_store.providers`);
+    if (http.length > 0 && conf.has("trust_store.url")) {
+      for (const key of http) conf.delete(key);
+      this.#set("tlsTrustProvider", takeJson(conf, "trust_store.", /^(?!providers\.)/));
+    }
     if (this.#given.tlsTrustStore === undefined) return;
-    const interval = take(this.#conf, "trust_store.refresh_interval");
+    for (const key of file) conf.delete(key);
+    const interval = take(conf, "trust_store.refresh_interval");
     if (interval !== undefined) this.#warnings.push(`${interval.from} has no effect: changes apply within two seconds`);
   }
 

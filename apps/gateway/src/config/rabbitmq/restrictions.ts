@@ -102,7 +102,7 @@ const RESTRICTIONS: readonly Restriction[] = [
   {
     keys: /^trust_store\./,
     holds: (_, given) => given.tlsCert === undefined,
-    instead: "use only trust_store.directory, beside listeners.ssl",
+    instead: "beside listeners.ssl, set trust_store.directory, or trust_store.providers.1 = http and trust_store.url",
   },
   { keys: /^default_users\./, holds: (_, given) => hasLogins(given), instead: "define these users in definitions" },
   {
