@@ -35,6 +35,8 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
     deliveredSequence,
   ];
   const other = await site.connect();
+  // The simulations assume the worse behaviour of the earlier servers.
+  const purgeKeepsNaks = `${other.info?.version}`.localeCompare("2.15.4", "en", { numeric: true }) >= 0;
   const settle = async (sequence: number, how: string) => {
     other.publish(`$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`, how);
     await other.flush();
@@ -64,7 +66,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
       expect((await fetch.request(count)).messages.map(facts(base)), `step ${step}`).toEqual(expected.map(facts(0)));
     } else if (action === "purge") {
       await site.js.trim(purged++, () => undefined);
-      stream.purge();
+      if (!purgeKeepsNaks) stream.purge();
     } else if (sequence <= stream.messages.length && !model.redeliveries.includes(sequence)) {
       // A plain nak: the adapter's delayed one would bring a purged nak back after a second.
       await settle(sequence, action === "ack" ? "+ACK" : "-NAK");
