@@ -200,11 +200,8 @@ export class Compaction {
     );
     const mayBeExtended = (): boolean => atHead.some((state) => view.mayBeExtended(state));
     if (worth.length === 0) return true;
-    if (
-      mayBeExtended() ||
-      isCheaperSingly(view.inNats, worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length)
-    )
-      return false;
+    const average = worth.reduce((sum, { messages }) => sum + messages, 0) / worth.length;
+    if (isCheaperSingly(view.inNats, average, await view.visitsAfterPurge(head - 1)) || mayBeExtended()) return false;
     const fenced = { consumers: atHead.map(({ queue }) => queue), purges: worth, newest: view.stream.newest ?? 0 };
     return await this.#context.purgeFence.around(fenced, mayBeExtended, async () => {
       if (await view.mayBeRebuilt(atHead)) return false;

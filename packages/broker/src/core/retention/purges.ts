@@ -21,10 +21,30 @@ const DELETION_COST_US = 40;
 /** With fewer backlogs, the pause is too short to matter. */
 const MIN_RECOUNTED_CONSUMERS = 100;
 
-/** Whether deleting so many messages one by one costs the server less than one purge. */
-export function isCheaperSingly(consumers: readonly Pick<ConsumerState, "pending">[], messages: number): boolean {
+/** To count again, a filter with a wildcard visits each remaining subject that begins as it does, whether it matches or not. */
+const VISIT_COST_US = 0.7;
+/** Fewer visits make a pause that is too short to matter. */
+export const MIN_STALLING_VISITS = 300_000;
+/** The visits stop all queues, so it pays to spend so many times their duration on deletions, which stop none. */
+const STALL_FACTOR = 20;
+
+/** Whether deleting so many messages one by one is better than one purge, after which the filters visit so many subjects. */
+export function isCheaperSingly(
+  consumers: readonly Pick<ConsumerState, "pending">[],
+  messages: number,
+  visits: number,
+): boolean {
   const recounted = consumers.filter(({ pending }) => pending > 0).length;
-  return recounted >= MIN_RECOUNTED_CONSUMERS && messages * DELETION_COST_US < recounted * RECOUNT_COST_US;
+  const recountUs = recounted >= MIN_RECOUNTED_CONSUMERS ? recounted * RECOUNT_COST_US : 0;
+  const stallUs = visits >= MIN_STALLING_VISITS ? visits * VISIT_COST_US : 0;
+  return messages * DELETION_COST_US < recountUs + stallUs * STALL_FACTOR;
+}
+
+/** For each filter with a wildcard, the beginning of the subjects that it visits. */
+export function visitedPrefixes(consumers: readonly Pick<ConsumerState, "filters">[]): readonly string[] {
+  return consumers.flatMap(({ filters }) =>
+    filters.flatMap((filter) => /^(.+?\.)[*>](?:\.|$)/.exec(filter)?.[1] ?? []),
+  );
 }
 
 /** The filter of a purge of everything. */

@@ -29,6 +29,7 @@ const LEGACY_KEEPER_CONSUMER = "$keeper";
 const FILTERED_PURGE_MIN_CONSUMERS = 100;
 /** How long each purge of some subjects may read, milliseconds. */
 const MAX_PURGE_STALL_MS = 10;
+const REMOVAL_BATCH_MESSAGES = 2_000;
 
 /** Listing this many subjects costs about as much as searching for one filter. */
 const MAX_SUBJECTS_PER_FILTER = 10;
@@ -298,12 +299,13 @@ export class Trim {
   async #trim(sequence: number, view: RetentionView): Promise<void> {
     const { firstSequence } = view.stream;
     const length = sequence - firstSequence + 1;
-    const filters = isCheaperSingly(view.inNats, length) ? undefined : await this.#purges(sequence, view);
+    const isSingly = isCheaperSingly(view.inNats, length, await view.visitsAfterPurge(sequence));
+    const filters = isSingly ? undefined : await this.#purges(sequence, view);
     const began = performance.now();
     let stall: number | undefined;
     try {
       if (filters === undefined) {
-        await view.remove(Array.from({ length }, (_, index) => firstSequence + index));
+        await this.#removeSingly(sequence, view);
         stall = 0;
       } else if (filters.includes(EVERYTHING)) stall = await this.#purgeAll(sequence, view);
       else stall = await this.#purge(filters, sequence, view);
@@ -313,6 +315,14 @@ export class Trim {
     }
     const milliseconds = Math.round(performance.now() - began);
     this.#context.log.debug({ upTo: sequence, purges: filters?.length ?? 0, milliseconds }, "trimmed the stream");
+  }
+
+  async #removeSingly(last: number, view: RetentionView): Promise<void> {
+    const { lifetime } = this.#context;
+    for (let first = view.stream.firstSequence; first <= last && !lifetime.hasEnded; first += REMOVAL_BATCH_MESSAGES) {
+      const length = Math.min(REMOVAL_BATCH_MESSAGES, last - first + 1);
+      await view.remove(Array.from({ length }, (_, index) => first + index));
+    }
   }
 
   /** The filters of the purges that remove the head. The stream's subjects are read after its end. */

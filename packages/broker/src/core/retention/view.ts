@@ -12,9 +12,11 @@ import { isVolatile, usesReader } from "../ports/specs.ts";
 import type { RecordedQueue } from "../replicas/reader-states.ts";
 import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
+import { HeaderScan } from "../storage/header-scan.ts";
 import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
+import { MIN_STALLING_VISITS, visitedPrefixes } from "./purges.ts";
 import { outsideOf, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
@@ -23,6 +25,7 @@ export class IncompleteView extends Error {
 }
 
 const READ_CONCURRENCY = 16;
+const SAMPLED_MESSAGES = 8;
 /** The position of a consumer that has settled nothing. */
 const AT_START = { pending: 0, ackPending: 0, ackFloor: 0, delivered: 0, deliveredSequence: 0 } as const;
 
@@ -208,6 +211,26 @@ export class RetentionView {
     // A leader of an earlier release writes only the binding.
     const read = new Set(state.filters);
     return !namespace.filters(queue.name).every((filter) => read.has(filter));
+  }
+
+  /** Estimates from a sample how many subjects the consumers' filters visit after a purge that leaves the messages above that sequence. */
+  async visitsAfterPurge(above: number): Promise<number> {
+    const prefixes = HeaderScan.reads(this.stream) ? visitedPrefixes(this.inNats) : [];
+    if (prefixes.length === 0) return 0;
+    const { subjects, lastSequence } = await this.#jetstream.streamState();
+    const left = Math.min(subjects, lastSequence - above);
+    if (left * prefixes.length < MIN_STALLING_VISITS) return 0;
+    const samples = await Promise.all(
+      Array.from({ length: SAMPLED_MESSAGES }, (_, index) =>
+        this.#context.jetstream.messageAbove(
+          ">",
+          above + Math.floor(((lastSequence - above) * index) / SAMPLED_MESSAGES),
+        ),
+      ),
+    );
+    const distinct = [...new Set(samples.flatMap((message) => message?.subject ?? []))];
+    const visitors = distinct.flatMap((subject) => prefixes.filter((prefix) => subject.startsWith(prefix)));
+    return (left * visitors.length) / SAMPLED_MESSAGES;
   }
 
   /** Deletes every message up to that sequence. */

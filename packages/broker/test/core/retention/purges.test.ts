@@ -1,7 +1,14 @@
 import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, readingCost } from "../../../src/core/retention/purges.ts";
+import {
+  CONSUMER_COST_US,
+  cheapestPurges,
+  EVERYTHING,
+  isCheaperSingly,
+  readingCost,
+  visitedPrefixes,
+} from "../../../src/core/retention/purges.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subjects = fc.uniqueArray(
@@ -44,4 +51,27 @@ test("only the head is read, and large messages take longer", () => {
   const cost = readingCost(stream, 20);
   expect(cost).toBeCloseTo(readingCost(stream, 1_000) / 10);
   expect(readingCost({ ...stream, bytes: 1e8 }, 20)).toBeGreaterThan(100 * cost);
+});
+
+test.for([
+  ["amqp.events.order.*.created", ["amqp.events.order."]],
+  ["amqp.events.>", ["amqp.events."]],
+  ["amqp.events.*.a.>", ["amqp.events."]],
+  ["amqp._.work", []],
+  ["amqp.events.a*.*b", []],
+  [">", []],
+] as const)("the filter %s visits the subjects that begin with %j", ([each, prefixes]) => {
+  expect(visitedPrefixes([{ filters: [each] }])).toEqual(prefixes);
+});
+
+test.for([
+  { backlogs: 0, messages: 10, visits: 0, isSingly: false },
+  { backlogs: 99, messages: 10, visits: 299_999, isSingly: false },
+  { backlogs: 100, messages: 3_000, visits: 0, isSingly: true },
+  { backlogs: 100, messages: 4_000, visits: 0, isSingly: false },
+  { backlogs: 1, messages: 200_000, visits: 200 * 40_000, isSingly: true },
+  { backlogs: 1, messages: 5_000_000, visits: 200 * 2_000, isSingly: false },
+])("$messages messages beside $backlogs backlogs and $visits visits are deleted singly: $isSingly", (row) => {
+  const consumers = Array.from({ length: 200 }, (_, index) => ({ pending: index < row.backlogs ? 1 : 0 }));
+  expect(isCheaperSingly(consumers, row.messages, row.visits)).toBe(row.isSingly);
 });
