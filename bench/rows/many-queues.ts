@@ -1,5 +1,6 @@
 // Many classic queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on every node.
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect, type Options } from "amqplib";
 import type { Sample } from "../amqpload.ts";
 import { cpuSeconds } from "../processes.ts";
@@ -7,6 +8,8 @@ import type { Row } from "../row.ts";
 import type { Target } from "../targets.ts";
 
 const QUEUES = 1_000;
+/** The work that follows a closed connection does not count. */
+const SETTLING_MS = 500;
 const BODY = Buffer.alloc(512);
 
 interface Shape {
@@ -17,9 +20,25 @@ interface Shape {
   readonly isExclusive?: boolean;
 }
 
-async function measureShape({ port, pids }: Target, shape: Shape, scale: number): Promise<Sample> {
+/** Times work that consists of so many operations. */
+async function sampleOf({ pids }: Target, operations: number, work: () => Promise<void>): Promise<Sample> {
+  const processes = pids();
+  const [began, before] = [performance.now(), processes.map((pid) => cpuSeconds([pid]))];
+  await work();
+  const perSecond = (operations * 1_000) / (performance.now() - began);
+  const microsOf = processes.map((pid, index) => ((cpuSeconds([pid]) - (before[index] ?? 0)) * 1e6) / operations);
+  return {
+    perSecond,
+    micros: microsOf.reduce((sum, each) => sum + each),
+    microsOf,
+    confirmP50: undefined,
+    grownKib: 0,
+  };
+}
+
+async function measureShape(target: Target, shape: Shape, scale: number): Promise<Sample> {
   const { window, isBroadcast = false, isExclusive = false } = shape;
-  const open = () => connect(`amqp://127.0.0.1:${port}`, { noDelay: true });
+  const open = () => connect(`amqp://127.0.0.1:${target.port}`, { noDelay: true });
   const [sending, receiving] = [await open(), await open()];
   const [publisher, consumer] = [await sending.createConfirmChannel(), await receiving.createChannel()];
   const exchange = randomUUID();
@@ -40,24 +59,15 @@ async function measureShape({ port, pids }: Target, shape: Shape, scale: number)
       };
       await consumer.consume(queue, receive, { noAck: isExclusive });
     }
-    const processes = pids();
-    const [began, before] = [performance.now(), processes.map((pid) => cpuSeconds([pid]))];
     const options: Options.Publish = { persistent: !isExclusive };
-    for (let sent = 1; sent <= messages; sent++) {
-      if (isBroadcast) publisher.publish(exchange, "", BODY, options);
-      else publisher.sendToQueue(queues[(sent * 7_919) % QUEUES] ?? "", BODY, options);
-      if (sent % window === 0) await publisher.waitForConfirms();
-    }
-    await received.promise;
-    const perSecond = (deliveries * 1_000) / (performance.now() - began);
-    const microsOf = processes.map((pid, index) => ((cpuSeconds([pid]) - (before[index] ?? 0)) * 1e6) / deliveries);
-    return {
-      perSecond,
-      micros: microsOf.reduce((sum, each) => sum + each),
-      microsOf,
-      confirmP50: undefined,
-      grownKib: 0,
-    };
+    return await sampleOf(target, deliveries, async () => {
+      for (let sent = 1; sent <= messages; sent++) {
+        if (isBroadcast) publisher.publish(exchange, "", BODY, options);
+        else publisher.sendToQueue(queues[(sent * 7_919) % QUEUES] ?? "", BODY, options);
+        if (sent % window === 0) await publisher.waitForConfirms();
+      }
+      await received.promise;
+    });
   } finally {
     await receiving.close();
     for (const queue of isExclusive ? [] : queues) await publisher.deleteQueue(queue);
@@ -76,7 +86,32 @@ function shapeRow(name: string, throughput: number, shape: Shape): Row {
   };
 }
 
+/** As a client's recovery does. Queues that `wereUsed` have had a consumer. */
+function redeclareRow(name: string, wereUsed: boolean): Row {
+  const must = { cpu: 3 };
+  const measure = async (_: unknown, target: Target): Promise<Sample> => {
+    const prefix = randomUUID();
+    const forEachQueue = async (work: (channel: Channel, queue: string) => Promise<unknown>): Promise<void> => {
+      const connection = await connect(`amqp://127.0.0.1:${target.port}`, { noDelay: true });
+      const channel = await connection.createChannel();
+      for (let index = 0; index < QUEUES; index++) await work(channel, `${prefix}-${index}`);
+      await connection.close();
+    };
+    try {
+      await forEachQueue((channel, queue) => channel.assertQueue(queue));
+      if (wereUsed) await forEachQueue((channel, queue) => channel.consume(queue, () => undefined));
+      await sleep(SETTLING_MS);
+      return await sampleOf(target, QUEUES, () => forEachQueue((channel, queue) => channel.assertQueue(queue)));
+    } finally {
+      await forEachQueue((channel, queue) => channel.deleteQueue(queue));
+    }
+  };
+  return { name: `many queues: declaring 1,000 existing ones ${name}`, must, aim: must, measure };
+}
+
 export const MANY_QUEUES: readonly Row[] = [
+  redeclareRow("that had consumers", true),
+  redeclareRow("that nobody has used", false),
   shapeRow("1,000 busy ones", 2.4, { messages: 30_000, window: 500 }),
   shapeRow("a broadcast to 1,000 durable ones", 2, { messages: 100, window: 1, isBroadcast: true }),
   shapeRow("a broadcast to 1,000 exclusive ones, no-ack", 0.8, {
