@@ -29,6 +29,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "full-blocks": [["reader/allowance.ts", "this.#writer.isRefused", "false"]],
   "word-ignored": [["replicas/reader-states.ts", "await this.ask(queues, end)", "[]"]],
   "backlog-flagged": [["owner/checkpoint-writer.ts", "announced?.ahead", "undefined"]],
+  "allowance-exceeded": [["reader/allowance.ts", "Math.min(ahead, MIN_AHEAD)", "MIN_AHEAD"]],
   "end-unreached": [["reader/sorter.ts", "await this.facts.search(", "void ("]],
   "trimmed-returns": [["reader/takeover.ts", "firstSequence - 1,", ""]],
   "late-checkpoint": [["storage/checkpoints.ts", ".seenUpTo === message.sequence", " && false"]],

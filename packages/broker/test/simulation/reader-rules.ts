@@ -104,6 +104,17 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(await remaining(), "0! 1! 2! 3! 4 5");
   },
 
+  "allowance-exceeded: a new owner delivers no more than the stored checkpoint allows": async () => {
+    const { site, handle, restartAll, connect, remaining } = await prepare();
+    await handle("a-");
+    await restartAll();
+    await site.start();
+    const holder = connect();
+    await holder.get("work");
+    holder.gateway.kill();
+    deepStrictEqual(await remaining(), "1!");
+  },
+
   "end-unreached: a count does not wait for last messages that were deleted before the reader saw them": async () => {
     const { site, client, handle } = await prepare();
     await handle("-");

@@ -23,13 +23,13 @@ import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../po
 import type { PropertyCodec } from "../ports/message.ts";
 import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
-import { isReplicated } from "../ports/specs.ts";
 import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import type { QueueContext } from "../queue/queue-context.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
+import { StepPace } from "../queue/step-pace.ts";
 import { Sorter } from "../reader/sorter.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
@@ -40,8 +40,8 @@ import { LeaderElection } from "../replicas/leader-election.ts";
 import { ReaderStates } from "../replicas/reader-states.ts";
 import {
   type Absence,
-  LEASE_PER_QUEUE_MS,
   type Leases,
+  leaseFor,
   namesOfLease,
   PROFILE_NAMES,
   ReplicaLease,
@@ -120,10 +120,14 @@ export interface ReplicaOptions {
   readonly keyPrefix?: string | undefined;
 }
 
-type Budgets = Pick<QueueContext, "recoveries" | "checkpoints">;
+type Budgets = Pick<QueueContext, "recoveries" | "checkpoints" | "steps">;
 
 export function newBudgets(): Budgets {
-  return { recoveries: new RecoveryBudget(SYSTEM_CLOCK), checkpoints: new CheckpointPace(SYSTEM_CLOCK) };
+  return {
+    recoveries: new RecoveryBudget(SYSTEM_CLOCK),
+    checkpoints: new CheckpointPace(SYSTEM_CLOCK),
+    steps: new StepPace(SYSTEM_CLOCK),
+  };
 }
 
 const PROCESS_BUDGETS: Budgets = newBudgets();
@@ -152,15 +156,6 @@ function namesOf(topology: Topology): NameRule {
 function profileOf(topology: Topology): Profile {
   const isRunning = [...topology.replicas().values()].some((replica) => namesOfLease(replica) === PROFILE_NAMES);
   return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
-}
-
-/** The lease that the queues of all virtual hosts need on a cluster, in milliseconds. */
-function leaseFor(topology: Topology): number {
-  let needed = 0;
-  for (const namespace of [topology, ...topology.tenants().values()])
-    for (const queue of namespace.queues())
-      needed += LEASE_PER_QUEUE_MS[isReplicated(queue) ? "replicated" : "inMemory"];
-  return needed;
 }
 
 export class Replica {

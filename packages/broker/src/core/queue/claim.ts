@@ -72,9 +72,11 @@ export class Claim {
 
   /** Resolves to the id of the replica that owns the queue. */
   resolve(): Promise<string> {
-    this.#resolving ??= this.#resolve().finally(() => {
-      this.#resolving = undefined;
-    });
+    this.#resolving ??= this.#context.recoveries
+      .runClaim(() => this.#resolve())
+      .finally(() => {
+        this.#resolving = undefined;
+      });
     return this.#resolving;
   }
 

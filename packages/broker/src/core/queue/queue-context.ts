@@ -14,6 +14,7 @@ import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
 import type { RecoveryBudget } from "./recovery-budget.ts";
+import type { StepPace } from "./step-pace.ts";
 
 export interface QueueContext {
   readonly jetstream: JetStream;
@@ -26,6 +27,8 @@ export interface QueueContext {
   readonly recoveries: RecoveryBudget;
   /** Likewise. */
   readonly checkpoints: CheckpointPace;
+  /** Likewise. */
+  readonly steps: StepPace;
   readonly log: Log;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;

@@ -1,5 +1,5 @@
 /**
- * Limits the takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each would be slow enough
+ * Limits the claims, takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each would be slow enough
  * to start over, and their requests would cost the gateway its lease.
  */
 import { Limiter } from "@amqp/jetstream/util";
@@ -7,6 +7,7 @@ import { type Clock, within } from "./clock.ts";
 
 const MAX_TAKEOVERS = 64;
 const MAX_REBUILDS = 256;
+const MAX_CLAIMS = 256;
 /** An audit may wait for a takeover, so audits never use up the budget. */
 const MAX_AUDITS = 16;
 /** A task that waits for an election must not hold up the queues whose consumers have a leader. */
@@ -21,6 +22,7 @@ export class RecoveryBudget {
   readonly #turns: Limiter = new Limiter(MAX_TAKEOVERS);
   readonly #audits: Limiter = new Limiter(MAX_AUDITS);
   readonly #rebuilds: Limiter = new Limiter(MAX_REBUILDS);
+  readonly #claims: Limiter = new Limiter(MAX_CLAIMS);
   #nextRoutineAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -41,6 +43,13 @@ export class RecoveryBudget {
   /** Runs a call for the rebuild of a consumer, which mostly waits for the leader and must not hold up takeovers. */
   runRebuild<T>(call: () => Promise<T>): Promise<T> {
     return this.#rebuilds.run(call);
+  }
+
+  /** Runs a claim to a queue. After a lapse of the lease every queue makes one, and their new owners must not arise in one turn. */
+  runClaim<T>(claim: () => Promise<T>): Promise<T> {
+    return new Promise(
+      (resolve, reject) => void this.#claims.run(() => within(this.#clock, MAX_TURN_MS, claim().then(resolve, reject))),
+    );
   }
 
   /** Reserves a turn for a routine audit, and returns the seconds until then. */

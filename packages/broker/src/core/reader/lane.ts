@@ -12,7 +12,6 @@ import { RecentMessages, toPulled } from "./recent.ts";
 const WINDOW_BYTES: number = 4 * 1024 * 1024;
 /** Reading so many bytes costs as much as one more message. */
 const BYTES_PER_MESSAGE = 4_096;
-const RECENT_TICKS = 5;
 /** A filter is considered each time that the lane has read so many small messages in vain. */
 const FILTER_COST_MESSAGES = 2_000;
 /** With a smaller share of the messages, the position would lag too far behind the stream's end. */
@@ -44,8 +43,7 @@ export class Lane<Member> {
   /** The cost of the reads that its feeds have needed lately, and of the others. */
   #useful = 0;
   #wasted = 0;
-  /** Its positions at the latest ticks. */
-  readonly #marks: number[] = [];
+  #positionAtTick: number | undefined;
 
   /** `sort` returns whether a feed has listed the message. */
   constructor(jetstream: JetStream, above: number, sort: (message: PulledMessage) => boolean, log: Log) {
@@ -105,11 +103,12 @@ export class Lane<Member> {
   tick(): void {
     this.idleTicks = this.wanting.size > 0 ? 0 : this.idleTicks + 1;
     this.#filterPauseTicks--;
-    if (this.position === this.#marks.at(-1)) {
+    if (this.position === this.#positionAtTick) {
       this.#setFilters(undefined);
       this.reader.check();
     }
-    if (this.#marks.push(this.position) > RECENT_TICKS) this.recent.dropUpTo(this.#marks.shift() as number);
+    this.#positionAtTick = this.position;
+    this.recent.tick(this.position);
   }
 
   close(): void {

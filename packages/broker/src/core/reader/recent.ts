@@ -2,6 +2,7 @@
 import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
 import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
 
+const RECENT_TICKS = 5;
 const MAX_MESSAGES = 8_192;
 const MAX_BYTES: number = 32 * 1024 * 1024;
 /** For all lanes of the process together, apart from a minimum for each. */
@@ -24,7 +25,10 @@ export class RecentMessages {
   readonly #sizes: number[] = [];
   /** How many queues want each large message. A connection frees such a body when it is acknowledged, so all but the last get a copy. */
   readonly #takers: Map<number, number> = new Map();
+  /** For each of the latest ticks. */
+  readonly #unusedUpTo: number[] = [];
   #bytes = 0;
+  #lowestTaken: number = Number.POSITIVE_INFINITY;
 
   constructor(above: number) {
     this.above = above;
@@ -62,6 +66,7 @@ export class RecentMessages {
   take(sequence: number): PulledMessage | undefined {
     const message = this.peek(sequence);
     const takers = this.#takers.get(sequence);
+    if (message !== undefined && sequence < this.#lowestTaken) this.#lowestTaken = sequence;
     if (message === undefined || takers === undefined) return message;
     this.#takers.set(sequence, takers > 1 ? takers - 1 : TAKEN);
     if (takers <= 1) return message;
@@ -70,6 +75,18 @@ export class RecentMessages {
 
   since(above: number): readonly Pick<PulledMessage, "sequence" | "subject">[] {
     return this.#messages.slice(this.#countUpTo(above));
+  }
+
+  /**
+   * Once a second, with the lane's position. Drops the messages that have neither arrived nor been taken for some ticks: a broadcast
+   * to thousands of queues takes seconds.
+   */
+  tick(position: number): void {
+    this.#unusedUpTo.push(Math.min(position, this.#lowestTaken - 1));
+    this.#lowestTaken = Number.POSITIVE_INFINITY;
+    if (this.#unusedUpTo.length <= RECENT_TICKS) return;
+    this.dropUpTo(Math.min(...this.#unusedUpTo));
+    this.#unusedUpTo.shift();
   }
 
   dropUpTo(sequence: number): void {

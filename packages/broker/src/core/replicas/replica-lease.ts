@@ -11,11 +11,14 @@ import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type To
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
+import { isReplicated } from "../ports/specs.ts";
 
 /** How long a lease lasts without a refresh, and so how long after a crash other replicas may take over. */
 export const LEASE_TTL_MS = 3000;
 /** While renewals are slow, as under overload, leases are extended up to this. */
-export const MAX_LEASE_TTL_MS = 15_000;
+const MAX_LEASE_TTL_MS = 15_000;
+/** Beside tens of thousands of queues, garbage collections stop the process for seconds, and a lapse costs it minutes. */
+const LARGE_GATEWAY = { minQueues: 10_000, ttlPerQueueMs: 0.5, maxTtlMs: 30_000 } as const;
 /**
  * The first and the longest delay between two attempts to take a lease again. If all replicas lost their leases, the others
  * wait for this one.
@@ -46,7 +49,7 @@ export interface Wishes {
  * Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. With
  * thousands of other queues, a lease should outlast an election, since each queue needs a takeover after a lapse.
  */
-export const LEASE_PER_QUEUE_MS = { replicated: 8, inMemory: 1.5 } as const;
+const LEASE_PER_QUEUE_MS = { replicated: 8, inMemory: 1.5 } as const;
 /** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
 const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
@@ -93,11 +96,31 @@ export interface Leases {
   renewalOf(lease: ReplicaRecord): number | undefined;
 }
 
+/** The lease that the queues of all virtual hosts need on a cluster, in milliseconds. */
+export function leaseFor(topology: Topology): number {
+  const tenants = [...topology.tenants().values()];
+  const { minQueues, ttlPerQueueMs, maxTtlMs } = LARGE_GATEWAY;
+  const beyond = tenants.reduce((sum, tenant) => sum + [...tenant.queues()].length, topology.size.queues - minQueues);
+  if (beyond >= 0) return Math.min(maxTtlMs, MAX_LEASE_TTL_MS + beyond * ttlPerQueueMs);
+  let needed = 0;
+  for (const namespace of [topology, ...tenants])
+    for (const queue of namespace.queues())
+      needed += LEASE_PER_QUEUE_MS[isReplicated(queue) ? "replicated" : "inMemory"];
+  return Math.min(MAX_LEASE_TTL_MS, needed);
+}
+
 /** Leases that are renewed one by one. */
 export function renewedLeases(bucket: Bucket, neededTtl: () => number = () => 0): Leases {
   return {
     take: (key, value, lapsed) =>
-      Lease.take(bucket, key, value, { ttl: LEASE_TTL_MS, maxTtl: MAX_LEASE_TTL_MS, neededTtl, lapsed }),
+      Lease.take(bucket, key, value, {
+        ttl: LEASE_TTL_MS,
+        get maxTtl(): number {
+          return Math.max(MAX_LEASE_TTL_MS, neededTtl());
+        },
+        neededTtl,
+        lapsed,
+      }),
     renewalOf: ({ revision }) => revision,
   };
 }
@@ -176,7 +199,7 @@ export class ReplicaLease {
       const record = this.#topology.replicas().get(id);
       return record === undefined || (renewalOf(record) ?? renewal) !== renewal;
     };
-    await atMostUntil(MAX_LEASE_TTL_MS + 2500, () => seen.every(isKnown));
+    await atMostUntil(LARGE_GATEWAY.maxTtlMs + 2500, () => seen.every(isKnown));
     return [...this.#topology.replicas()].flatMap(([id, record]) => (id === this.#id || isVisitor(record) ? [] : [id]));
   }
 

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
 import { NO_PROGRESS, nextStep } from "../../../src/core/queue/state/takeover-steps.ts";
+import { StepPace } from "../../../src/core/queue/step-pace.ts";
 
 const SETTLED = {
   delivered: 100,
@@ -71,4 +72,33 @@ it("the budget runs 64 takeovers at once, goes on after failures, and starts aud
   expect(results.map(({ status }) => status)).toEqual(kinds("rejected", "fulfilled", "fulfilled"));
   expect(started).toEqual(kinds("failing", "takeover", "audit"));
   expect(most).toBe(64);
+});
+
+it("the budget makes 256 claims at once, and passes on their results", async () => {
+  const budget = new RecoveryBudget(SYSTEM_CLOCK);
+  let [running, most] = [0, 0];
+  const claim = async (index: number) => {
+    most = Math.max(most, ++running);
+    await new Promise(setImmediate);
+    running--;
+    if (index % 2 === 1) throw new Error("no lease");
+    return index;
+  };
+  const indexes = Array.from({ length: 1_000 }, (_, index) => index);
+  const results = await Promise.all(indexes.map((index) => budget.runClaim(() => claim(index)).catch(() => -index)));
+  expect(results).toEqual(indexes.map((index) => (index % 2 === 1 ? -index : index)));
+  expect(most).toBe(256);
+});
+
+it("the steps of 50,000 queues run in order, and leave the event loop a turn after every 1,024", async () => {
+  const pace = new StepPace(SYSTEM_CLOCK);
+  const steps: number[] = [];
+  for (let index = 0; index < 50_000; index++) pace.add(() => steps.push(index));
+  const perTurn: number[] = [];
+  for (let before = 0; before < 50_000; before = steps.length) {
+    await new Promise(setImmediate);
+    perTurn.push(steps.length - before);
+  }
+  expect(Math.max(...perTurn)).toBe(1_024);
+  expect(steps.every((step, index) => step === index)).toBe(true);
 });

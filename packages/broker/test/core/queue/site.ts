@@ -16,6 +16,7 @@ import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
+import { StepPace } from "../../../src/core/queue/step-pace.ts";
 import { Sorter } from "../../../src/core/reader/sorter.ts";
 import { HeaderScan } from "../../../src/core/storage/header-scan.ts";
 import { type NatsJetStream, openJetStream } from "../../../src/nats/jetstream.ts";
@@ -252,6 +253,7 @@ export class Cursor {
       headerScan: new HeaderScan(jetstream),
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       checkpoints: new CheckpointPace(SYSTEM_CLOCK),
+      steps: new StepPace(SYSTEM_CLOCK),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
       deadLetters: { send: async () => true },

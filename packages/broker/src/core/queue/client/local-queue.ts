@@ -23,6 +23,7 @@ import type { UnackedDelivery } from "./unacked.ts";
 const STOP_TIMEOUT_MS = 2_000;
 /** An unused reservation is released after so many ticks, which ends the pings. */
 const RESERVATION_TICKS = 5;
+const DORMANT_TICKS = 5;
 
 /** As `Subscription` of virtual-host.ts; the queue itself stays. */
 export interface QueueSubscription {
@@ -50,12 +51,14 @@ export class LocalQueue implements OwnerListener {
   readonly #changed: Set<LocalSubscription> = new Set();
   readonly #browsers: Set<QueueBrowser> = new Set();
   #reservation: Reservation | undefined;
+  #ticks: number;
   #mayPull: boolean = false;
   #isDeleted: boolean = false;
 
   constructor(context: ClaimContext, queue: Queue) {
     const acks = new RecentAcks();
     this.record = queue;
+    this.#ticks = queue.id % DORMANT_TICKS;
     this.#context = context;
     this.claim = new Claim(context, queue, acks, () => this.owner.claimChanged());
     this.owner = new OwnerClient(context, queue, this.claim, this);
@@ -206,8 +209,10 @@ export class LocalQueue implements OwnerListener {
     for (const browser of this.#browsers) browser.changed();
   }
 
-  /** Once a second. */
+  /** Once a second. The ticks of thousands of dormant queues would keep the gateway busy, so those take turns. */
   tick(): void {
+    const mayRest = this.claim.owner?.isDormant === true && this.#reservation === undefined;
+    if (++this.#ticks % DORMANT_TICKS !== 0 && mayRest) return;
     this.deliveries.resume();
     // A credit that shrinks wakes nobody.
     const mayReceive = !this.deliveries.unacked.memory.isExhausted;

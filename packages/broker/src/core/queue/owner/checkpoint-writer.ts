@@ -64,6 +64,10 @@ export class CheckpointWriter {
     return true;
   }
 
+  get hasWritten(): boolean {
+    return this.#bytes > 0;
+  }
+
   get isRefused(): boolean {
     return this.#outcome !== "stored" && this.#outcome !== "unknown";
   }
@@ -92,7 +96,7 @@ export class CheckpointWriter {
 
   /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
   async close(): Promise<void> {
-    if (this.#bytes > 0 || this.#level.progress.isUnstored) await this.write(true);
+    if (this.hasWritten || this.#level.progress.isUnstored) await this.write(true);
     if (this.#level.progress.isUnstored && this.isRefused) await this.#storeInRecord();
   }
 

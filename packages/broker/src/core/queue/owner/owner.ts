@@ -58,6 +58,8 @@ export interface Inheritance {
 
 export class Owner {
   readonly state: StateView;
+  /** Nothing has happened since a tick that found no work, so the next ticks may be left out. */
+  isDormant: boolean = false;
   readonly #queue: Queue;
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
@@ -177,6 +179,11 @@ export class Owner {
     if (!this.#parts.isActive()) return;
     for (const storage of this.#ordered) storage.tick();
     this.#parts.limits.tick();
+    this.isDormant =
+      !this.#isScheduled &&
+      !this.#gateways.hasRemote &&
+      !this.state.needsBacklog &&
+      this.#ordered.every(({ isDormant }) => isDormant);
     const round = (this.#ticks++ * PROGRESS_PARTS) / PROGRESS_TICKS;
     if (!Number.isInteger(round) || round === 0) return;
     for (const { sequence, ackSubject, level } of this.state.ledger.entries.values())
@@ -397,9 +404,10 @@ export class Owner {
   }
 
   #changed(): void {
+    this.isDormant = false;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#parts.clock.soon(() => this.#step());
+    this.#parts.steps.add(() => this.#step());
   }
 
   #step(): void {

@@ -50,6 +50,8 @@ export interface LevelStorage {
 
   // Recovering and stopping.
 
+  /** It has no message to read, and nothing that a tick would have to repeat. */
+  readonly isDormant: boolean;
   /** Rises with each reason for a takeover. */
   readonly faults: number;
   /** It has read what the previous owner left. */

@@ -9,6 +9,7 @@ import { CheckpointPace } from "../../../../src/core/queue/checkpoint-pace.ts";
 import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
+import { StepPace } from "../../../../src/core/queue/step-pace.ts";
 import { Sorter } from "../../../../src/core/reader/sorter.ts";
 import { checkpointSubject, decodeCheckpoint } from "../../../../src/core/storage/checkpoints.ts";
 import { HeaderScan } from "../../../../src/core/storage/header-scan.ts";
@@ -191,6 +192,7 @@ export class Gateway {
       sorter: new Sorter(this.#jetstream(), console),
       headerScan: new HeaderScan(this.#jetstream()),
       recoveries: new RecoveryBudget(clock),
+      steps: new StepPace(clock),
       checkpoints: new CheckpointPace(clock),
       log: { debug() {}, info() {}, warn() {}, error: failed },
       codec: { ...silentCodec, expirationOf: () => undefined },

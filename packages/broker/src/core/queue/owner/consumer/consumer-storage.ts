@@ -49,6 +49,7 @@ export interface OwnerSteps {
 export class ConsumerStorage implements LevelStorage {
   readonly level: Level;
   readonly usesReader: boolean = false;
+  readonly isDormant: boolean = false;
   readonly pendingCount: PendingCount;
   readonly membership: Membership;
   readonly checkpoints: CheckpointWriter;

@@ -28,6 +28,8 @@ export class Allowance {
   #announced = 0;
   #limit = 0;
   #unbounded = 0;
+  /** The allowance of the stored checkpoint, which a crash would flag again. It holds until this owner sends a checkpoint. */
+  #inherited = 0;
   /** A crashed owner may have delivered so many of the messages above one sequence, up to another. */
   #doubt: { count: number; readonly above: number; readonly upTo: number } | undefined;
   #renewal: "never" | "running" | "done" | "failed" = "never";
@@ -44,6 +46,7 @@ export class Allowance {
     const { state, topology } = this.#parts;
     const { unbounded = 0 } = topology.fleet();
     const above = Math.max(seenUpTo, unbounded);
+    if (!this.#writer.hasWritten) this.#inherited = Math.min(ahead, MIN_AHEAD);
     // A limit counts messages before they are taken, and must know by then which ones may be repeats.
     const isWhole = !Number.isFinite(ahead) || (ahead > 0 && dropHeadLimit(state.policy) !== undefined);
     this.#level.suspect(isWhole ? suspect : Math.min(suspect, above));
@@ -51,9 +54,11 @@ export class Allowance {
       this.#doubt = { count: ahead, above, upTo: suspect };
   }
 
-  /** Asks for more in time. */
-  allows(sequence: number): boolean {
+  /** Asks for more in time. `backlog`: how many messages the queue may have from that one on. */
+  allows(sequence: number, backlog: number): boolean {
     if (sequence <= this.#unbounded) return true;
+    if (backlog <= this.#inherited) this.#adopt();
+    else this.#inherited = 0;
     const isLow = (this.#limit - this.#taken) * 2 <= this.#announced - this.#takenBefore;
     if (isLow && this.#renewal !== "running" && this.#renewal !== "failed") void this.#renew();
     return this.#taken < this.#limit;
@@ -71,6 +76,7 @@ export class Allowance {
 
   /** The owner has passed messages without counting them, which the next owner would count. */
   spend(): void {
+    this.#inherited = 0;
     this.#taken = Math.max(this.#taken, this.#announced);
     this.#takenBefore = this.#taken;
   }
@@ -82,6 +88,7 @@ export class Allowance {
   /** For a checkpoint that is sent in this tick. */
   announce(): { readonly ahead: number; stored(): void } {
     const doubtful = this.#doubt?.count ?? 0;
+    this.#inherited = 0;
     if (this.#parts.hasEnded()) return { ahead: doubtful, stored: () => undefined };
     const wanted = Math.min(MAX_AHEAD, Math.max(MIN_AHEAD, (this.#taken - this.#takenBefore) * GROWTH_FACTOR));
     const limit = Math.max(this.#announced, this.#taken + (this.#renewal === "never" ? 0 : wanted));
@@ -92,6 +99,16 @@ export class Allowance {
         this.#limit = Math.max(this.#limit, limit);
       },
     };
+  }
+
+  /**
+   * Spares a short queue's first delivery the wait for a checkpoint, which thousands of queues would write at once after a failure.
+   * The checkpoint follows in its turn, because the stored one may allow far more.
+   */
+  #adopt(): void {
+    [this.#announced, this.#limit] = [this.#inherited, this.#inherited];
+    [this.#inherited, this.#renewal] = [0, "done"];
+    this.#level.progress.changes++;
   }
 
   async #renew(): Promise<void> {

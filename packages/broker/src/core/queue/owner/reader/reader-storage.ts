@@ -77,6 +77,10 @@ export class ReaderStorage implements LevelStorage, Recovering {
     return !this.#isStopped && this.#parts.isActive();
   }
 
+  get isDormant(): boolean {
+    return this.level.isSynced && this.feed.sequences.length === 0 && this.#bodies === undefined;
+  }
+
   resync(): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
@@ -242,7 +246,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#parts.clock.soon(() => this.#supply());
+    this.#parts.steps.add(() => this.#supply());
   }
 
   #supply(): void {
@@ -254,7 +258,8 @@ export class ReaderStorage implements LevelStorage, Recovering {
       while (
         this.#demand > 0 &&
         sequences.length > 0 &&
-        allowance?.allows(sequences.first as number) !== false &&
+        allowance?.allows(sequences.first as number, sequences.length + (lane?.lag ?? Number.POSITIVE_INFINITY)) !==
+          false &&
         this.takeFirst()
       )
         this.#demand--;

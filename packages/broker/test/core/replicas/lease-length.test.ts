@@ -1,0 +1,33 @@
+import type { Bucket, Topology } from "@amqp/topology";
+import { expect, it } from "vitest";
+import { leaseFor, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
+
+function withQueues(own: number, ofTenant: number, record: object): Topology {
+  const queues = (length: number) => () => Array.from({ length }, () => record);
+  const tenants = () => new Map([["shop", { queues: queues(ofTenant) }]]);
+  return { size: { queues: own }, queues: queues(own), tenants } as unknown as Topology;
+}
+
+const RECORDS = {
+  classic: { type: "classic", durable: true, exclusive: null, epoch: "e", reader: "e" },
+  quorum: { type: "quorum", durable: true, exclusive: null },
+};
+
+it.for([
+  ["classic", 10, 0, 3_000],
+  ["classic", 3_000, 1_000, 6_000],
+  ["quorum", 1_000, 0, 8_000],
+  ["quorum", 4_000, 0, 15_000],
+  ["classic", 10_000, 0, 15_000],
+  ["classic", 10_000, 10_000, 20_000],
+  ["classic", 50_000, 0, 30_000],
+] as const)("on a cluster, %s queues (%i, and %i of a tenant) get a lease of %i ms", async ([type, own, more, ms]) => {
+  const ttls: number[] = [];
+  const bucket = {
+    refresh: async (_key: string, _value: Uint8Array, _revision: number, ttl: number) => ttls.push(ttl),
+  };
+  const leases = renewedLeases(bucket as unknown as Bucket, () => leaseFor(withQueues(own, more, RECORDS[type])));
+  const lease = await leases.take("r.one", { replica: "one" }, () => undefined);
+  if (lease !== "conflict") lease.abandon();
+  expect(ttls).toEqual([ms]);
+});
