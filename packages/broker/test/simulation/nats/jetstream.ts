@@ -1,5 +1,6 @@
 // Core's port to JetStream, on the model of NATS.
 import { isDeepStrictEqual } from "node:util";
+import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
 import type {
   CreatedConsumer,
   JetStream,
@@ -135,7 +136,13 @@ export function jetstreamOf(nats: Nats, link: Link): JetStream & TrimmedStream {
 
     streamState: read(() => nats.state),
     lastSequence: read(() => nats.last),
-    count: read((filters, above) => nats.above(filters, Number(above), nats.anyServer()).length),
+    // As `Consumers.count`, it waits for a server that lags.
+    count: async (filters, above) => {
+      const server = nats.anyServer();
+      for (const end = time.now + ELECTION_TIMEOUT_MS; server.copy !== undefined && time.now < end; )
+        await new Promise<void>((resolve) => at(time.now + 50, resolve, link.process));
+      return await read(() => nats.above(filters, Number(above), server).length)();
+    },
     list: read((filters, above, count) => nats.above(filters, above, nats.anyServer()).slice(0, count)),
     messageAbove: read((filter, above) => nats.above([filter], above)[0]),
     nextAbove: read((filter, above) => nats.above([filter], above)[0]?.sequence),
