@@ -22,6 +22,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "stop-unheard": [["queue/local-queues.ts", "!isHandedOver && levels().length > 0", "false"]],
   "handover-unstored": [["queue/local-queues.ts", ".then(() => true, failed)", ".catch(failed).then(() => true)"]],
   "handover-outdated": [["owner/handover.ts", " && created === state.created", ""]],
+  "commit-replayed": [["consumer/replay.ts", "progress.learnSettled([...committed]);", ""]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],

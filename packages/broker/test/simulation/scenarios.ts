@@ -81,6 +81,16 @@ const racesWith = (
     deepStrictEqual(await remaining(), "0! 1!");
   },
 
+  "commit-replayed: a message that a transaction has moved does not return after a joint crash": async () => {
+    const { site, client, handle, remaining } = await prepare();
+    await handle("--");
+    await client.move((await client.get("work")) as Received, "unread");
+    for (const gateway of site.gateways) gateway.kill();
+    await site.nats.restart(50);
+    await site.start();
+    deepStrictEqual(await remaining(), "1!");
+  },
+
   "settled-counts: settled messages that a takeover has not reached are in no count, list or limit": async () => {
     for (const limit of [
       "consumer/takeover.ts MAX_FORGOTTEN_ENTRIES",

@@ -1,6 +1,6 @@
 /** What a replica knows of the settled messages of one priority level. It outlives the replica's owners of the queue. */
 import type { QueueRecord } from "@amqp/topology";
-import { type Checkpoint, merged, NO_CHECKPOINT, type Range, settledUpTo } from "../../ports/checkpoint.ts";
+import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, type Range, settledUpTo } from "../../ports/checkpoint.ts";
 
 /** A checkpoint is void once either of these has changed. */
 type History = Pick<QueueRecord, "epoch" | "restoredAt">;
@@ -69,6 +69,14 @@ export class Progress {
   learn(known: Partial<Checkpoint>): void {
     const settled = [...(known.settled ?? []), ...this.#settledSingly.splice(0)];
     this.checkpoint = merged(this.checkpoint, { ...NO_CHECKPOINT, ...known, settled });
+  }
+
+  /** Adds messages that were settled under an earlier owner. Returns whether the checkpoint lacked any. */
+  learnSettled(sequences: readonly number[]): boolean {
+    const unknown = sequences.filter((sequence) => !isSettled(this.checkpoint, sequence));
+    this.learn({ settled: unknown.map((sequence): Range => [sequence - 1, sequence]) });
+    if (unknown.length > 0) this.changes++;
+    return unknown.length > 0;
   }
 
   /** In that range, exactly these messages are unsettled. Outside it, the checkpoint stays as it was. */

@@ -28,14 +28,14 @@ export class Replay {
    * @param check throws if the takeover has to begin again
    */
   begin(isRepaired: boolean, check: () => void): (state: ConsumerState) => Promise<void> {
-    const { jetstream, topology } = this.#parts;
-    const { name, progress } = this.#level;
+    const { topology } = this.#parts;
+    const { progress } = this.#level;
     const { epoch } = progress;
-    const reading = epoch === this.#knownEpoch ? undefined : readCheckpoint(jetstream, topology.root, { name, epoch });
+    const reading = epoch === this.#knownEpoch ? undefined : this.#read(epoch);
     reading?.catch(() => undefined);
     return async (state) => {
       if (!progress.isVolatile) return;
-      const stored = await reading;
+      const { stored, committed = [] } = (await reading) ?? {};
       // The leader removes the epoch before it creates such a consumer.
       if (state.deliversAll === true && state.created !== this.#created) await topology.sync();
       check();
@@ -43,6 +43,8 @@ export class Replay {
       if (state.deliversAll !== true) this.#learn(stored, epoch);
       else if (epoch === undefined) progress.forget();
       if (!isRepaired) this.#requireKnownStart(state);
+      // A rebuilt consumer would deliver the messages that transactions have acknowledged since the last checkpoint.
+      progress.learnSettled([...committed]);
       await this.#inherit(state);
       check();
     };
@@ -59,6 +61,14 @@ export class Replay {
     if (!level.progress.isVolatile || !isSettled(level.progress.checkpoint, sequence)) return false;
     level.replays(sequence);
     return true;
+  }
+
+  /** The records of transactions come first, because the trim removes one when a stored checkpoint has passed it. */
+  async #read(epoch: string | undefined): Promise<{ stored: Checkpoint | undefined; committed: Iterable<number> }> {
+    const { jetstream, topology, sorter } = this.#parts;
+    const { name } = this.#level;
+    const committed = await sorter.facts.committed.read(topology.root, name);
+    return { committed, stored: await readCheckpoint(jetstream, topology.root, { name, epoch }) };
   }
 
   #learn(stored: Checkpoint | undefined, epoch: string | undefined): void {

@@ -3,7 +3,7 @@
  * has no state of the level that it could lose, so every takeover after the first one only adds what the gateways have reported.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
-import { isSettled, type Range, settledUpTo } from "../../../ports/checkpoint.ts";
+import { settledUpTo } from "../../../ports/checkpoint.ts";
 import { JetStreamUnavailable, type PulledMessage } from "../../../ports/jetstream.ts";
 import { shownName } from "../../../ports/shown-name.ts";
 import type { Feed } from "../../../reader/feed.ts";
@@ -109,12 +109,7 @@ async function inherit({ jetstream, topology, peers, sorter }: OwnerParts, stora
 /** Keeps the messages that were settled under an earlier owner out of the feed, and so out of every count. */
 function learnSettled(storage: Recovering, sequences: readonly number[]): void {
   const { position, progress } = storage.level;
-  const unknown = sequences.filter((sequence) => sequence > position && !isSettled(progress.checkpoint, sequence));
-  progress.learn({ settled: unknown.map((sequence): Range => [sequence - 1, sequence]) });
-  if (unknown.length > 0) {
-    progress.changes++;
-    storage.allowance?.spend();
-  }
+  if (progress.learnSettled(sequences.filter((sequence) => sequence > position))) storage.allowance?.spend();
   storage.bindingChanged();
 }
 
