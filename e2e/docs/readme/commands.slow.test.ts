@@ -66,17 +66,21 @@ describe("the commands of the documents", () => {
     return spawnSync("bash", ["-c", `set -ae\n${script}`], { cwd: folder, env, encoding: "utf8" });
   };
 
-  it.each(commands)("$document:$line", ({ document, code }) => {
+  it.each(commands)("$document:$line", async ({ document, code }) => {
+    // Stored users need the profile, and would stay for the other commands.
+    const own = code.includes("AMQP_AUTH=users amqp-gateway")
+      ? await startGateway({ env: { AMQP_PROFILE: "rabbitmq" } })
+      : undefined;
     // Variables alone are settings, and those of Service Bus go with this one.
     const isSettings = !/^[a-z]/m.test(code);
     const script = `${code.replaceAll("<tenant>", "tenant")}\n${isSettings ? "amqp-gateway config" : ""}`;
     const identities = code.includes("AMQP_JWT_JWKS") && { AMQP_SERVICEBUS_KEYS: "keys.json" };
     const entry = { rights: ["Send"], ...(!identities && { key: "secret" }) };
     writeFileSync(join(folder, "keys.json"), JSON.stringify({ sender: entry }));
-    const { status, stderr } = run(
-      script,
-      document === "docs/users/servicebus.md" ? { AMQP_SERVICEBUS: "1", ...identities } : {},
-    );
+    const { status, stderr } = run(script, {
+      ...(document === "docs/users/servicebus.md" && { AMQP_SERVICEBUS: "1", ...identities }),
+      ...(own && { NATS_URL: own.natsUrl }),
+    });
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   });
 
