@@ -134,9 +134,12 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
   },
 
   "late-checkpoint: a former owner's late checkpoint undoes no acknowledgement": async () => {
-    const { site, follower, handle, remaining } = await prepare();
-    await handle("aa");
+    const { site, follower, client, handle, remaining } = await prepare();
+    await handle("a");
+    await client.count("work");
     const early = site.nats.messages.filter(({ subject }) => subject.endsWith("$pos.work")).slice(0, 1);
+    deepStrictEqual(early.length, 1);
+    await handle("a");
     await follower.stop();
     await sleep(3_000);
     site.nats.store(early);
