@@ -1,6 +1,7 @@
 /** Fetches the client certificates that a server lists, in the protocol of the HTTP provider of RabbitMQ's trust store. */
 import { X509Certificate } from "node:crypto";
 import { requestJson, requestText } from "@amqp/broker/internal";
+import { forEachConcurrently } from "@amqp/jetstream/util";
 import { isObject } from "../config/named-file.ts";
 import type { TrustProvider } from "../config/trust-provider.ts";
 
@@ -41,24 +42,20 @@ async function fetchListing(provider: TrustProvider, known: Listing["fingerprint
   const list: unknown = isObject(answer) && answer.certificates;
   if (!Array.isArray(list) || !list.every(isEntry)) throw new Error("the answer is not a list of certificates");
   const fingerprints: Map<string, string> = new Map();
-  const entries = list.values();
   let warning: string | undefined;
-  const fetchEach = async (): Promise<void> => {
-    for (const { id, path } of entries) {
-      const name = JSON.stringify([id, path]);
-      const fetchOne = async (): Promise<string> => {
-        signal.throwIfAborted();
-        const url = new URL(`${provider.url.replace(/\/+$/, "")}/${path.replace(/^\/+/, "")}`);
-        return new X509Certificate(await requestText(url, provider, signal)).fingerprint256;
-      };
-      try {
-        fingerprints.set(name, known.get(name) ?? (await fetchOne()));
-      } catch (error) {
-        warning ??= `cannot read the certificate ${path.slice(0, 200)} of trust_store.url: ${reasonOf(error)}`;
-      }
+  await forEachConcurrently(list, PARALLEL_REQUESTS, async ({ id, path }) => {
+    const name = JSON.stringify([id, path]);
+    const fetchOne = async (): Promise<string> => {
+      signal.throwIfAborted();
+      const url = new URL(`${provider.url.replace(/\/+$/, "")}/${path.replace(/^\/+/, "")}`);
+      return new X509Certificate(await requestText(url, provider, signal)).fingerprint256;
+    };
+    try {
+      fingerprints.set(name, known.get(name) ?? (await fetchOne()));
+    } catch (error) {
+      warning ??= `cannot read the certificate ${path.slice(0, 200)} of trust_store.url: ${reasonOf(error)}`;
     }
-  };
-  await Promise.all(Array.from({ length: PARALLEL_REQUESTS }, fetchEach));
+  });
   return { fingerprints, warning };
 }
 
