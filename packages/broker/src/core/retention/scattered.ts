@@ -57,13 +57,14 @@ export class ScatteredMessages {
     this.#isBehind = false;
   }
 
-  /** Resolves to the number of messages removed. */
-  async remove(view: RetentionView): Promise<number> {
+  /** Resolves to the number of messages removed. Those up to `floor` are left to the trim, which removes them at once. */
+  async remove(view: RetentionView, floor: number): Promise<number> {
     this.stop();
     const { lastSequence } = view.stream;
     const prefix = `${this.#context.topology.root}.`;
     const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
     if (this.#readTo >= Math.min(this.#lastSequence, lastSequence)) this.#readTo = 0;
+    this.#readTo = Math.max(this.#readTo, floor);
     this.#addAllowance(view);
     const hasWork = (): boolean => this.#readTo < lastSequence && this.#allowance > 0;
     const subjects = new Set<string>();
