@@ -20,6 +20,10 @@ async function start(conf = "") {
   return { nats, tap, requests, cursors, open, first, channel: await channelOn(first) };
 }
 
+/** The sum of a numeric field over these requests. */
+const sumOf = (field: string, requests: readonly string[]) =>
+  requests.reduce((sum, request) => sum + Number(new RegExp(`"${field}":(\\d+)`).exec(request)?.[1] ?? 0), 0);
+
 async function receive(channel: ConfirmChannel, queue: string): Promise<string[]> {
   const texts: string[] = [];
   await channel.consume(queue, (message) => {
@@ -69,11 +73,35 @@ it("counts and purges a long backlog without reading it", async () => {
     { messageCount: 15_000 },
     { messageCount: 15_000 },
   ]);
-  expect(requests.reduce((sum, request) => sum + Number(/"batch":(\d+)/.exec(request)?.[1] ?? 0), 0)).toBeLessThan(
-    5_000,
-  );
+  expect(sumOf("batch", requests)).toBeLessThan(5_000);
   await burst(channel, "q", 1, 1);
   expect(await channel.checkQueue("q")).toMatchObject({ messageCount: 1 });
+});
+
+it("a get from each of many interleaved backlogs reads only their heads", async () => {
+  const { channel, requests } = await start();
+  const queues = Array.from({ length: 20 }, (_, index) => `q${index}`);
+  const ids = Array.from({ length: 1_500 }, (_, index) => `${index}`);
+  for (const queue of queues) await channel.assertQueue(queue);
+  for (const id of ids) for (const queue of queues) channel.sendToQueue(queue, Buffer.from(id));
+  await channel.waitForConfirms();
+  for (const queue of queues)
+    expect(await channel.get(queue, { noAck: true })).toMatchObject({ fields: { messageCount: ids.length - 1 } });
+  expect(sumOf("batch", requests) / queues.length).toBeLessThan(500);
+  const received = await Promise.all(queues.map((queue) => receive(channel, queue)));
+  await until(() => received.every(({ length }) => length >= ids.length - 1));
+  for (const texts of received) expect(texts).toEqual(ids.slice(1));
+});
+
+it("the trim removes many distinct keys in short purges", async () => {
+  const { channel, requests } = await start();
+  await channel.bindQueue((await channel.assertQueue("q")).queue, "amq.topic", "order.*");
+  for (let id = 0; id < 45_000; id++) channel.publish("amq.topic", `order.${id}`, Buffer.alloc(0));
+  await channel.waitForConfirms();
+  await channel.deleteQueue("q");
+  const ends = () => requests.filter((each) => each.includes("STREAM.PURGE.AMQP ")).map((each) => sumOf("seq", [each]));
+  await until(() => ends().some((end) => end > 45_000));
+  expect(Math.max(...ends().map((end, index, all) => end - (all[index - 1] ?? 1)))).toBeLessThanOrEqual(20_000);
 });
 
 it("a large message reaches each queue whole, although the first has freed its body", async () => {

@@ -18,9 +18,13 @@ const SAMPLE_MESSAGES = 256;
 /** With at most so many sequences for each of its messages, a backlog is read without a filter: always, and where a filter is slow. */
 const DENSE_SPACING = 2;
 const MAX_SPACING = 16;
+/** A sparser backlog gets a cursor only beside fewer others, because each one makes NATS pass over all messages between its own. */
+const MAX_CURSORS_BESIDE_SPARSE = 4;
 /** What all cursors together read ahead, and one of them. */
 const SHARED_BYTES: number = 32 * 1024 * 1024;
 const MAX_BYTES: number = 2 * 1024 * 1024;
+/** A cursor begins with this much and adds what its queue takes, so that one get does not read a backlog. */
+const FIRST_BYTES: number = 32 * 1024;
 /** Messages are requested by the size of earlier ones. If larger ones fill this much, the rest is read again later. */
 const MAX_LOADED_BYTES: number = 4 * MAX_BYTES;
 const MESSAGE_OVERHEAD_BYTES = 1_024;
@@ -34,6 +38,7 @@ export class Bodies {
   readonly #loaded: Map<number, PulledMessage> = new Map();
   readonly #status: TaskStatus;
   #bytes = 0;
+  #aheadBytes: number = FIRST_BYTES;
   #latestBytes: number = MAX_BYTES;
   #reader: Reader<PulledMessage> | undefined;
   #isReading: boolean = false;
@@ -58,6 +63,7 @@ export class Bodies {
     if (loaded !== undefined) {
       this.#loaded.delete(sequence);
       this.#bytes -= sizeOf(loaded);
+      this.#aheadBytes = Math.min(MAX_BYTES, this.#aheadBytes + 2 * sizeOf(loaded));
       this.#reader?.resume();
       return loaded;
     }
@@ -98,7 +104,7 @@ export class Bodies {
     const spacing = ((sample.at(-1) as number) - above) / sample.length;
     const [stream, own] = [sorter.facts.latest, owner.topology.filters(owner.name)];
     const isFiltered = spacing > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
-    if (!isFiltered && spacing > MAX_SPACING) return undefined;
+    if (spacing > MAX_SPACING && (!isFiltered || sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE)) return undefined;
     sorter.backlogCursors++;
     this.#silentTicks = 0;
     return new Reader<PulledMessage>(
@@ -109,7 +115,7 @@ export class Bodies {
       above,
       {
         room: () => {
-          const share = Math.min(MAX_BYTES, SHARED_BYTES / sorter.backlogCursors);
+          const share = Math.min(this.#aheadBytes, SHARED_BYTES / sorter.backlogCursors);
           return this.#bytes < share ? share : 0;
         },
         message: (message) => this.#received(message, isFiltered),

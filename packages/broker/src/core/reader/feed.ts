@@ -17,6 +17,8 @@ import type { StoredMessage } from "../ports/jetstream.ts";
 import type { Lane } from "./lane.ts";
 import { Sequences } from "./sequences.ts";
 
+const NO_WAITERS: readonly never[] = [];
+
 export interface FeedOwner {
   readonly name: string;
   readonly topology: Topology;
@@ -37,7 +39,8 @@ export class Feed {
   lane: Lane<Feed> | undefined;
   filters: readonly string[] = [];
   isWanted: boolean = false;
-  waiters: number = 0;
+  /** For each operation that waits for the feed: whether it has enough. */
+  waiters: readonly (() => boolean)[] = NO_WAITERS;
   /** False once a search has not paid, until a lane finds nothing for it. */
   maySeek: boolean = true;
   hasSought: boolean = false;

@@ -13,6 +13,11 @@ export function isCheapToSearch(stream: StreamState, filters: readonly string[])
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));
 }
 
+/** Whether its next search is a long one. */
+export function hasBacklog({ added }: Feed): boolean {
+  return added >= FIRST_LIST_MESSAGES;
+}
+
 /**
  * Lists the next messages of a feed that has no lane, and resolves to whether another call would pay. `stream` was read before, so
  * later bindings begin above its end.
@@ -29,7 +34,7 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   };
   const above = await skipEmpty();
   if (above >= stream.lastSequence) return above > start;
-  const count = feed.added < FIRST_LIST_MESSAGES ? FIRST_LIST_MESSAGES : LIST_MESSAGES;
+  const count = hasBacklog(feed) ? LIST_MESSAGES : FIRST_LIST_MESSAGES;
   const listed = (await jetstream.list(filters, above, count)).filter(
     ({ sequence }) => sequence <= stream.lastSequence,
   );

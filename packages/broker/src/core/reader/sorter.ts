@@ -11,7 +11,7 @@ import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMe
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 import { Lane, workOf } from "./lane.ts";
-import { isCheapToSearch, seek } from "./seek.ts";
+import { hasBacklog, isCheapToSearch, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 const MAX_LANES = 8;
@@ -19,6 +19,8 @@ const MAX_LANES = 8;
 const NEAR_SEQUENCES = 2_000;
 /** A search for a feed's next messages costs as much as reading so many. */
 const SEEK_COST_MESSAGES = 500;
+/** To list a backlog, NATS passes over the other queues' messages between its own. Further backlogs share a lane, which does that once. */
+const MAX_BACKLOG_SEEKS = 2;
 const MAX_LANE_FILTERS = 256;
 const TICK_MS = 1_000;
 /** Less than the time after which NATS deletes an unused cursor. */
@@ -60,6 +62,7 @@ export class Sorter {
   #end = 0;
   /** The feeds that have begun with a search lately. When thousands begin one after the other, a lane for all is cheaper. */
   #firstSeeks = 0;
+  #backlogSeeks = 0;
 
   constructor(jetstream: JetStream, log: Log) {
     this.#jetstream = jetstream;
@@ -126,7 +129,7 @@ export class Sorter {
   async reach(feed: Feed, end: number, isEnough?: () => boolean): Promise<void> {
     const isOver = (): boolean =>
       this.facts.isEmpty(feed.position, end) || feed.isFull || !this.feeds.has(feed) || isEnough?.() === true;
-    feed.waiters++;
+    feed.waiters = [...feed.waiters, isOver];
     this.#end = Math.max(this.#end, end);
     try {
       for (
@@ -144,7 +147,7 @@ export class Sorter {
         else throw new JetStreamUnavailable("JetStream does not deliver the stream's messages");
       }
     } finally {
-      feed.waiters--;
+      feed.waiters = feed.waiters.filter((each) => each !== isOver);
       this.want(feed, feed.isWanted);
     }
     if (!this.feeds.has(feed)) throw new JetStreamUnavailable("the queue's owner has ended");
@@ -226,7 +229,7 @@ export class Sorter {
     const wanting = [...this.#unplaced].filter(needsLane);
     const { length: lanes } = this.#lanes;
     for (const feed of wanting) feed.skipSettled();
-    for (const feed of wanting.filter((each) => this.#paysToSeek(each, wanting.length))) void this.#seek(feed);
+    for (const feed of wanting) if (this.#paysToSeek(feed, wanting.length)) void this.#seek(feed);
     const byLane = Map.groupBy(
       wanting.filter((feed) => !this.#seeking.has(feed)).sort((a, b) => a.position - b.position),
       (feed) => this.#lanes.findLast((lane) => isNear(lane, feed)) ?? this.#open(feed.position),
@@ -318,6 +321,7 @@ export class Sorter {
     const { maySeek, owner } = feed;
     const stream = this.facts.latest;
     if (!maySeek || stream === undefined) return false;
+    if (hasBacklog(feed) && this.#backlogSeeks >= MAX_BACKLOG_SEEKS) return false;
     const position = Math.max(feed.position, this.#lanes.findLast((lane) => isNear(lane, feed))?.position ?? 0);
     const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
     const work = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
@@ -333,13 +337,18 @@ export class Sorter {
     this.#seeking.add(feed);
     if (!feed.hasSought) this.#firstSeeks++;
     feed.hasSought = true;
+    const backlogs = Number(hasBacklog(feed));
+    this.#backlogSeeks += backlogs;
     feed.maySeek = await this.requests
       .run(async () => seek(this.#jetstream, await this.facts.read(), feed))
       .catch((err: unknown) => {
         this.#log.debug({ err }, "searching for a queue's next messages failed");
         return false;
       });
+    this.#backlogSeeks -= backlogs;
     this.#seeking.delete(feed);
+    // The owner has not seen the list yet, which may be all that it needs.
+    feed.isWanted &&= feed.sequences.length === 0;
     this.relocate(feed);
   }
 
@@ -376,7 +385,7 @@ export class Sorter {
 }
 
 function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
-  return (isWanted || waiters > 0) && !isFull;
+  return (isWanted || waiters.some((isOver) => !isOver())) && !isFull;
 }
 
 function isNear({ start, position }: Lane<Feed>, feed: Feed): boolean {

@@ -46,16 +46,12 @@ export class FeedCount {
 
   /** For the count that comes with a get, which must not wait until a deep backlog is listed. Undefined for any other. */
   async extrapolate(end: number): Promise<number | undefined> {
-    await this.#parts.sorter.reach(this.#feed, end, () => this.#feed.sequences.length >= MIN_LISTED_MESSAGES);
-    const { sequences, position, takenUpTo, owner } = this.#feed;
+    const { sequences, owner } = this.#feed;
     const stream = this.#parts.sorter.facts.latest;
-    if (
-      stream === undefined ||
-      end - position < ESTIMATE_MIN_SEQUENCES ||
-      isCheapToSearch(stream, owner.topology.filters(owner.name))
-    )
-      return undefined;
-    return sequences.length < MIN_LISTED_MESSAGES
+    if (stream === undefined || isCheapToSearch(stream, owner.topology.filters(owner.name))) return undefined;
+    await this.#parts.sorter.reach(this.#feed, end, () => sequences.length >= MIN_LISTED_MESSAGES);
+    const { position, takenUpTo } = this.#feed;
+    return end - position < ESTIMATE_MIN_SEQUENCES || sequences.length < MIN_LISTED_MESSAGES
       ? undefined
       : Math.min(stream.messages, Math.round((sequences.length * (end - takenUpTo)) / (position - takenUpTo)));
   }
