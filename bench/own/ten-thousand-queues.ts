@@ -81,7 +81,7 @@ const onThreeServers = (queues: number): OwnRow => ({
       const clients = await clientsOf(gateway, count);
       await clients.declare();
       const { broadcast, repeats } = await consumeAll(clients, count);
-      await broadcast("first");
+      lines.push(`seconds for the first broadcast: ${(await secondsOf(() => broadcast("first"))).toFixed(2)}`);
       await sleep(IDLE_SECONDS * 1_000);
       const pids = [gateway.pid, ...cluster.servers.map(({ pid }) => pid)];
       const before = cpuSeconds(pids);
@@ -97,6 +97,7 @@ const onThreeServers = (queues: number): OwnRow => ({
         await cluster.healthy();
       }
       report("repeats", repeats(), 0);
+      report("lapses of the lease", gateway.lines.filter(({ msg }) => msg.includes("lease lapsed")).length, 0);
       if (queues === QUEUES) {
         other = await startGateway({ env });
         const moved = await clientsOf(other, count);
