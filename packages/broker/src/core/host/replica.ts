@@ -223,7 +223,7 @@ export class Replica {
     const names = serves(profile, "escaped-names")
       ? "escaped"
       : (options.names ?? (visits ? namesOf(topology) : "strict"));
-    const { leases = renewedLeases(bucket, () => (jetstream.isClustered ? leaseFor(topology) : 0)) } = options;
+    const { leases = renewedLeases(bucket, () => leaseFor(topology, jetstream.isClustered)) } = options;
     const hasProfileRecords = serves(profile, "live-policies");
     const leaseNames = hasProfileRecords ? PROFILE_NAMES : names;
     const checkpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;

@@ -96,12 +96,13 @@ export interface Leases {
   renewalOf(lease: ReplicaRecord): number | undefined;
 }
 
-/** The lease that the queues of all virtual hosts need on a cluster, in milliseconds. */
-export function leaseFor(topology: Topology): number {
+/** The lease that the queues of all virtual hosts need, in milliseconds. */
+export function leaseFor(topology: Topology, isClustered: boolean): number {
   const tenants = [...topology.tenants().values()];
   const { minQueues, ttlPerQueueMs, maxTtlMs } = LARGE_GATEWAY;
   const beyond = tenants.reduce((sum, tenant) => sum + [...tenant.queues()].length, topology.size.queues - minQueues);
-  if (beyond >= 0) return Math.min(maxTtlMs, MAX_LEASE_TTL_MS + beyond * ttlPerQueueMs);
+  if (beyond >= 0) return Math.min(maxTtlMs, (isClustered ? MAX_LEASE_TTL_MS : LEASE_TTL_MS) + beyond * ttlPerQueueMs);
+  if (!isClustered) return 0;
   let needed = 0;
   for (const namespace of [topology, ...tenants])
     for (const queue of namespace.queues())

@@ -13,6 +13,17 @@ const RECORDS = {
   quorum: { type: "quorum", durable: true, exclusive: null },
 };
 
+async function firstTtl(topology: Topology, isClustered: boolean) {
+  const ttls: number[] = [];
+  const bucket = {
+    refresh: async (_key: string, _value: Uint8Array, _revision: number, ttl: number) => ttls.push(ttl),
+  };
+  const leases = renewedLeases(bucket as unknown as Bucket, () => leaseFor(topology, isClustered));
+  const lease = await leases.take("r.one", { replica: "one" }, () => undefined);
+  if (lease !== "conflict") lease.abandon();
+  return ttls[0];
+}
+
 it.for([
   ["classic", 10, 0, 3_000],
   ["classic", 3_000, 1_000, 6_000],
@@ -22,12 +33,14 @@ it.for([
   ["classic", 10_000, 10_000, 20_000],
   ["classic", 50_000, 0, 30_000],
 ] as const)("on a cluster, %s queues (%i, and %i of a tenant) get a lease of %i ms", async ([type, own, more, ms]) => {
-  const ttls: number[] = [];
-  const bucket = {
-    refresh: async (_key: string, _value: Uint8Array, _revision: number, ttl: number) => ttls.push(ttl),
-  };
-  const leases = renewedLeases(bucket as unknown as Bucket, () => leaseFor(withQueues(own, more, RECORDS[type])));
-  const lease = await leases.take("r.one", { replica: "one" }, () => undefined);
-  if (lease !== "conflict") lease.abandon();
-  expect(ttls).toEqual([ms]);
+  expect(await firstTtl(withQueues(own, more, RECORDS[type]), true)).toBe(ms);
+});
+
+it.for([
+  ["quorum", 4_000, 3_000],
+  ["classic", 10_000, 3_000],
+  ["classic", 50_000, 23_000],
+  ["classic", 100_000, 30_000],
+] as const)("on one server, %s queues (%i) get a lease of %i ms", async ([type, queues, ms]) => {
+  expect(await firstTtl(withQueues(queues, 0, RECORDS[type]), false)).toBe(ms);
 });
