@@ -16,6 +16,8 @@ import type { QueueContext } from "./queue-context.ts";
 import type { Progress } from "./state/progress.ts";
 
 const TICK_MS = 1_000;
+/** A takeover needs several turns of the event loop, so long turns would make thousands of them take minutes. */
+const TICKS_PER_TURN = 512;
 const MAX_LOGGED_QUEUES = 10;
 /** How long after a restart of JetStream the leader may not have checked every consumer yet. */
 const RESTART_DOUBT_MS = 30_000;
@@ -179,7 +181,7 @@ export class LocalQueues {
   /** JetStream was disconnected, or is connected again. After a restart it may have lost its latest state. */
   connectionChanged(restarted: boolean = false): void {
     if (restarted) this.#restartedAt = this.#context.clock.elapsed();
-    for (const owner of this.#owners()) owner.resync(restarted);
+    for (const owner of this.#owners()) owner.connectionChanged(restarted);
   }
 
   /** Another server leads that consumer, or the leader has rebuilt it. */
@@ -267,9 +269,15 @@ export class LocalQueues {
     for (const { name } of levels) this.#context.jetstream.forgetQueue(name);
   }
 
-  #tick(): void {
-    this.#cancelTick = this.#queues.size > 0 ? this.#context.clock.after(TICK_MS, () => this.#tick()) : undefined;
-    for (const localQueue of this.#queues.values()) localQueue.tick();
-    for (const { record } of this.#watched) this.wake(record);
+  /** `rest`: the queues that have not had this second's tick. */
+  #tick(rest: MapIterator<LocalQueue> = this.#queues.values()): void {
+    const { clock } = this.#context;
+    const due: LocalQueue[] = [];
+    for (const localQueue of rest) if (due.push(localQueue) === TICKS_PER_TURN) break;
+    const isLast = due.length < TICKS_PER_TURN;
+    if (!isLast) this.#cancelTick = clock.after(0, () => this.#tick(rest));
+    else this.#cancelTick = this.#queues.size > 0 ? clock.after(TICK_MS, () => this.#tick()) : undefined;
+    for (const localQueue of due) localQueue.tick();
+    if (isLast) for (const { record } of this.#watched) this.wake(record);
   }
 }

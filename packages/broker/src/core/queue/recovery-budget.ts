@@ -6,6 +6,8 @@ import { Limiter } from "@amqp/jetstream/util";
 import { type Clock, within } from "./clock.ts";
 
 const MAX_TAKEOVERS = 64;
+/** The takeover of a queue without a consumer is a few reads. */
+const MAX_READER_TAKEOVERS = 512;
 const MAX_REBUILDS = 256;
 const MAX_CLAIMS = 256;
 /** An audit may wait for a takeover, so audits never use up the budget. */
@@ -16,10 +18,12 @@ const MAX_TURN_MS = 5_000;
 const ROUTINE_AUDITS_PER_SECOND = 50;
 
 type Task = () => Promise<void>;
+type Priority = "high" | "low";
 
 export class RecoveryBudget {
   readonly #clock: Clock;
   readonly #turns: Limiter = new Limiter(MAX_TAKEOVERS);
+  readonly #readers: Limiter = new Limiter(MAX_READER_TAKEOVERS);
   readonly #audits: Limiter = new Limiter(MAX_AUDITS);
   readonly #rebuilds: Limiter = new Limiter(MAX_REBUILDS);
   readonly #claims: Limiter = new Limiter(MAX_CLAIMS);
@@ -30,13 +34,19 @@ export class RecoveryBudget {
   }
 
   run(task: Task): Promise<void> {
-    return new Promise((resolve, reject) => void this.#turn(() => task().then(resolve, reject), "high"));
+    return this.#inTurn(this.#turns, task, "high");
+  }
+
+  /** As {@link run}, for a queue without a consumer. */
+  runReader(task: Task): Promise<void> {
+    return this.#inTurn(this.#readers, task);
   }
 
   /** As {@link run}, behind all of its tasks. */
   runWhenIdle(task: Task): Promise<void> {
     return new Promise(
-      (resolve, reject) => void this.#audits.run(() => this.#turn(() => task().then(resolve, reject), "low")),
+      (resolve, reject) =>
+        void this.#audits.run(() => this.#turn(this.#turns, () => task().then(resolve, reject), "low")),
     );
   }
 
@@ -47,9 +57,7 @@ export class RecoveryBudget {
 
   /** Runs a claim to a queue. After a lapse of the lease every queue makes one, and their new owners must not arise in one turn. */
   runClaim<T>(claim: () => Promise<T>): Promise<T> {
-    return new Promise(
-      (resolve, reject) => void this.#claims.run(() => within(this.#clock, MAX_TURN_MS, claim().then(resolve, reject))),
-    );
+    return this.#inTurn(this.#claims, claim);
   }
 
   /** Reserves a turn for a routine audit, and returns the seconds until then. */
@@ -59,7 +67,12 @@ export class RecoveryBudget {
     return Math.floor((this.#nextRoutineAt - now) / 1_000);
   }
 
-  #turn(task: Task, priority: "high" | "low"): Promise<void> {
-    return this.#turns.run(() => within(this.#clock, MAX_TURN_MS, task()), priority);
+  /** Settles with the task, which may outlast its turn. */
+  #inTurn<T>(limiter: Limiter, task: () => Promise<T>, priority?: Priority): Promise<T> {
+    return new Promise((resolve, reject) => void this.#turn(limiter, () => task().then(resolve, reject), priority));
+  }
+
+  #turn(limiter: Limiter, task: Task, priority?: Priority): Promise<void> {
+    return limiter.run(() => within(this.#clock, MAX_TURN_MS, task()), priority);
   }
 }

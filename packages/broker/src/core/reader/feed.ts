@@ -5,6 +5,7 @@
  * messages that were stored before all gateways with a lease knew of it (`leader/bindings.ts`).
  */
 import type { Topology } from "@amqp/topology";
+import { matches } from "@amqp/translator";
 import {
   type Checkpoint,
   isInQueue,
@@ -67,6 +68,11 @@ export class Feed {
   /** Whether it has found no message above that sequence, and has none left. */
   isStarvingSince(sequence: number): boolean {
     return this.sequences.length === 0 && this.#position <= sequence;
+  }
+
+  matches({ subject }: StoredMessage): boolean {
+    const { topology, name } = this.owner;
+    return topology.filters(name).some((filter) => matches(filter, subject));
   }
 
   /** Gets the messages on its filters, in order. Returns whether it has listed this one. */

@@ -269,10 +269,11 @@ export class Sorter {
   #join(lane: Lane<Feed>, feeds: readonly Feed[]): void {
     const joining = new Set(feeds);
     lane.dropFilters();
-    for (const message of lane.recent.since(
-      feeds.reduce((min, { position }) => Math.min(min, position), lane.position),
-    ))
-      for (const feed of this.#matching(message))
+    const missed = lane.recent.since(feeds.reduce((min, { position }) => Math.min(min, position), lane.position));
+    // For a broadcast, the index returns every feed each time that a few join.
+    const areFew = feeds.length * missed.length < this.feeds.size / 2;
+    for (const message of missed)
+      for (const feed of areFew ? feeds.filter((each) => each.matches(message)) : this.#matching(message))
         if (joining.has(feed) && feed.offer(message)) lane.recent.expect(message.sequence);
     for (const feed of feeds) {
       feed.lane = lane;

@@ -217,7 +217,7 @@ export class LocalQueue implements OwnerListener {
     // A credit that shrinks wakes nobody.
     const mayReceive = !this.deliveries.unacked.memory.isExhausted;
     for (const subscription of this.#subscriptions.values())
-      if (subscription.hasChanged(mayReceive)) this.#touch(subscription);
+      if (subscription.isOutdated(mayReceive)) this.#touch(subscription);
     if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS) this.#release(false);
     this.owner.tick();
     this.claim.tick();

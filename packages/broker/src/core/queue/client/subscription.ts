@@ -16,7 +16,7 @@ export class LocalSubscription implements CreditWaiter {
   readonly #credits: readonly Credit[];
   readonly #woken: (subscription: LocalSubscription) => void;
   #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number } = NOTHING_REPORTED;
-  /** As of the latest {@link hasChanged}. */
+  /** As of the latest `#hasChanged`. */
   #capacity = 0;
   #isPaced: boolean = false;
 
@@ -67,8 +67,15 @@ export class LocalSubscription implements CreditWaiter {
     this.#reported = NOTHING_REPORTED;
   }
 
+  /** As `#hasChanged`, apart from the size of an open window, which follows the deliveries of all subscriptions on its socket. */
+  isOutdated(mayReceive: boolean): boolean {
+    if (!this.#hasChanged(mayReceive)) return false;
+    const { allowed, isPaced, generation } = this.#reported;
+    return !(isPaced && this.#isPaced && allowed > this.received && generation === this.generation);
+  }
+
   /** Whether the owner does not know the present credit. */
-  hasChanged(mayReceive: boolean): boolean {
+  #hasChanged(mayReceive: boolean): boolean {
     let capacity = mayReceive ? MAX_CREDIT : 0;
     let ofClient = Number.POSITIVE_INFINITY;
     for (const credit of this.#credits) {
@@ -83,7 +90,7 @@ export class LocalSubscription implements CreditWaiter {
 
   /** Undefined if the owner knows the present credit. */
   report(mayReceive: boolean, at: number): CreditEvent | undefined {
-    if (!this.hasChanged(mayReceive)) return undefined;
+    if (!this.#hasChanged(mayReceive)) return undefined;
     const { generation, received } = this;
     const capacity = this.#capacity;
     const isPaced = this.#isPaced;

@@ -162,6 +162,15 @@ export class Owner {
       if ((name ?? storage.level.name) === storage.level.name) storage.resync(mayBeDamaged);
   }
 
+  /** An outage takes nothing from a dormant queue, which has no consumer, unless it has unsettled messages or an unstored checkpoint. */
+  connectionChanged(mayBeDamaged: boolean): void {
+    const isUnaffected =
+      this.isDormant &&
+      this.state.ledger.entries.size === 0 &&
+      this.#ordered.every(({ isDormant, level }) => isDormant && !level.progress.isUnstored);
+    if (!isUnaffected) this.resync(mayBeDamaged);
+  }
+
   replicaExpired(): void {
     this.#gateways.evictDead();
     this.#changed();

@@ -39,7 +39,7 @@ export async function takeOver(parts: OwnerParts, storage: Recovering): Promise<
   const status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   while (!level.isSynced && storage.isActive) {
     try {
-      await parts.recoveries.run(() => attempt(parts, storage));
+      await parts.recoveries.runReader(() => attempt(parts, storage));
       status.succeeded();
     } catch (error) {
       if (!storage.isActive) break;

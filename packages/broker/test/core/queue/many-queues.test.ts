@@ -1,0 +1,49 @@
+// What a gateway does each second for thousands of queues.
+import type { Queue } from "@amqp/topology";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { Credit } from "../../../src/core/ports/credit.ts";
+import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
+import { LocalQueue } from "../../../src/core/queue/client/local-queue.ts";
+import { LocalSubscription } from "../../../src/core/queue/client/subscription.ts";
+import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
+import type { ConsumerSpec } from "../../../src/core/queue/protocol.ts";
+import type { QueueContext } from "../../../src/core/queue/queue-context.ts";
+
+it.for([1, 512, 1_300])("each of %i queues has one tick a second, and at most 512 share a turn", (count) => {
+  const timers: { delayMs: number; task(): void }[] = [];
+  const after = (delayMs: number, task: () => void) => {
+    timers.push({ delayMs, task });
+    return vi.fn();
+  };
+  const tick = vi.spyOn(LocalQueue.prototype, "tick").mockReturnValue();
+  onTestFinished(() => tick.mockRestore());
+  const queues = new LocalQueues({ clock: { after } } as unknown as QueueContext);
+  const all = Array.from({ length: count }, (_, id) => queues.of({ name: `q${id}`, id, exclusive: null } as Queue));
+  for (let second = 0; second < 2; second++) {
+    tick.mockClear();
+    expect(timers).toMatchObject([{ delayMs: 1_000 }]);
+    do {
+      const before = tick.mock.calls.length;
+      timers.shift()?.task();
+      expect(tick.mock.calls.length - before).toBeLessThanOrEqual(512);
+    } while (timers[0]?.delayMs === 0);
+    expect(tick.mock.contexts.map((each) => all.indexOf(each as LocalQueue))).toEqual([...all.keys()]);
+  }
+});
+
+it.for([
+  ["other subscriptions use a part of the window", ({ window }) => window.grant(-10), false],
+  ["the window is paused", ({ window }) => window.pause(), true],
+  ["the client withdraws its credit", ({ prefetch }) => prefetch.grant(-1_000), true],
+  ["the client lowers its credit below the window", ({ prefetch }) => prefetch.grant(-995), true],
+] as [string, (credits: { window: Credit; prefetch: Credit }) => void, boolean][])(
+  "a tick reports a subscription's credit only if that matters: %s",
+  ([, change, isReported]) => {
+    const [window, prefetch] = [new Credit(20, true), new Credit(1_000)];
+    const options = { credits: [window, prefetch] } as unknown as SubscribeOptions;
+    const subscription = new LocalSubscription({ id: 1 } as ConsumerSpec, {} as Subscriber, options, vi.fn());
+    expect(subscription.report(true, 0)).toMatchObject({ capacity: 20, isPaced: true });
+    change({ window, prefetch });
+    expect(subscription.isOutdated(true)).toBe(isReported);
+  },
+);
