@@ -93,17 +93,6 @@ it("a get from each of many interleaved backlogs reads only their heads", async 
   for (const texts of received) expect(texts).toEqual(ids.slice(1));
 });
 
-it("the trim removes many distinct keys in short purges", async () => {
-  const { channel, requests } = await start();
-  await channel.bindQueue((await channel.assertQueue("q")).queue, "amq.topic", "order.*");
-  for (let id = 0; id < 45_000; id++) channel.publish("amq.topic", `order.${id}`, Buffer.alloc(0));
-  await channel.waitForConfirms();
-  await channel.deleteQueue("q");
-  const ends = () => requests.filter((each) => each.includes("STREAM.PURGE.AMQP ")).map((each) => sumOf("seq", [each]));
-  await until(() => ends().some((end) => end > 45_000));
-  expect(Math.max(...ends().map((end, index, all) => end - (all[index - 1] ?? 1)))).toBeLessThanOrEqual(20_000);
-});
-
 it("a large message reaches each queue whole, although the first has freed its body", async () => {
   const { channel } = await start();
   for (const queue of "abc") await channel.bindQueue((await channel.assertQueue(queue)).queue, "amq.fanout", "");

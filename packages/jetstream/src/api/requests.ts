@@ -49,6 +49,8 @@ export interface RequestsOptions {
 
 const RETRY_MS = 100;
 const FIRST_ATTEMPT_MS = 1_500;
+/** A long list is pulled in parts, so that other deliveries on the connection do not wait for it. */
+const MAX_PULL_MESSAGES = 2_000;
 const LONGEST_ATTEMPT_MS = 5_000;
 /** How long a refusal by a server without a leader waits for the leader's answer. */
 const LEADER_ANSWER_MS = 1_000;
@@ -176,7 +178,7 @@ export class Requests {
   async pull(verb: string, count: number): Promise<readonly Msg[]> {
     const messages: Msg[] = [];
     while (messages.length < count) {
-      const batch = Math.min(count - messages.length, this.#maxPullMessages);
+      const batch = Math.min(count - messages.length, this.#maxPullMessages, MAX_PULL_MESSAGES);
       const pulled = await this.#pullBatch(verb, batch);
       for (const message of pulled) messages.push(message);
       if (pulled.length < batch && batch <= this.#maxPullMessages) break;

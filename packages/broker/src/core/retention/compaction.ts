@@ -128,8 +128,7 @@ export class Compaction {
     try {
       const wasInterrupted = canPurge && !(await this.#purge(plan, view, read.firstSequence, removed));
       purgedAt = performance.now();
-      const scattered =
-        wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view, floor) : 0;
+      const scattered = wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
       const superseded = await removeSuperseded(this.#stream, view, checkpoints);
       if (superseded > 0) removed.set("checkpoints", superseded);

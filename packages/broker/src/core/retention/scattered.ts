@@ -8,6 +8,7 @@
 
 import type { TrimmedStream } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
+import { MAX_BATCH_MESSAGES } from "../storage/header-scan.ts";
 import { recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { neededBy } from "./settled.ts";
@@ -32,6 +33,8 @@ export class ScatteredMessages {
    * the stream at most doubles while the scan crosses a backlog.
    */
   #allowance = 0;
+  /** The length of the next list, which grows while the scan crosses a backlog. */
+  #count: number = BATCH_MESSAGES;
   #lastSequence = 0;
   #isActive: boolean = false;
   #isBehind: boolean = false;
@@ -57,21 +60,24 @@ export class ScatteredMessages {
     this.#isBehind = false;
   }
 
-  /** Resolves to the number of messages removed. Those up to `floor` are left to the trim, which removes them at once. */
-  async remove(view: RetentionView, floor: number): Promise<number> {
+  /** Resolves to the number of messages removed. */
+  async remove(view: RetentionView): Promise<number> {
     this.stop();
     const { lastSequence } = view.stream;
     const prefix = `${this.#context.topology.root}.`;
     const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
     if (this.#readTo >= Math.min(this.#lastSequence, lastSequence)) this.#readTo = 0;
-    this.#readTo = Math.max(this.#readTo, floor);
     this.#addAllowance(view);
     const hasWork = (): boolean => this.#readTo < lastSequence && this.#allowance > 0;
     const subjects = new Set<string>();
     let removed = 0;
     for (const end = performance.now() + MAX_RUN_MS; hasWork() && performance.now() < end; ) {
       // With any narrower filter, the server would visit every subject to create the listing consumer.
-      const messages = await this.#stream.list([">"], this.#readTo, BATCH_MESSAGES);
+      const messages = await this.#stream.list(
+        [">"],
+        this.#readTo,
+        Math.min(this.#count, Math.max(this.#allowance, BATCH_MESSAGES)),
+      );
       const unneeded = messages
         .filter(({ sequence, subject }) => sequence <= lastSequence && subject.startsWith(prefix))
         .filter(({ subject }) => recordsLike(subject) === undefined && !isCheckpointSubject(subject))
@@ -79,6 +85,8 @@ export class ScatteredMessages {
       await view.remove(unneeded.map(({ sequence }) => sequence));
       for (const { subject } of unneeded) subjects.add(subject);
       removed += unneeded.length;
+      this.#count =
+        unneeded.length * 2 < BATCH_MESSAGES ? Math.min(this.#count * 2, MAX_BATCH_MESSAGES) : BATCH_MESSAGES;
       this.#allowance -= messages.length - unneeded.length;
       this.#readTo = messages.at(-1)?.sequence ?? lastSequence;
     }

@@ -12,14 +12,7 @@ import { markerFilters } from "../storage/transaction.ts";
 import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
-import {
-  CONSUMER_COST_US,
-  cheapestPurges,
-  EVERYTHING,
-  isCheaperSingly,
-  MIN_STALLING_VISITS,
-  readingCost,
-} from "./purges.ts";
+import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCheaperSingly, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
 import { SettledMessages } from "./settled.ts";
@@ -36,8 +29,6 @@ const LEGACY_KEEPER_CONSUMER = "$keeper";
 const FILTERED_PURGE_MIN_CONSUMERS = 100;
 /** How long each purge of some subjects may read, milliseconds. */
 const MAX_PURGE_STALL_MS = 10;
-/** A purge locks the stream for about 3 µs for each subject that it removes. */
-const MAX_PURGED_SUBJECTS = 20_000;
 const REMOVAL_BATCH_MESSAGES = 2_000;
 
 /** Listing this many subjects costs about as much as searching for one filter. */
@@ -195,7 +186,7 @@ export class Trim {
     }
     // The scan is needless if a postponed trim will remove most of the stream.
     const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
-    if (isScanning && !isMostlyHead && !this.#scattered.isActive) await this.#scattered.remove(view.upTo(limit), last);
+    if (isScanning && !isMostlyHead && !this.#scattered.isActive) await this.#scattered.remove(view.upTo(limit));
     if (isPostponed) return false;
     this.#status.succeeded();
     return false;
@@ -354,42 +345,26 @@ export class Trim {
 
   /** Resolves to how long it disturbs publishes, milliseconds. */
   async #purgeAll(sequence: number, view: RetentionView): Promise<number> {
-    const { stream, inNats } = view;
-    const wanted = Math.ceil(Math.min(stream.subjects, sequence - stream.firstSequence + 1) / MAX_PURGED_SUBJECTS);
-    // Each step makes the consumers count again.
-    const isSplit =
-      wanted > 1 &&
-      inNats.length < FILTERED_PURGE_MIN_CONSUMERS &&
-      (await view.visitsAfterPurge(stream.firstSequence - 1)) < MIN_STALLING_VISITS;
-    const longest = await this.#inSteps(stream, sequence, isSplit ? wanted : 1, [(last) => view.trim(last)]);
+    const began = performance.now();
+    await view.trim(sequence);
     // The consumers may still be writing their states.
-    return Math.max(longest, (inNats.length * CONSUMER_COST_US) / 1_000);
+    return Math.max(performance.now() - began, (view.inNats.length * CONSUMER_COST_US) / 1_000);
   }
 
-  /** As {@link #purgeAll}, for some subjects. */
-  #purge(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
-    const steps = Math.ceil(readingCost(view.stream, sequence) / 1_000 / MAX_PURGE_STALL_MS);
-    const purges = filters.map((filter) => (last: number) => view.purge(filter, last + 1));
-    return this.#inSteps(view.stream, sequence, steps, purges);
-  }
-
-  /** Pauses between the purges, because every queue waits while one runs. Resolves to the longest one's duration. */
-  async #inSteps(
-    { firstSequence }: StreamState,
-    sequence: number,
-    steps: number,
-    purges: readonly ((last: number) => Promise<unknown>)[],
-  ): Promise<number> {
-    const step = Math.ceil((sequence - firstSequence + 1) / steps);
-    let [longest, took] = [0, 0];
-    for (let last = firstSequence - 1; last < sequence; ) {
+  /** As {@link #purgeAll}, in steps with pauses, since publishes wait while a purge reads. */
+  async #purge(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
+    const read = view.stream;
+    const steps = Math.ceil(readingCost(read, sequence) / 1_000 / MAX_PURGE_STALL_MS);
+    const step = Math.ceil((sequence - read.firstSequence + 1) / steps);
+    let longest = 0;
+    for (let last = read.firstSequence - 1; last < sequence; ) {
       last = Math.min(last + step, sequence);
-      for (const purge of purges) {
-        if (took > 0 && !(await this.#context.lifetime.sleep(took))) return longest;
+      for (const filter of filters) {
         const began = performance.now();
-        await purge(last);
-        took = performance.now() - began;
+        await view.purge(filter, last + 1);
+        const took = performance.now() - began;
         longest = Math.max(longest, took);
+        await this.#context.lifetime.sleep(took);
       }
     }
     return longest;

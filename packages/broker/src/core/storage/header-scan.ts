@@ -18,6 +18,8 @@ import {
 const MAX_SEARCHED_SUBJECTS = 5_000;
 const SEARCH_CONCURRENCY = 16;
 const BATCH_MESSAGES = 2_000;
+/** A long scan doubles its lists up to this length, because nats-server may visit every subject to begin one. */
+export const MAX_BATCH_MESSAGES = 32_000;
 /** A span ends at so many matches, so a backlog takes no memory. */
 const MAX_MATCHES = 64;
 const SPAN_IDLE_MS = 600_000;
@@ -115,8 +117,10 @@ export class HeaderScan {
     // The other questions of this tick share the first batch.
     await undefined;
     this.#forget(performance.now() - SPAN_IDLE_MS);
-    for (let range = this.#answer(); range !== undefined; range = this.#answer())
-      await this.#advance(...range).catch((error: unknown) => this.#fail(error));
+    for (let range = this.#answer(), count = BATCH_MESSAGES; range !== undefined; range = this.#answer()) {
+      await this.#advance(...range, count).catch((error: unknown) => this.#fail(error));
+      count = Math.min(count * 2, MAX_BATCH_MESSAGES);
+    }
     this.#isRunning = false;
   }
 
@@ -133,9 +137,9 @@ export class HeaderScan {
   }
 
   /** Extends every span that ends within the next batch, whether a question waits for it or not. */
-  async #advance(above: number, end: number): Promise<void> {
+  async #advance(above: number, end: number, count: number): Promise<void> {
     const created = this.#created;
-    const messages = await this.read(above, end);
+    const messages = await this.read(above, end, count);
     if (created !== this.#created) return;
     const isOpen = ({ upTo, matches }: Span): boolean => upTo >= above && matches.length < MAX_MATCHES;
     for (const { subject, sequence } of messages)

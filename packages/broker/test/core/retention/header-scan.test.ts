@@ -12,6 +12,7 @@ function setUp(subjects = 1_000_000) {
   const site = {
     first,
     listed: 0,
+    lengths: [] as number[],
     searched: [] as string[],
     copy: (all: StoredMessage[]) => all,
     add(count: number, subjectOf: (sequence: number) => string) {
@@ -29,6 +30,7 @@ function setUp(subjects = 1_000_000) {
     list: async (_, above, count) => {
       const listed = site.copy(messages.slice(above, above + count));
       site.listed += listed.length;
+      site.lengths.push(count);
       return listed;
     },
   });
@@ -57,6 +59,13 @@ it("reads each header once for 200 filters that are asked in turns, and searches
     await Promise.all(some.map((filter) => site.next(filter, 0)));
   }
   expect([site.listed, site.searched]).toEqual([9_000, []]);
+});
+
+it("begins with a short list, and crosses a backlog with long ones", async () => {
+  const site = setUp();
+  site.add(100_000, (id) => `order.${id}.${id < 100_000 ? "created" : "failed"}`);
+  expect(await site.next("order.*.failed", 0)).toBe(100_000);
+  expect(site.lengths).toEqual([2_000, 4_000, 8_000, 16_000, 32_000, 32_000, 32_000]);
 });
 
 it.for([
