@@ -93,6 +93,23 @@ it("a get from each of many interleaved backlogs reads only their heads", async 
   for (const texts of received) expect(texts).toEqual(ids.slice(1));
 });
 
+it("queues that were busy skip another queue's backlog together", async () => {
+  const { channel, requests, first } = await start();
+  const queues = Array.from({ length: 10 }, (_, index) => `q${index}`);
+  for (const queue of [...queues, "deep"]) await channel.assertQueue(queue);
+  for (const queue of queues) {
+    await burst(channel, queue, 100, 1);
+    expect(await channel.purgeQueue(queue)).toEqual({ messageCount: 100 });
+  }
+  await burst(channel, "deep", 40_000, 1);
+  const channels = await Promise.all(queues.map(() => channelOn(first)));
+  for (const queue of queues) await burst(channel, queue, 1, 1);
+  requests.length = 0;
+  const received = await Promise.all(channels.map((each, index) => receive(each, `q${index}`)));
+  await until(() => received.every(({ length }) => length === 1));
+  expect(sumOf("batch", requests)).toBeLessThan(10_000);
+});
+
 it("a large message reaches each queue whole, although the first has freed its body", async () => {
   const { channel } = await start();
   for (const queue of "abc") await channel.bindQueue((await channel.assertQueue(queue)).queue, "amq.fanout", "");

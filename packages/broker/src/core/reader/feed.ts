@@ -45,6 +45,8 @@ export class Feed {
   /** False once a search has not paid, until a lane finds nothing for it. */
   maySeek: boolean = true;
   hasSought: boolean = false;
+  /** It has had no lane since a search filled its list, so its next search is a long one. */
+  hasBacklog: boolean = false;
   /** The list takes too much memory, and grows again when the owner has taken most of it. */
   isFull: boolean = false;
   #position: number;

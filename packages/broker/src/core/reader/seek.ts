@@ -13,17 +13,13 @@ export function isCheapToSearch(stream: StreamState, filters: readonly string[])
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));
 }
 
-/** Whether its next search is a long one. */
-export function hasBacklog({ added }: Feed): boolean {
-  return added >= FIRST_LIST_MESSAGES;
-}
-
 /**
  * Lists the next messages of a feed that has no lane, and resolves to whether another call would pay. `stream` was read before, so
  * later bindings begin above its end.
  */
 export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed): Promise<boolean> {
-  const { owner, position: start } = feed;
+  const { owner, position: start, hasBacklog } = feed;
+  feed.hasBacklog = false;
   const filters = owner.topology.filters(owner.name);
   if (!isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return false;
   const skipEmpty = async (): Promise<number> => {
@@ -34,12 +30,13 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   };
   const above = await skipEmpty();
   if (above >= stream.lastSequence) return above > start;
-  const count = hasBacklog(feed) ? LIST_MESSAGES : FIRST_LIST_MESSAGES;
+  const count = hasBacklog ? LIST_MESSAGES : FIRST_LIST_MESSAGES;
   const listed = (await jetstream.list(filters, above, count)).filter(
     ({ sequence }) => sequence <= stream.lastSequence,
   );
   for (const message of listed) feed.offer(message);
   feed.moveTo(listed.at(-1)?.sequence ?? 0);
+  feed.hasBacklog = listed.length === count;
   // The server that lists may lag.
   if (listed.length < count) await skipEmpty();
   return feed.position - above > listed.length * DENSE_SPACING;

@@ -11,7 +11,7 @@ import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMe
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 import { Lane, workOf } from "./lane.ts";
-import { hasBacklog, isCheapToSearch, seek } from "./seek.ts";
+import { isCheapToSearch, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 const MAX_LANES = 8;
@@ -277,6 +277,7 @@ export class Sorter {
         if (joining.has(feed) && feed.offer(message)) lane.recent.expect(message.sequence);
     for (const feed of feeds) {
       feed.lane = lane;
+      feed.hasBacklog = false;
       lane.feeds.add(feed);
       if (needsLane(feed)) lane.wanting.add(feed);
     }
@@ -322,7 +323,7 @@ export class Sorter {
     const { maySeek, owner } = feed;
     const stream = this.facts.latest;
     if (!maySeek || stream === undefined) return false;
-    if (hasBacklog(feed) && this.#backlogSeeks >= MAX_BACKLOG_SEEKS) return false;
+    if (feed.hasBacklog && this.#backlogSeeks >= MAX_BACKLOG_SEEKS) return false;
     const position = Math.max(feed.position, this.#lanes.findLast((lane) => isNear(lane, feed))?.position ?? 0);
     const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
     const work = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
@@ -338,7 +339,7 @@ export class Sorter {
     this.#seeking.add(feed);
     if (!feed.hasSought) this.#firstSeeks++;
     feed.hasSought = true;
-    const backlogs = Number(hasBacklog(feed));
+    const backlogs = Number(feed.hasBacklog);
     this.#backlogSeeks += backlogs;
     feed.maySeek = await this.requests
       .run(async () => seek(this.#jetstream, await this.facts.read(), feed))
