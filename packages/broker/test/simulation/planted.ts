@@ -25,6 +25,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "commit-replayed": [["consumer/replay.ts", "progress.learnSettled([...committed]);", ""]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
+  "held-unreached": [["consumer/takeover.ts", "mustReach ||", ""]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],
   "doubt-displaces": [["reader/allowance.ts", "dropHeadLimit(state.policy) !== undefined", "false"]],
   "full-blocks": [["reader/allowance.ts", "this.#writer.isRefused", "false"]],

@@ -156,6 +156,21 @@ const racesWith = (
     deepStrictEqual((await purging).messages + (await connect().count("work")), 5);
   },
 
+  "held-unreached: a rebuilt consumer is read up to the last message that a client holds": async () => {
+    for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`consumer/takeover.ts ${limit}`, 1);
+    const { site, follower, handle, connect, restartAll, remaining } = await prepare();
+    await handle("hhhhhh-");
+    const holder = connect();
+    const held = await holder.get("work");
+    follower.kill();
+    await site.nats.restart(50);
+    await sleep(8_000);
+    holder.settle(held as Received, "ack");
+    await holder.count("work");
+    await restartAll();
+    deepStrictEqual(await remaining(), "0! 1! 2! 3! 4! 5!");
+  },
+
   "conversion-behind: a queue keeps its checkpoints until the new consumer has passed them": async () => {
     for (const limit of ["MAX_FORGOTTEN_ENTRIES", "FETCH_MESSAGES"]) setLimit(`consumer/takeover.ts ${limit}`, 1);
     const { site, handle, restartAll, remaining } = await prepare();

@@ -80,9 +80,16 @@ export class Takeover {
     const { ledger } = this.#parts.state;
     const isAbsent = ({ ackSubject, sequence }: Entry): boolean =>
       ackSubject === undefined && sequence > state.ackFloor && sequence <= state.delivered;
+    // Behind a checkpoint there is no history, and the previous owner had the messages up to a reported one in memory too.
+    const mustReach =
+      this.#level.progress.isVolatile &&
+      state.deliversAll !== true &&
+      ledger
+        .entriesOf(this.#level)
+        .some(({ ackSubject, sequence }) => ackSubject === undefined && sequence > state.delivered);
     return {
       ...state,
-      isBehind: ledger.entries.size < maxEntries && (await this.#hasForgotten(state)),
+      isBehind: (mustReach || ledger.entries.size < maxEntries) && (await this.#hasForgotten(state)),
       missing: state.ackPending - this.#known(state).size,
       hasAbsent: ledger.entriesOf(this.#level).some(isAbsent),
       wasUndisturbed: state.deliveredSequence === this.#expectedSequence,
