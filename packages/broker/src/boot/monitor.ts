@@ -18,7 +18,7 @@ import type { EntityStatus } from "../servicebus/entities/counts.ts";
 import type { EntityStream } from "../servicebus/entity-stream.ts";
 import type { ServiceBus } from "../servicebus/service-bus.ts";
 import type { TrafficCounts } from "../traffic.ts";
-import { type Alarm, raisedAlarms } from "../util/alarms.ts";
+import { type Alarm, followAlarms } from "../util/alarms.ts";
 
 /** This process's counters, which are cheap to read. */
 export interface BrokerStatistics extends ConnectionStatistics {
@@ -94,6 +94,7 @@ interface Opened {
 
 /** The registry of a broker's open parts. */
 export class Monitored {
+  readonly alarms: () => readonly Alarm[] = followAlarms();
   readonly latencies: Latencies = new Latencies();
   /** Reads the deployment's streams, by the root virtual host of each NATS account. */
   readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
@@ -145,7 +146,7 @@ export class Monitor {
       traffic: this.#server.traffic(),
       latencies,
       backgroundFailures: backgroundFailures(),
-      alarms: raisedAlarms(),
+      alarms: this.#monitored.alarms(),
       fullStreams: [...fullSpaces].map(({ limit, settings, stream }) => ({
         account: this.#monitored.accounts.get(stream.requests.connection.client) ?? "/",
         name: stream.name,

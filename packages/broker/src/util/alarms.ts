@@ -28,9 +28,10 @@ const TEXTS: Readonly<Record<Alarm["kind"], readonly [begins: string, ends: stri
 
 const watches: Set<AlarmWatch> = new Set();
 
-/** The alarms of this process. */
-export function raisedAlarms(): readonly Alarm[] {
-  return [...new Map([...watches].flatMap((watch) => [...watch.raised])).values()];
+/** Returns a function that lists the alarms of the watches that begin from now on. Earlier ones belong to another broker in this process. */
+export function followAlarms(): () => readonly Alarm[] {
+  const earlier = new WeakSet(watches);
+  return () => [...new Map([...watches].flatMap((watch) => (earlier.has(watch) ? [] : [...watch.raised]))).values()];
 }
 
 export class AlarmWatch {
