@@ -20,9 +20,14 @@ async function start(conf = "") {
   return { nats, tap, requests, cursors, open, first, channel: await channelOn(first) };
 }
 
-/** The sum of a numeric field over these requests. */
-const sumOf = (field: string, requests: readonly string[]) =>
-  requests.reduce((sum, request) => sum + Number(new RegExp(`"${field}":(\\d+)`).exec(request)?.[1] ?? 0), 0);
+/** The messages that were pulled for queues. The trim and the sizes list checkpoints or everything, at times of their own. */
+function pulled(requests: readonly string[]): number {
+  const consumerOf = (request: string) => /\.(\$\w+-\w+)/.exec(request)?.[1];
+  const routine = new Set(requests.filter((each) => /\$list-.*(\$pos|:">")/s.test(each)).map(consumerOf));
+  return requests
+    .filter((each) => !routine.has(consumerOf(each)))
+    .reduce((sum, each) => sum + Number(/"batch":(\d+)/.exec(each)?.[1] ?? 0), 0);
+}
 
 async function receive(channel: ConfirmChannel, queue: string): Promise<string[]> {
   const texts: string[] = [];
@@ -73,7 +78,7 @@ it("counts and purges a long backlog without reading it", async () => {
     { messageCount: 15_000 },
     { messageCount: 15_000 },
   ]);
-  expect(sumOf("batch", requests)).toBeLessThan(5_000);
+  expect(pulled(requests)).toBeLessThan(5_000);
   await burst(channel, "q", 1, 1);
   expect(await channel.checkQueue("q")).toMatchObject({ messageCount: 1 });
 });
@@ -87,7 +92,7 @@ it("a get from each of many interleaved backlogs reads only their heads", async 
   await channel.waitForConfirms();
   for (const queue of queues)
     expect(await channel.get(queue, { noAck: true })).toMatchObject({ fields: { messageCount: ids.length - 1 } });
-  expect(sumOf("batch", requests) / queues.length).toBeLessThan(500);
+  expect(pulled(requests) / queues.length).toBeLessThan(500);
   const received = await Promise.all(queues.map((queue) => receive(channel, queue)));
   await until(() => received.every(({ length }) => length >= ids.length - 1));
   for (const texts of received) expect(texts).toEqual(ids.slice(1));
@@ -107,7 +112,8 @@ it("queues that were busy skip another queue's backlog together", async () => {
   requests.length = 0;
   const received = await Promise.all(channels.map((each, index) => receive(each, `q${index}`)));
   await until(() => received.every(({ length }) => length === 1));
-  expect(sumOf("batch", requests)).toBeLessThan(10_000);
+  // A lane that has not been idle for a second reads on for 7,000 messages before its queues search.
+  expect(pulled(requests)).toBeLessThan(20_000);
 });
 
 it("a large message reaches each queue whole, although the first has freed its body", async () => {

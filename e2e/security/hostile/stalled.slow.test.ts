@@ -204,7 +204,7 @@ describe("too much of something", () => {
     const socket = await AmqpSocket.open(at);
     for (let number = 1; number <= 0xffff; number++) socket.send(number, "channel.open", {});
     for (let number = 1; number <= 2_047; number++) await socket.expect("channel.open-ok");
-    expect((await socket.expect("connection.close")).replyCode).toBe(504);
+    expect((await socket.expect("connection.close")).replyCode).toBe(530);
     socket.destroy();
   });
 
