@@ -6,7 +6,6 @@ import { bootGateway } from "../../../e2e/harness/booted.ts";
 import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../e2e/harness/owned.ts";
-import { AlarmWatch } from "../../../packages/broker/src/util/alarms.ts";
 import { Rise } from "../src/admin/health/rise.ts";
 
 afterAll(releaseAll);
@@ -22,16 +21,6 @@ it("the failed syncs of an earlier gateway in this process are no trouble of a l
   expect(await http.get("status")).toMatchObject({
     troubles: [{ kind: "disk-sync-failing", text: expect.stringMatching(/^1 failed sync /) }],
   });
-  await gateway.stop();
-});
-
-it("an alarm of an earlier gateway in this process is no trouble of a later one", async () => {
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const earlier = new AlarmWatch("stream-unavailable", log, async () => [{ stream: "AMQP" }], 1);
-  onTestFinished(() => earlier.close());
-  await expect.poll(() => earlier.raised.size).toBe(1);
-  const gateway = await bootGateway({ env: { NATS_URL: (await startNats()).url }, args: ["--management-port", "0"] });
-  expect(await new Http(managementUrl(gateway)).get("status")).toEqual({ troubles: [] });
   await gateway.stop();
 });
 

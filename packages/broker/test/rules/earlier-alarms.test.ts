@@ -1,0 +1,16 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { AlarmWatch, followAlarms } from "../../src/util/alarms.ts";
+
+async function raise(stream: string): Promise<void> {
+  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const watch = new AlarmWatch("stream-unavailable", log, async () => [{ stream }], 1);
+  onTestFinished(() => watch.close());
+  await expect.poll(() => watch.raised.size).toBe(1);
+}
+
+it("a broker lists its own alarms, and none of an earlier broker in this process", async () => {
+  await raise("earlier");
+  const alarms = followAlarms();
+  await raise("own");
+  expect(alarms()).toEqual([{ kind: "stream-unavailable", labels: { stream: "own" } }]);
+});
