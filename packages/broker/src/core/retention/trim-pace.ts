@@ -2,7 +2,8 @@
  * When the stream is trimmed, and how much history is kept (AMQP_STREAM_KEEP). Pure.
  *
  * A trim blocks publishes while it runs, and its duration depends on the number of consumers, not of removed messages. So it
- * runs when much can be removed, when the stream is nearly full, and when nothing is published.
+ * runs when much can be removed, when the stream is nearly full, and when nothing is published. It does take longer with each
+ * subject that it removes, so waiting for more subjects would only lengthen the next block.
  */
 import { UsualDuration } from "@amqp/jetstream/util";
 import type { StreamState } from "../ports/jetstream.ts";
@@ -11,7 +12,11 @@ import type { StreamState } from "../ports/jetstream.ts";
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
-/** Under traffic, trims take less than 0.5 % of the time, and reading the consumers before them less than 2 %. */
+/** The stream is crowded with so many subjects, if they have doubled since the last trim, or since a crowded stream was last read. */
+const MIN_CROWDED_SUBJECTS = 20_000;
+/** Each consumer makes a trim dearer, and so raises that number. */
+const CROWDED_SUBJECTS_PER_CONSUMER = 25;
+/** Unless the stream is crowded, trims take less than 0.5 % of the time under traffic, and reading the consumers less than 2 %. */
 const TRIM_PAUSE_FACTOR = 200;
 const READ_PAUSE_FACTOR = 50;
 /** A single read or trim that takes longer has probably waited for NATS. */
@@ -32,6 +37,11 @@ export class TrimPace {
   #lastTrimMs = 0;
   #isFull: boolean = false;
   #hasGrownEnough: boolean = false;
+  #isCrowded: boolean = false;
+  #subjects = 0;
+  #consumers = 0;
+  /** The number of subjects that has to double. */
+  #subjectsBefore: number | undefined;
   #isBounded: boolean = false;
   /** The stream as first seen after the last trim. */
   #afterLastTrim: StreamState | undefined;
@@ -44,13 +54,17 @@ export class TrimPace {
 
   /** The stream's state at `now`, milliseconds. It is quiet if it has not grown since the last call. */
   look(stream: StreamState, now: number): void {
-    const { bytes, lastSequence, maxBytes } = stream;
+    const { bytes, lastSequence, maxBytes, subjects } = stream;
     this.#afterLastTrim ??= stream;
     this.#isQuiet = lastSequence === this.#lastSequence;
     this.#lastSequence = lastSequence;
     if (!this.#isQuiet) this.#grewAt = now;
     this.#isBounded = maxBytes < Number.POSITIVE_INFINITY;
     this.#isFull = bytes > maxBytes * NEARLY_FULL_RATIO;
+    this.#subjects = subjects;
+    this.#subjectsBefore = Math.min(this.#subjectsBefore ?? subjects, subjects);
+    const least = MIN_CROWDED_SUBJECTS + this.#consumers * CROWDED_SUBJECTS_PER_CONSUMER;
+    this.#isCrowded = subjects >= Math.max(least, this.#subjectsBefore * 2);
     this.#hasGrownEnough =
       lastSequence - this.#afterLastTrim.lastSequence >= MIN_GROWTH_MESSAGES ||
       bytes - this.#afterLastTrim.bytes >= MIN_GROWTH_BYTES;
@@ -71,17 +85,20 @@ export class TrimPace {
 
   /** Whether to read how far every consumer is. */
   mayRead(now: number): boolean {
+    if (this.#isCrowded) return true;
     if (this.#isFull || this.#isIdle(now)) return now >= this.#nextQuietRead;
     return (this.#hasGrownEnough || this.#isQuiet) && now >= this.#nextRead && now >= this.#nextTrim;
   }
 
-  /** Whether to trim now. `isAll`: nothing would be left. */
-  mayTrim(now: number, isAll: boolean): boolean {
-    return this.#isFull || (isAll && this.#isIdle(now)) || now >= this.#nextTrim;
+  /** Whether to trim now. `isAll`: nothing would be left. `isMost`: less than half would. */
+  mayTrim(now: number, isAll: boolean, isMost: boolean = isAll): boolean {
+    return this.#isFull || (isAll && this.#isIdle(now)) || (isMost && this.#isCrowded) || now >= this.#nextTrim;
   }
 
-  /** All consumers were read, which took `took` milliseconds. */
-  wasRead(now: number, took: number): void {
+  /** All consumers were read, which took `took` milliseconds. Their number is unknown if that failed. */
+  wasRead(now: number, took: number, consumers: number = this.#consumers): void {
+    this.#consumers = consumers;
+    if (this.#isCrowded) this.#subjectsBefore = this.#subjects;
     this.#nextRead = now + this.#reads.after(took) * READ_PAUSE_FACTOR;
     this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }

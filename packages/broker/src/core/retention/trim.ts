@@ -160,7 +160,7 @@ export class Trim {
     if (stream.mayHaveDeposedLeader === true) return false;
     if ((this.#filters.isRedelivering || began < this.#keptUntil) && !this.#pace.isFull) return false;
     if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
-    let view: RetentionView;
+    let view: RetentionView | undefined;
     let floor: Floor;
     let readAt: number | undefined;
     try {
@@ -171,12 +171,13 @@ export class Trim {
       // Without any queue, a late commit reaches nobody.
       if (view.consumers.length > 0) floor = await this.#belowMarkers(floor, recentAbove);
     } finally {
-      this.#pace.wasRead(performance.now(), (readAt ?? performance.now()) - began);
+      this.#pace.wasRead(performance.now(), (readAt ?? performance.now()) - began, view?.consumers.length);
     }
     if (began < this.#pausedUntil) return false;
     const last = Math.min(floor.sequence, limit);
     const hasHead = last >= stream.firstSequence;
-    const isPostponed = hasHead && !this.#pace.mayTrim(performance.now(), last === stream.lastSequence);
+    const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
+    const isPostponed = hasHead && !this.#pace.mayTrim(performance.now(), last === stream.lastSequence, isMostlyHead);
     if (hasHead && !isPostponed) await this.#trim(last, view);
     if (!isPostponed) {
       this.#holder = floor.holder;
@@ -185,7 +186,6 @@ export class Trim {
         await this.#compact(view.upTo(limit), floor, mayRemove, began);
     }
     // The scan is needless if a postponed trim will remove most of the stream.
-    const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
     if (isScanning && !isMostlyHead && !this.#scattered.isActive) await this.#scattered.remove(view.upTo(limit));
     if (isPostponed) return false;
     this.#status.succeeded();

@@ -67,6 +67,54 @@ test.for(["wasRead", "wasTrimmed"] as const)(
   },
 );
 
+test.for([
+  { left: 1, subjects: 19_999, isMost: true, isDue: false },
+  { left: 1, subjects: 50_000, consumers: 2_000, isMost: true, isDue: false },
+  { left: 1, subjects: 50_000, isMost: true, isDue: true },
+  { left: 1, subjects: 50_000, isMost: false, isDue: false },
+  { left: 1_000_000, subjects: 1_999_999, isMost: true, isDue: false },
+  { left: 1_000_000, subjects: 2_000_000, isMost: true, isDue: true },
+])(
+  "during its pause, a trim is due only to remove most of many new subjects: %o",
+  ({ left, subjects, consumers = 0, isMost, isDue }) => {
+    const pace = new TrimPace();
+    pace.wasRead(0, 100, consumers);
+    pace.wasTrimmed(0, 200);
+    pace.look({ ...log(left), subjects: left }, 1_000);
+    pace.look({ ...log(subjects), subjects }, 2_000);
+    expect(pace.mayRead(2_000) && pace.mayTrim(2_000, false, isMost)).toBe(isDue);
+  },
+);
+
+test("with a key for each message, no trim removes over 100,000 subjects, however long the traffic lasts", () => {
+  const pace = new TrimPace();
+  let [subjects, most] = [0, 0];
+  for (let second = 1; second <= 3_600; second++) {
+    const now = second * 1_000;
+    subjects += 15_000;
+    pace.look({ ...log(second * 15_000), subjects }, now);
+    if (!pace.mayRead(now)) continue;
+    pace.wasRead(now, 300);
+    if (!pace.mayTrim(now, true)) continue;
+    pace.wasTrimmed(now, subjects * 0.002);
+    [most, subjects] = [Math.max(most, subjects), 0];
+  }
+  expect(Math.max(most, subjects)).toBeLessThan(100_000);
+});
+
+test("a backlog of distinct keys adds one read each time that it doubles", () => {
+  const pace = new TrimPace();
+  pace.wasTrimmed(0, 250);
+  const reads = [];
+  for (let second = 1; second < 50; second++) {
+    pace.look({ ...log(second * 25_000), subjects: second * 25_000 }, second * 1_000);
+    if (!pace.mayRead(second * 1_000)) continue;
+    pace.wasRead(second * 1_000, 10);
+    reads.push(second);
+  }
+  expect(reads).toEqual([2, 4, 8, 16, 32]);
+});
+
 test("law: under traffic trims take less than 0.5 % of the time, and reading the consumers less than 2 %", () => {
   const costs = fc.record({ read: fc.integer({ min: 1, max: 5_000 }), trim: fc.integer({ min: 1, max: 5_000 }) });
   fc.assert(
