@@ -30,6 +30,8 @@ const runs =
     : Object.entries(SCENARIOS).filter(([name]) => new RegExp(scenario).test(name));
 if (runs.length === 0) throw new Error(`no scenario matches ${scenario}`);
 
+// The handlers below would also hide an error of this file.
+process.exitCode = 1;
 // Stacks are expensive, and a replay has them.
 if (!trace) Error.stackTraceLimit = 0;
 const crashed = (error: unknown) => violate(`${(error as Error).stack}`);

@@ -41,10 +41,14 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "storage/header-scan.ts": { MAX_SEARCHED_SUBJECTS: [0], BATCH_MESSAGES: [5, 20], MAX_MATCHES: [1, 3] },
   "retention/trim.ts": { FILTERED_PURGE_MIN_CONSUMERS: [1], REMOVAL_BATCH_MESSAGES: [2] },
   "retention/purges.ts": { MIN_STALLING_VISITS: [1] },
-  "retention/trim-pace.ts": { MIN_GROWTH_MESSAGES: [1], MIN_TRIM_PAUSE_MS: [100] },
+  "retention/trim-pace.ts": {
+    MIN_GROWTH_MESSAGES: [1],
+    MIN_TRIM_PAUSE_MS: [100],
+    MIN_CROWDED_SUBJECTS: [2],
+    CROWDED_SUBJECTS_PER_CONSUMER: [0],
+  },
   "retention/compaction.ts": { MIN_GROWTH_MESSAGES: [5], MAX_EXAMINED_SUBJECTS: [3], MAX_PURGES: [1] },
   "retention/consumer-states.ts": { SELECTIVE_READ_MIN_CONSUMERS: [1] },
-  "retention/scattered.ts": { BATCH_MESSAGES: [7] },
   "retention/settled.ts": { MIN_SETTLED_MESSAGES: [2], BATCH_MESSAGES: [3] },
   "retention/superseded.ts": { BATCH_MESSAGES: [7] },
 };
@@ -66,7 +70,9 @@ export function prepareSource(patches: readonly Patch[]): () => void {
       }
       const file = url.split("/").slice(-2).join("/");
       for (const name of Object.keys(LIMITS[file] ?? {})) {
-        source = source.replace(new RegExp(`const ${name}\\b`), `let ${name}`);
+        const declaration = new RegExp(`(const|let) ${name}\\b`);
+        if (!declaration.test(source)) throw new Error(`${file} does not declare ${name}`);
+        source = source.replace(declaration, `let ${name}`);
         source += `simulatedVariables.set("${file} ${name}", { real: ${name}, set(value) { ${name} = value; } });`;
       }
       return { ...loaded, source };
