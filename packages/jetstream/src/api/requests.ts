@@ -49,11 +49,11 @@ export interface RequestsOptions {
 
 const RETRY_MS = 100;
 const FIRST_ATTEMPT_MS = 1_500;
-/** A long list is pulled in parts, so that other deliveries on the connection do not wait for it. */
-const MAX_PULL_MESSAGES = 2_000;
 const LONGEST_ATTEMPT_MS = 5_000;
 /** How long a refusal by a server without a leader waits for the leader's answer. */
 const LEADER_ANSWER_MS = 1_000;
+/** A long list is pulled in parts, so that other deliveries on the connection do not wait for it. */
+const MAX_PULL_MESSAGES = 2_000;
 
 /** The options of one write. */
 export interface WriteOptions extends Pick<RequestOptions, "inbox"> {

@@ -8,13 +8,12 @@
 
 import type { TrimmedStream } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
-import { MAX_BATCH_MESSAGES } from "../storage/header-scan.ts";
+import { BATCH_MESSAGES, longerBatch } from "../storage/header-scan.ts";
 import { recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
-const BATCH_MESSAGES = 2_000;
 /** The trim waits for a run, and then provides a new view. */
 const MAX_RUN_MS = 2_000;
 /** Runs follow each other while they clear more subjects than this, with at most so many messages each on average. */
@@ -85,8 +84,7 @@ export class ScatteredMessages {
       await view.remove(unneeded.map(({ sequence }) => sequence));
       for (const { subject } of unneeded) subjects.add(subject);
       removed += unneeded.length;
-      this.#count =
-        unneeded.length * 2 < BATCH_MESSAGES ? Math.min(this.#count * 2, MAX_BATCH_MESSAGES) : BATCH_MESSAGES;
+      this.#count = unneeded.length * 2 < BATCH_MESSAGES ? longerBatch(this.#count) : BATCH_MESSAGES;
       this.#allowance -= messages.length - unneeded.length;
       this.#readTo = messages.at(-1)?.sequence ?? lastSequence;
     }

@@ -17,9 +17,8 @@ import {
 
 const MAX_SEARCHED_SUBJECTS = 5_000;
 const SEARCH_CONCURRENCY = 16;
-const BATCH_MESSAGES = 2_000;
-/** A long scan doubles its lists up to this length, because nats-server may visit every subject to begin one. */
-export const MAX_BATCH_MESSAGES = 32_000;
+export const BATCH_MESSAGES = 2_000;
+const MAX_BATCH_MESSAGES = 32_000;
 /** A span ends at so many matches, so a backlog takes no memory. */
 const MAX_MATCHES = 64;
 const SPAN_IDLE_MS = 600_000;
@@ -119,7 +118,7 @@ export class HeaderScan {
     this.#forget(performance.now() - SPAN_IDLE_MS);
     for (let range = this.#answer(), count = BATCH_MESSAGES; range !== undefined; range = this.#answer()) {
       await this.#advance(...range, count).catch((error: unknown) => this.#fail(error));
-      count = Math.min(count * 2, MAX_BATCH_MESSAGES);
+      count = longerBatch(count);
     }
     this.#isRunning = false;
   }
@@ -172,6 +171,11 @@ export class HeaderScan {
     const { firstSequence, mayHaveDeposedLeader } = await this.#stream.streamState();
     return (firstSequence <= above || firstSequence > until) && mayHaveDeposedLeader !== true;
   }
+}
+
+/** The length of a long scan's next list. It grows, because nats-server may visit every subject to begin one. */
+export function longerBatch(count: number): number {
+  return Math.min(count * 2, MAX_BATCH_MESSAGES);
 }
 
 function widestGap(start: number, messages: readonly StoredMessage[]): readonly [above: number, until: number] {

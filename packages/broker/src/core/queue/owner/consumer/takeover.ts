@@ -78,20 +78,20 @@ export class Takeover {
 
   async #observe(state: ConsumerState, maxEntries: number): Promise<Observed> {
     const { ledger } = this.#parts.state;
-    const isAbsent = ({ ackSubject, sequence }: Entry): boolean =>
-      ackSubject === undefined && sequence > state.ackFloor && sequence <= state.delivered;
+    const lacksDelivery = (above: number, upTo: number): boolean =>
+      ledger
+        .entriesOf(this.#level)
+        .some(({ ackSubject, sequence }) => ackSubject === undefined && sequence > above && sequence <= upTo);
     // Behind a checkpoint there is no history, and the previous owner had the messages up to a reported one in memory too.
     const mustReach =
       this.#level.progress.isVolatile &&
       state.deliversAll !== true &&
-      ledger
-        .entriesOf(this.#level)
-        .some(({ ackSubject, sequence }) => ackSubject === undefined && sequence > state.delivered);
+      lacksDelivery(state.delivered, Number.POSITIVE_INFINITY);
     return {
       ...state,
       isBehind: (mustReach || ledger.entries.size < maxEntries) && (await this.#hasForgotten(state)),
       missing: state.ackPending - this.#known(state).size,
-      hasAbsent: ledger.entriesOf(this.#level).some(isAbsent),
+      hasAbsent: lacksDelivery(state.ackFloor, state.delivered),
       wasUndisturbed: state.deliveredSequence === this.#expectedSequence,
     };
   }
