@@ -13,9 +13,17 @@ import { HeaderScan } from "../storage/header-scan.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { isCheaperSingly } from "./purges.ts";
-import { type FirstWanted, type Removable, removable, settledTo, type WantedInterval } from "./removable.ts";
+import {
+  type FirstWanted,
+  type Removable,
+  removable,
+  removableLike,
+  settledTo,
+  type WantedInterval,
+} from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
 import { removeSuperseded } from "./superseded.ts";
+import { isCrowded } from "./trim-pace.ts";
 import type { RetentionView } from "./view.ts";
 
 /** Growth since the last compaction that makes the next one urgent. */
@@ -62,6 +70,8 @@ export class Compaction {
   readonly #scattered: ScatteredMessages;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
+  /** The number of consumers at the last compaction. */
+  #consumers = 0;
   readonly #durations: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   #next = Number.NEGATIVE_INFINITY;
   #nextQuiet = Number.NEGATIVE_INFINITY;
@@ -81,12 +91,14 @@ export class Compaction {
   isDue(stream: StreamState): boolean {
     // Measure growth from the stream's smallest size since the last compaction.
     if (this.#afterLastRun !== undefined) {
-      const { messages, bytes } = this.#afterLastRun;
+      const { messages, bytes, subjects } = this.#afterLastRun;
       this.#afterLastRun = {
         ...this.#afterLastRun,
         messages: Math.min(messages, stream.messages),
         bytes: Math.min(bytes, stream.bytes),
+        subjects: Math.min(subjects, stream.subjects),
       };
+      if (isCrowded(stream.subjects, subjects, this.#consumers)) return true;
     }
     return performance.now() >= (this.#isUrgent(stream) ? this.#next : this.#nextQuiet);
   }
@@ -101,32 +113,36 @@ export class Compaction {
   async run(view: RetentionView, { sequence: floor, wanted, marker }: Floor, began: number): Promise<void> {
     const read = { ...view.stream, firstSequence: floor + 1 };
     const states = view.inNats;
+    this.#consumers = view.consumers.length;
     if (this.#afterLastRun?.created !== read.created) {
       this.#afterLastRun = undefined;
       this.#purged = new Map();
     }
+    // A run that fails must not be repeated at once.
+    this.#afterLastRun &&= { ...this.#afterLastRun, subjects: read.subjects };
     const scannedFrom = performance.now();
     const wants = await this.#wants(view.stream, wanted);
     const scanMs = HeaderScan.reads(read) ? performance.now() - scannedFrom : 0;
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
     const subjects = await this.#subjects(read);
     const checkpoints = await this.#checkpointFilters();
-    const plan = removable(
-      subjects,
-      [
-        ...wants,
-        ...headsWanted(states, wants, floor),
-        ...(await recordsWanted(this.#context.topology.root, view, subjects, marker)),
-        ...checkpoints.map((filter) => ({ filter, first: floor + 1, by: undefined })),
-      ],
-      read.lastSequence,
-      old,
-    );
+    const { root } = this.#context.topology;
+    const spared = [
+      ...wants,
+      ...headsWanted(states, wants, floor),
+      ...(await recordsWanted(root, view, subjects, marker)),
+      ...checkpoints.map((filter) => ({ filter, first: floor + 1, by: undefined })),
+    ];
+    const plan = removable(subjects, spared, read.lastSequence, old);
+    // The older part of the stream's sequences is mostly gaps.
+    const recent = Math.max(floor, read.lastSequence - read.messages);
+    const samples = read.subjects > MAX_EXAMINED_SUBJECTS ? await view.sample(recent, read.lastSequence) : [];
+    const alike = removableLike(samples, root, spared, read.lastSequence);
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     const removed = new Map<string, number>();
     let purgedAt: number | undefined;
     try {
-      const wasInterrupted = canPurge && !(await this.#purge(plan, view, read.firstSequence, removed));
+      const wasInterrupted = canPurge && !(await this.#purge([...alike, ...plan], view, read.firstSequence, removed));
       purgedAt = performance.now();
       const scattered = wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);

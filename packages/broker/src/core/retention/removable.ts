@@ -5,7 +5,8 @@
  * of each filter into as few purges as possible: a branch of the subjects in which nobody needs anything old takes one.
  */
 import type { Queue } from "@amqp/topology";
-import type { ConsumerState } from "../ports/jetstream.ts";
+import { intersects } from "@amqp/translator";
+import type { ConsumerState, StoredMessage } from "../ports/jetstream.ts";
 import { intervalsOf, type QueueBindings, uncovered } from "../storage/stream-search.ts";
 
 /** Messages that match the filter above `above`, up to `until` (absent: without end). */
@@ -138,6 +139,44 @@ export function removable(
     wants.map((want) => ({ ...want, words: split(want.filter), isRest: false })),
   );
   return found;
+}
+
+/** A stored message that stands for so many others. */
+export interface Sample extends Pick<StoredMessage, "subject" | "sequence"> {
+  readonly messages: number;
+}
+
+/**
+ * Purges for keys that contain an id, and so fill neither a subject nor a branch of their own. Each word of a sample's routing key
+ * becomes a wildcard, unless the filter would then meet a message that is needed before the sample.
+ */
+export function removableLike(
+  samples: readonly Sample[],
+  root: string,
+  wants: readonly FirstWanted[],
+  end: number,
+): Removable[] {
+  const found = new Map<string, Removable>();
+  const firstOn = (words: readonly string[]): number => {
+    const filter = words.join(".");
+    return wants.reduce(
+      (min, want) => (want.first < min && intersects(want.filter, filter) ? want.first : min),
+      end + 1,
+    );
+  };
+  for (const { subject, sequence, messages } of samples) {
+    let words = subject.split(".");
+    const depth = root.split(".").length;
+    const exchangeAt = words[depth]?.startsWith("@") === true ? depth + 1 : depth;
+    if (!subject.startsWith(`${root}.`) || words[exchangeAt]?.startsWith("$") !== false) continue;
+    for (let index = exchangeAt + 1; index < words.length; index++)
+      if (firstOn(words.with(index, "*")) > sequence) words = words.with(index, "*");
+    const filter = words.join(".");
+    if (filter === subject) continue;
+    const before = found.get(filter)?.messages ?? 0;
+    found.set(filter, { filter, below: firstOn(words), messages: before + messages, wantedBy: undefined });
+  }
+  return [...found.values()];
 }
 
 /** A filter that matches the words of a subject up to some depth. */

@@ -12,9 +12,8 @@ import type { StreamState } from "../ports/jetstream.ts";
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
-/** The stream is crowded with so many subjects, if they have doubled since the last trim, or since a crowded stream was last read. */
 const MIN_CROWDED_SUBJECTS = 20_000;
-/** Each consumer makes a trim dearer, and so raises that number. */
+/** Each consumer makes a purge dearer, and so raises that number. */
 const CROWDED_SUBJECTS_PER_CONSUMER = 25;
 /** Unless the stream is crowded, trims take less than 0.5 % of the time under traffic, and reading the consumers less than 2 %. */
 const TRIM_PAUSE_FACTOR = 200;
@@ -28,6 +27,11 @@ const MAX_QUIET_READ_PAUSE_MS = 4_000;
 const IDLE_FACTOR = 40;
 const MAX_IDLE_WAIT_MS = 5_000;
 
+/** Whether the stream has gained so many subjects that the next purge should not wait. */
+export function isCrowded(subjects: number, before: number, consumers: number): boolean {
+  return subjects >= Math.max(MIN_CROWDED_SUBJECTS + consumers * CROWDED_SUBJECTS_PER_CONSUMER, before * 2);
+}
+
 export class TrimPace {
   #lastSequence = -1;
   #isQuiet: boolean = false;
@@ -40,7 +44,7 @@ export class TrimPace {
   #isCrowded: boolean = false;
   #subjects = 0;
   #consumers = 0;
-  /** The number of subjects that has to double. */
+  /** The fewest subjects since a crowded stream was last read. */
   #subjectsBefore: number | undefined;
   #isBounded: boolean = false;
   /** The stream as first seen after the last trim. */
@@ -63,8 +67,7 @@ export class TrimPace {
     this.#isFull = bytes > maxBytes * NEARLY_FULL_RATIO;
     this.#subjects = subjects;
     this.#subjectsBefore = Math.min(this.#subjectsBefore ?? subjects, subjects);
-    const least = MIN_CROWDED_SUBJECTS + this.#consumers * CROWDED_SUBJECTS_PER_CONSUMER;
-    this.#isCrowded = subjects >= Math.max(least, this.#subjectsBefore * 2);
+    this.#isCrowded = isCrowded(subjects, this.#subjectsBefore, this.#consumers);
     this.#hasGrownEnough =
       lastSequence - this.#afterLastTrim.lastSequence >= MIN_GROWTH_MESSAGES ||
       bytes - this.#afterLastTrim.bytes >= MIN_GROWTH_BYTES;

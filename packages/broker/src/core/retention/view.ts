@@ -17,7 +17,7 @@ import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
 import { MIN_STALLING_VISITS, visitedPrefixes } from "./purges.ts";
-import { outsideOf, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
+import { outsideOf, type Sample, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
 export class IncompleteView extends Error {
@@ -220,17 +220,22 @@ export class RetentionView {
     const { subjects, lastSequence } = await this.#jetstream.streamState();
     const left = Math.min(subjects, lastSequence - above);
     if (left * prefixes.length < MIN_STALLING_VISITS) return 0;
-    const samples = await Promise.all(
-      Array.from({ length: SAMPLED_MESSAGES }, (_, index) =>
-        this.#context.jetstream.messageAbove(
-          ">",
-          above + Math.floor(((lastSequence - above) * index) / SAMPLED_MESSAGES),
-        ),
-      ),
-    );
-    const distinct = [...new Set(samples.flatMap((message) => message?.subject ?? []))];
+    const distinct = [...new Set((await this.sample(above, lastSequence)).map(({ subject }) => subject))];
     const visitors = distinct.flatMap((subject) => prefixes.filter((prefix) => subject.startsWith(prefix)));
     return (left * visitors.length) / SAMPLED_MESSAGES;
+  }
+
+  /** A few messages, spread evenly between the two sequences. */
+  async sample(above: number, upTo: number): Promise<readonly Sample[]> {
+    const messages = (upTo - above) / SAMPLED_MESSAGES;
+    const found = await Promise.all(
+      Array.from({ length: SAMPLED_MESSAGES }, (_, index) =>
+        this.#context.jetstream.messageAbove(">", above + Math.floor(messages * index)),
+      ),
+    );
+    return found.flatMap((each) =>
+      each === undefined ? [] : { subject: each.subject, sequence: each.sequence, messages },
+    );
   }
 
   /** Deletes every message up to that sequence. */

@@ -21,6 +21,7 @@ let rig: Rig;
 let jetstream: TrimmedStream;
 /** Done once, before that step. */
 const meanwhile = new Map<Step, () => Promise<void>>();
+const purgedFilters = new Set<unknown>();
 
 beforeEach(async () => {
   server = await startNats();
@@ -32,6 +33,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   meanwhile.clear();
+  purgedFilters.clear();
   await rig.close();
   await server.stop();
 });
@@ -46,6 +48,7 @@ function interrupted(stream: TrimmedStream): TrimmedStream {
         const act = meanwhile.get(name as Step);
         meanwhile.delete(name as Step);
         await act?.();
+        if (name === "purge") purgedFilters.add(given[0]);
         return await member.apply(target, given);
       };
     },
@@ -181,6 +184,29 @@ test("messages on thousands of subjects go together, but for those that a queue 
   expect((await drain(broker, session, "work")).sort()).toEqual(["1007", "2007", "7"]);
   expect(await drain(broker, session, "forgotten")).toEqual(["first", "second"]);
   await soon(0);
+});
+
+test("keys with an id go in one purge, which spares the other kinds of keys and stops at a needed one", async () => {
+  const { broker } = rig;
+  const session = broker.openClient();
+  await broker.declareQueue(session, queueSpec("work"));
+  await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "order.*.failed", arguments: "" }]);
+  await broker.bind(session, [{ queue: "work", exchange: "x", key: "*.11990.#", arguments: "" }]);
+  const fill = async () => {
+    for (let first = 0; first < 12_000; first += 1_000)
+      await Promise.all(
+        Array.from({ length: 1_000 }, (_, at) => first + at).map((id) =>
+          publish(broker, "x", `order.${id}.${id % 5_000 === 1 ? "failed" : "created"}`, `${id}`),
+        ),
+      );
+  };
+  // The trim waits meanwhile, and then finds all of them at once.
+  await new Promise<void>((resolve, reject) => meanwhile.set("allConsumers", () => fill().then(resolve, reject)));
+  await nearlyFull();
+  await soon(5);
+  expect(purgedFilters).toContain("amqp.x.*.*.created");
+  expect(await drain(broker, session, "work")).toEqual(["11990"]);
+  expect(await drain(broker, session, "forgotten")).toEqual(["first", "1", "5001", "10001"]);
 });
 
 test("law: what comes to be wanted before any step is kept", async () => {

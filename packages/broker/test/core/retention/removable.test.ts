@@ -2,7 +2,7 @@ import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ConsumerState } from "../../../src/core/ports/jetstream.ts";
-import { type FirstWanted, removable, wantedBy } from "../../../src/core/retention/removable.ts";
+import { type FirstWanted, removable, removableLike, wantedBy } from "../../../src/core/retention/removable.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subject = fc.array(word, { minLength: 1, maxLength: 4 }).map((words) => words.join("."));
@@ -125,5 +125,43 @@ describe("the compaction of the middle of the stream", () => {
       { filter: "amqp._.forgotten", below: 5, messages: 1, wantedBy: "forgotten" },
       { filter: "amqp._.work", below: 1_202, messages: 300, wantedBy: undefined },
     ]);
+  });
+});
+
+describe("the purges for keys with an id", () => {
+  it("remove no needed message, and none that is published later", () => {
+    fc.assert(
+      fc.property(stream, wants, fc.array(subject), (messages, wanted, later) => {
+        const samples = messages.map((each, place) => ({ subject: each, sequence: place + 1, messages: 1 }));
+        const plan = removableLike(samples, "a", wanted, messages.length);
+        for (const [place, each] of [...messages, ...later].entries()) {
+          const sequence = place + 1;
+          const isWanted =
+            sequence > messages.length ||
+            wanted.some((want) => intersects(want.filter, each) && want.first <= sequence);
+          const goes = plan.some((purge) => intersects(purge.filter, each) && sequence < purge.below);
+          expect(isWanted && goes).toBe(false);
+        }
+      }),
+      { numRuns: 1_000 },
+    );
+  });
+
+  it.for<[string, [string, number] | undefined]>([
+    ["amqp.x.order.17.created", ["amqp.x.*.*.created", 900]],
+    ["amqp.@shop.x.order.17.created", ["amqp.@shop.x.*.*.*", 1_001]],
+    ["amqp.x.order.17.failed", undefined],
+    ["amqp._.reply-17", undefined],
+    ["amqp.$txn.work.17", undefined],
+    ["amqp.@shop.$txn.work.17", undefined],
+    ["other.x.order.17.created", undefined],
+  ])("widen %s to %j", ([subject, expected]) => {
+    const wanted = [
+      { filter: "amqp.x.order.*.failed", first: 5, by: "forgotten" },
+      { filter: "amqp._.forgotten", first: 6, by: "forgotten" },
+      { filter: "amqp.x.order.>", first: 900, by: "work" },
+    ];
+    const plan = removableLike([{ subject, sequence: 500, messages: 100 }], "amqp", wanted, 1_000);
+    expect(plan.map(({ filter, below }) => [filter, below])).toEqual(expected === undefined ? [] : [expected]);
   });
 });
