@@ -276,8 +276,16 @@ describe("purges", () => {
     const queue = new TestQueue().publish([{ isUndecided: true }, { isUndecided: true }]);
     queue.state.purge(1, queue.now);
     expect(queue.ready).toEqual([1, 2]);
-    queue.state.purgeUndecided(queue.now);
+    queue.state.endPurge(queue.now);
     expect([queue.ready, queue.entry(2).isUndecided]).toEqual([[2], true]);
+  });
+
+  it("removes and counts the messages that arrive behind those that are requeued meanwhile", () => {
+    const queue = new TestQueue().publish(2).get().get();
+    queue.state.purge(4, queue.now);
+    queue.settle(1, "requeue").settle(2, "requeue").publish(3);
+    queue.state.endPurge(queue.now);
+    expect([queue.ready, queue.level().purged]).toEqual([[1, 2, 5], 2]);
   });
 
   it("removes the ready messages in a gap of the queue's record", () => {

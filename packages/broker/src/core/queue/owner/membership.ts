@@ -71,7 +71,8 @@ export class Membership {
 
   /** Resolves in a step of the queue after the running sync. */
   async decided(): Promise<void> {
-    await this.#parts.conditions.until(() => !this.isDeciding, this.#parts.jetstream.outageTimeoutMs);
+    const { conditions, jetstream } = this.#parts;
+    await conditions.until(() => !this.isDeciding || this.#parts.hasEnded(), jetstream.outageTimeoutMs);
     await this.#parts.serving();
   }
 

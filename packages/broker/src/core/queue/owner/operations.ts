@@ -99,7 +99,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       state.purge(upTo, parts.clock.now());
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.storages().map((storage) => reads.readAll(storage, end)));
-      state.purgeUndecided(parts.clock.now());
+      state.endPurge(parts.clock.now());
       if (!(await settled()))
         throw new JetStreamUnavailable("NATS has no room to store the purge, which a restart may undo");
       return { purged: count + purged(), returned };

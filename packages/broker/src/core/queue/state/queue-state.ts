@@ -308,10 +308,14 @@ export class QueueState {
       if (entry.death === "expired" && entry.sequence <= upTo) this.ledger.remove(entry, "term");
   }
 
-  /** A purged message whose binding is being undone does not wait for that: it was counted as ready. */
-  purgeUndecided(now: number): void {
+  /** Ends a purge. Its messages wait neither for a binding that is being undone, nor behind one that was requeued meanwhile. */
+  endPurge(now: number): void {
     for (const entry of this.ledger.entries.values()) if (entry.fate === "purged") entry.isUndecided = false;
-    for (const level of this.levels) this.#dropDeadHead(level, now);
+    for (const level of this.levels) {
+      this.#dropDeadHead(level, now);
+      for (let index = 1; index < level.ready.countUpTo(level.purgeUpTo); index++)
+        if (level.ready.at(index)?.fate === "purged") this.#dropDeadAndPeek(level, index, now);
+    }
   }
 
   purgeArrived(level: Level, upTo: number, now: number): void {
