@@ -40,6 +40,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "storage/stream-search.ts": { SCAN_BATCH_MESSAGES: [3] },
   "storage/header-scan.ts": { MAX_SEARCHED_SUBJECTS: [0], BATCH_MESSAGES: [5, 20], MAX_MATCHES: [1, 3] },
   "retention/trim.ts": { FILTERED_PURGE_MIN_CONSUMERS: [1], REMOVAL_BATCH_MESSAGES: [2] },
+  "retention/removable.ts": { MIN_STEP_MESSAGES: [0] },
   "retention/purges.ts": { MIN_STALLING_VISITS: [1] },
   "retention/trim-pace.ts": {
     MIN_GROWTH_MESSAGES: [1],

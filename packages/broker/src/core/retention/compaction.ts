@@ -46,6 +46,7 @@ const MAX_PURGES = 100;
 const MIN_SCATTERED_RATIO = 0.05;
 /** A subject with more messages is cheaper to purge. */
 const MAX_SCATTERED_PER_SUBJECT = 100;
+const STEP_PAUSE_MS = 50;
 const SEARCH_CONCURRENCY = 16;
 
 /** An interval and the consumer that needs it. */
@@ -221,13 +222,15 @@ export class Compaction {
     const fenced = { consumers: atHead.map(({ queue }) => queue), purges: worth, newest: view.stream.newest ?? 0 };
     return await this.#context.purgeFence.around(fenced, mayBeExtended, async () => {
       if (await view.mayBeRebuilt(atHead)) return false;
-      for (const { filter, below } of worth) {
-        // A leader of an earlier release ignores the fence.
-        if (mayBeExtended()) return false;
-        const messages = await view.purge(filter, below);
-        if (messages > 0) removed.set(filter, messages);
-        purged.set(filter, below);
-      }
+      for (const { filter, below, pauses = [] } of worth)
+        for (const end of [...pauses, below]) {
+          // A leader of an earlier release ignores the fence.
+          if (mayBeExtended()) return false;
+          const messages = await view.purge(filter, end);
+          if (messages > 0) removed.set(filter, (removed.get(filter) ?? 0) + messages);
+          purged.set(filter, end);
+          if (end < below) await this.#context.lifetime.sleep(STEP_PAUSE_MS);
+        }
       return true;
     });
   }

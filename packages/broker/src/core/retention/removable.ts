@@ -77,6 +77,8 @@ export interface Removable {
   readonly messages: number;
   /** The consumer that needs the message at `below`; undefined if none does. */
   readonly wantedBy: string | undefined;
+  /** Ascending sequences under `below`, at which a long purge lets publishes pass. */
+  readonly pauses?: readonly number[];
 }
 
 interface Subject {
@@ -141,6 +143,9 @@ export function removable(
   return found;
 }
 
+/** A purge holds the stream's lock for about 10 µs for each message with a subject of its own. */
+const MIN_STEP_MESSAGES = 5_000;
+
 /** A stored message that stands for so many others. */
 export interface Sample extends Pick<StoredMessage, "subject" | "sequence"> {
   readonly messages: number;
@@ -173,8 +178,14 @@ export function removableLike(
       if (firstOn(words.with(index, "*")) > sequence) words = words.with(index, "*");
     const filter = words.join(".");
     if (filter === subject) continue;
-    const before = found.get(filter)?.messages ?? 0;
-    found.set(filter, { filter, below: firstOn(words), messages: before + messages, wantedBy: undefined });
+    const before = found.get(filter);
+    found.set(filter, {
+      filter,
+      below: firstOn(words),
+      messages: (before?.messages ?? 0) + messages,
+      wantedBy: undefined,
+      pauses: before === undefined || messages < MIN_STEP_MESSAGES ? [] : [...(before.pauses ?? []), sequence],
+    });
   }
   return [...found.values()];
 }

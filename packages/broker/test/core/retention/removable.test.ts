@@ -132,8 +132,9 @@ describe("the purges for keys with an id", () => {
   it("remove no needed message, and none that is published later", () => {
     fc.assert(
       fc.property(stream, wants, fc.array(subject), (messages, wanted, later) => {
-        const samples = messages.map((each, place) => ({ subject: each, sequence: place + 1, messages: 1 }));
+        const samples = messages.map((each, place) => ({ subject: each, sequence: place + 1, messages: 9_000 }));
         const plan = removableLike(samples, "a", wanted, messages.length);
+        for (const { below, pauses = [] } of plan) expect(Math.max(...pauses)).toBeLessThan(below);
         for (const [place, each] of [...messages, ...later].entries()) {
           const sequence = place + 1;
           const isWanted =
@@ -145,6 +146,14 @@ describe("the purges for keys with an id", () => {
       }),
       { numRuns: 1_000 },
     );
+  });
+
+  it.for([
+    [4_000, []],
+    [5_000, [200, 300]],
+  ] as const)("pause at the samples if each stands for many messages: %i", ([messages, pauses]) => {
+    const samples = [100, 200, 300].map((sequence) => ({ subject: `amqp.x.${sequence}`, sequence, messages }));
+    expect(removableLike(samples, "amqp", [], 400)).toMatchObject([{ filter: "amqp.x.*", below: 401, pauses }]);
   });
 
   it.for<[string, [string, number] | undefined]>([
