@@ -58,7 +58,7 @@ export class Sorter {
   /** Ends with the last feed. */
   #lifetime: Lifetime | undefined;
   #isScheduled: boolean = false;
-  /** The highest end that anybody has waited for. */
+  /** The highest end that anybody has waited for, or that a lane has heard of. */
   #end = 0;
   /** The feeds that have begun with a search lately. When thousands begin one after the other, a lane for all is cheaper. */
   #firstSeeks = 0;
@@ -359,6 +359,8 @@ export class Sorter {
     const { reviewedAt, position, lag = 0 } = lane;
     [lane.work, lane.reviewedAt] = [0, position];
     if (lag < position - reviewedAt) return;
+    // The stream's known end may be a second old.
+    this.#end = Math.max(this.#end, position + lag);
     for (const feed of [...lane.wanting].filter((each) => each.isStarvingSince(reviewedAt))) {
       feed.maySeek = true;
       this.relocate(feed);
