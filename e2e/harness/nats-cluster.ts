@@ -55,6 +55,9 @@ export interface Group {
   readonly replicas: number;
 }
 
+/** The configuration that {@link NatsCluster.moveMetaLeader} needs. */
+export const SYSTEM_ACCOUNT = "accounts { $SYS { users: [{ user: sys, password: p }] } }";
+
 export interface ClusterOptions {
   /** Three by default. Each server has its name as a tag. */
   readonly size?: number;
@@ -150,6 +153,18 @@ export class NatsCluster {
     const verb = consumer === undefined ? `STREAM.LEADER.STEPDOWN.${stream}` : "CONSUMER.LEADER.STEPDOWN";
     const body = to === undefined ? "" : JSON.stringify({ placement: { preferred: to } });
     await this.ask(consumer === undefined ? verb : `${verb}.${stream}.${consumer}`, body);
+  }
+
+  /** Makes a server the leader of the whole cluster, which hands out changes of streams and consumers. */
+  async moveMetaLeader(to: string): Promise<void> {
+    const server = this.server(to);
+    const system = await connect({ servers: server.url, user: "sys", pass: "p" });
+    await this.until(`${to} leads the cluster`, async () => {
+      if ((await server.metaLeader()) === to) return true;
+      const placement = JSON.stringify({ placement: { preferred: to } });
+      await system.request("$JS.API.META.LEADER.STEPDOWN", placement).catch(() => undefined);
+      return false;
+    }).finally(() => system.close());
   }
 
   /**

@@ -36,3 +36,15 @@ it("stays while the servers are lost, until the check would have noticed a lost 
   skippedMs = 5_000;
   expect(await watch.find()).toBeUndefined();
 });
+
+it.for([
+  { listing: "hangs", storage: () => new Promise<never>(() => undefined), isLost: true },
+  { listing: "answers", storage: async () => [], isLost: undefined },
+])("believes dead addresses behind a slow reading only if the list of streams hangs: it $listing", async (each) => {
+  const servers = [`nats://127.0.0.1:${await freePort()}`];
+  const address = { servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
+  const watch = new OutageWatch({ problems: async () => [], storage: each.storage }, address);
+  expect(await watch.find()).toBeUndefined();
+  expect(await watch.findBehind(Promise.reject(new Error("refused")))).toBeUndefined();
+  expect((await watch.findBehind(new Promise(() => undefined)))?.isLost).toBe(each.isLost);
+});

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
 import { channelOn, server } from "../environments/site.ts";
@@ -15,11 +15,7 @@ const BINDS = 20;
 const ELECTION_MS = 4_000;
 
 it("serves while the member that has the bucket's watch is stale", async () => {
-  const cluster = await NatsCluster.start({
-    size: 4,
-    partitionable: true,
-    conf: `accounts { $SYS { users: [{ user: sys, password: p }] } }`,
-  });
+  const cluster = await NatsCluster.start({ size: 4, partitionable: true, conf: SYSTEM_ACCOUNT });
   onTestFinished(() => cluster.stop());
   const outsider = cluster.server("n4");
   const env = { NATS_URL: outsider.url, AMQP_STREAM_REPLICAS: "3" };
@@ -45,14 +41,7 @@ it("serves while the member that has the bucket's watch is stale", async () => {
       return leader === current;
     });
   // A member that hears no leader of the cluster forces elections of any length. The next test has their effects.
-  const system = await connect({ servers: outsider.url, user: "sys", pass: "p" });
-  await cluster.until("the outsider leads the cluster", async () => {
-    if ((await outsider.metaLeader()) === outsider.name) return true;
-    const placement = JSON.stringify({ placement: { preferred: outsider.name } });
-    await system.request("$JS.API.META.LEADER.STEPDOWN", placement).catch(() => undefined);
-    return false;
-  });
-  await system.close();
+  await cluster.moveMetaLeader(outsider.name);
   cluster.isolate(stale, "routes", outsider);
 
   await channel.assertExchange("x", "direct");

@@ -2,7 +2,7 @@
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -16,8 +16,8 @@ const LOST_QUORUM_MS = 8_000;
 
 afterAll(releaseAll);
 
-async function startSite() {
-  const cluster = await NatsCluster.start();
+async function startSite(conf = "") {
+  const cluster = await NatsCluster.start({ conf });
   const env = {
     NATS_URL: cluster.urls,
     AMQP_STREAM_REPLICAS: "3",
@@ -39,6 +39,36 @@ async function timed<T>(limitMs: number, work: () => Promise<T>): Promise<T> {
   return result;
 }
 
+async function leadEveryStream(cluster: NatsCluster, leader: string | undefined): Promise<void> {
+  for (const stream of ["AMQP", "KV_amqp"])
+    await until(async () => {
+      if ((await cluster.stream(stream)).leader === leader) return true;
+      await cluster.stepDown(stream, undefined, leader);
+      return false;
+    });
+}
+
+it.for(["status", "metrics"])(
+  "names the dead servers in its first answer for %s, although its own server still leads every stream",
+  async (asked) => {
+    const { cluster, gateway } = await startSite(SYSTEM_ACCOUNT);
+    const http = new Http(managementUrl(gateway), "admin:secret");
+    const read = async () =>
+      asked === "status" ? JSON.stringify(await http.get("status")) : [...(await scrape(opsPort(gateway)))].join();
+    await read();
+    const clients = await Promise.all(cluster.servers.map((server) => server.clients()));
+    const survivor = cluster.servers[clients.findIndex((names) => names.join().includes("amqp-gateway"))];
+    // Only the leader of the whole cluster lists streams. If it survives too, no answer is late.
+    const dead = cluster.servers.filter((server) => server !== survivor);
+    await cluster.moveMetaLeader(dead[0]?.name ?? "");
+    await leadEveryStream(cluster, survivor?.name);
+    await expect.poll(() => http.get("status")).toEqual({ troubles: [] });
+
+    await Promise.all(dead.map((server) => server.kill()));
+    expect(await timed(2_000, read)).toContain("nats-server-down");
+  },
+);
+
 it.skipIf(withoutTools)(
   "keeps reporting the outage after a reconnect to a server that leads every stream",
   async () => {
@@ -48,12 +78,7 @@ it.skipIf(withoutTools)(
     await scrape(opsPort(gateway));
     const clients = await Promise.all(cluster.servers.map((server) => server.clients()));
     const survivor = cluster.servers[clients.findIndex((names) => !names.join().includes("amqp-gateway"))];
-    for (const stream of ["AMQP", "KV_amqp"])
-      await until(async () => {
-        if ((await cluster.stream(stream)).leader === survivor?.name) return true;
-        await cluster.stepDown(stream, undefined, survivor?.name);
-        return false;
-      });
+    await leadEveryStream(cluster, survivor?.name);
     await expect.poll(() => http.get("status")).toEqual({ troubles: [] });
 
     await Promise.all(cluster.servers.filter((server) => server !== survivor).map((server) => server.kill()));

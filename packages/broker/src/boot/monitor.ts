@@ -130,7 +130,9 @@ export class Monitor {
   readonly #server: Server;
   readonly #monitored: Monitored;
   readonly #serviceBus: ServiceBus | undefined;
-  #checked: { readonly at: number; readonly problems: Promise<readonly string[]> } | undefined;
+  #checked:
+    | { readonly at: number; readonly holdsLeases: boolean; readonly problems: Promise<readonly string[]> }
+    | undefined;
 
   constructor(server: Server, monitored: Monitored, serviceBus: ServiceBus | undefined) {
     this.#server = server;
@@ -163,8 +165,12 @@ export class Monitor {
   /** See `RunningBroker.problems`. */
   problems(): Promise<readonly string[]> {
     const now = performance.now();
-    if (this.#checked === undefined || now - this.#checked.at > CHECK_CACHE_MS) {
-      this.#checked = { at: now, problems: this.#check() };
+    // A lapse has consequences at once, which a result from before it would leave unexplained.
+    const holdsLeases = this.#monitored.streams.every(
+      ({ isTenant, virtualHost }) => isTenant || virtualHost.holdsLease,
+    );
+    if (this.#checked?.holdsLeases !== holdsLeases || now - this.#checked.at > CHECK_CACHE_MS) {
+      this.#checked = { at: now, holdsLeases, problems: this.#check() };
     }
     return this.#checked.problems;
   }

@@ -29,20 +29,35 @@ export interface Outage {
   readonly since: number;
 }
 
+type Broker = Pick<RunningBroker, "problems" | "storage">;
+
 export class OutageWatch {
-  readonly #broker: Pick<RunningBroker, "problems">;
+  readonly #broker: Broker;
   readonly #address: NatsAddress;
   #finding: Promise<Outage | undefined> | undefined;
   #latest: { readonly outage: Outage; readonly at: number } | undefined;
 
-  constructor(broker: Pick<RunningBroker, "problems">, address: NatsAddress) {
+  constructor(broker: Broker, address: NatsAddress) {
     this.#broker = broker;
     this.#address = address;
   }
 
   /** Undefined while clients can be served. Concurrent calls share an answer. Never rejects. */
   find(): Promise<Outage | undefined> {
-    this.#finding ??= this.#find().then((outage) => {
+    return this.#share(false);
+  }
+
+  /**
+   * The outage that holds up a reading, although `find` has found none. A surviving leader passes the broker's check for a
+   * while, but NATS lists no streams without a quorum. Never rejects.
+   */
+  async findBehind(reading: Promise<unknown>): Promise<Outage | undefined> {
+    if ((await within(PROBE_AFTER_MS, Promise.allSettled([reading]))) !== undefined) return undefined;
+    return (await this.#finding) ?? (await this.#share(true));
+  }
+
+  #share(listsStreams: boolean): Promise<Outage | undefined> {
+    this.#finding ??= this.#find(listsStreams).then((outage) => {
       this.#latest = outage && { outage, at: performance.now() };
       this.#finding = undefined;
       return outage;
@@ -50,17 +65,18 @@ export class OutageWatch {
     return this.#finding;
   }
 
-  async #find(): Promise<Outage | undefined> {
+  async #find(listsStreams: boolean): Promise<Outage | undefined> {
     const start = performance.now();
     const checking = this.#broker.problems();
+    const answering = listsStreams ? Promise.allSettled([this.#broker.storage("/")]).then(() => checking) : checking;
     const earlier =
       this.#latest !== undefined && start - this.#latest.at < MAX_GAP_MS ? this.#latest.outage : undefined;
     const since = earlier?.since ?? start;
     const mayBeDeposed = earlier?.isLost === true && start - since < LOST_QUORUM_MS;
-    if (!mayBeDeposed && (await within(PROBE_AFTER_MS, checking))?.length === 0) return undefined;
+    if (!mayBeDeposed && (await within(PROBE_AFTER_MS, answering))?.length === 0) return undefined;
     const servers = await probeServers(this.#address, PROBE_TIMEOUT_MS);
     const { isLost } = servers;
-    const found = await (isLost ? within(0, checking) : checking);
+    const found = await (isLost ? within(0, answering) : checking);
     if (found?.length === 0 && !(isLost && mayBeDeposed)) return undefined;
     const problems = found?.length ? found : ["JetStream does not answer"];
     // One finding proves too little: its timeouts also expire while this process is busy.

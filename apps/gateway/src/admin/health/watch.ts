@@ -18,7 +18,7 @@ import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./
 import { freeBytesIn, ofDisk } from "./disk.ts";
 import { ofKeys } from "./keys.ts";
 import { LARGEST_TOPIC, Largest } from "./largest.ts";
-import { OutageWatch } from "./outage.ts";
+import { type Outage, OutageWatch } from "./outage.ts";
 import { Rise } from "./rise.ts";
 import { KEYS_REMEDY, nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
@@ -92,23 +92,26 @@ export class HealthWatch {
 
   /** The troubles of the whole deployment. During an outage, those that this process can find without waiting for NATS. */
   async all(): Promise<readonly Trouble[]> {
-    let reading: Promise<readonly Trouble[]> | undefined;
-    for (;;) {
-      const outage = await this.outage.find();
-      if (outage !== undefined) {
-        // A single stream may be the cause, which a later call can then name.
-        if (!outage.isLost) this.#read().catch(() => undefined);
-        const { startedAt = 0, troubles = [] } = this.#latest ?? {};
-        const found =
-          outage.isLost || startedAt < outage.since
-            ? []
-            : troubles.filter(({ kind }) => KINDS_IN_OUTAGE.includes(kind));
-        return ordered([...outage.troubles, ...found, ...this.own()]);
-      }
-      reading ??= this.#read();
+    let outage = await this.outage.find();
+    if (outage !== undefined) return this.#during(outage);
+    const reading = this.#read();
+    outage = await this.outage.findBehind(reading);
+    while (outage === undefined) {
       const troubles = await within(OUTAGE_POLL_MS, reading);
-      if (troubles !== undefined) return troubles;
+      // An outage that began during the reading explains what that has found.
+      outage = await this.outage.find();
+      if (outage === undefined && troubles !== undefined) return troubles;
     }
+    return this.#during(outage);
+  }
+
+  #during(outage: Outage): readonly Trouble[] {
+    // A single stream may be the cause, which a later call can then name.
+    if (!outage.isLost) this.#read().catch(() => undefined);
+    const { startedAt = 0, troubles = [] } = this.#latest ?? {};
+    const found =
+      outage.isLost || startedAt < outage.since ? [] : troubles.filter(({ kind }) => KINDS_IN_OUTAGE.includes(kind));
+    return ordered([...outage.troubles, ...found, ...this.own()]);
   }
 
   /** Concurrent calls share a reading, so that they do not pile up while NATS is slow. */

@@ -97,17 +97,25 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
   const unread = { streams: [], virtualHosts: [], entities: [] };
   if (detail === "problems")
     return { ...unread, problems: await broker.problems(), statistics: broker.statistics(), process: [] };
-  const { problems = [], troubles: ofOutage = [], isLost = false } = (await health.outage.find()) ?? {};
+  let outage = await health.outage.find();
   const statistics = broker.statistics();
-  if (isLost)
-    return {
-      ...unread,
-      problems,
-      troubles: [...ofOutage, ...health.own()],
-      statistics,
-      process: await processMetrics(),
-    };
-  const [streams, led, entities, ofProcess, storage, found] = await Promise.all([
+  if (outage?.isLost !== true) {
+    const reading = read(broker, detail, health);
+    outage ??= await health.outage.findBehind(reading);
+    if (outage?.isLost !== true) {
+      const { troubles, ...found } = await reading;
+      const { problems = [], troubles: ofOutage = [] } = outage ?? {};
+      return { ...found, problems, troubles: [...ofOutage, ...troubles], statistics };
+    }
+  }
+  const troubles = [...outage.troubles, ...health.own()];
+  return { ...unread, problems: outage.problems, troubles, statistics, process: await processMetrics() };
+}
+
+type Reading = Omit<Report, "problems" | "statistics"> & Required<Pick<Report, "troubles">>;
+
+async function read(broker: RunningBroker, detail: Detail, health: HealthWatch): Promise<Reading> {
+  const [streams, led, entities, ofProcess, storage, troubles] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
     detail === "queues" ? readEntities(broker).catch(() => []) : [],
@@ -121,8 +129,7 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
       toCounts(status, await ifInTime(inspectors.get(status.vhost)?.sizes?.(status.queues)), detail),
     ),
   );
-  const troubles = [...ofOutage, ...found];
-  return { problems, troubles, statistics, streams, virtualHosts, entities, ...storage, process: ofProcess };
+  return { troubles, streams, virtualHosts, entities, ...storage, process: ofProcess };
 }
 
 async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined> {
