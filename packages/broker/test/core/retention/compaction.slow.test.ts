@@ -147,7 +147,11 @@ test.for(["subjects", "purge"] as const)(
 
 test.for([0, 100])(
   "an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server, beside %i idle queues",
-  async (idle) => {
+  async (idle, { skip }) => {
+    const observer = await connect({ servers: server.url });
+    const notices = `${observer.info?.version}`.localeCompare("2.15.4", "en", { numeric: true }) >= 0;
+    await observer.close();
+    skip(notices, "since nats-server 2.15.4, a purge cannot leave a consumer in this state");
     const { broker } = rig;
     const session = broker.openClient();
     for (let n = 0; n < idle; n++) await broker.declareQueue(session, queueSpec(`idle-${n}`));
