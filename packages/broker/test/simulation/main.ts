@@ -32,6 +32,8 @@ if (runs.length === 0) throw new Error(`no scenario matches ${scenario}`);
 
 // The handlers below would also hide an error of this file.
 process.exitCode = 1;
+let isFinished = false;
+process.on("exit", () => isFinished || console.error(["the simulation ended early", ...record.violations].join("\n")));
 // Stacks are expensive, and a replay has them.
 if (!trace) Error.stackTraceLimit = 0;
 const crashed = (error: unknown) => violate(`${(error as Error).stack}`);
@@ -56,4 +58,5 @@ for (let seed = first; seed < first + count && (plant === undefined || failed ==
 console.log(
   `${failed} of ${passed + failed} runs failed${failed > 0 ? "; --trace prints the whole history of a seed" : ""}`,
 );
+isFinished = true;
 process.exitCode = failed > 0 ? 1 : 0;
