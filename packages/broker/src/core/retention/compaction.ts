@@ -12,6 +12,7 @@ import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.t
 import { HeaderScan } from "../storage/header-scan.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
+import { Crowding } from "./crowding.ts";
 import { isCheaperSingly } from "./purges.ts";
 import {
   type FirstWanted,
@@ -23,7 +24,6 @@ import {
 } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
 import { removeSuperseded } from "./superseded.ts";
-import { isCrowded } from "./trim-pace.ts";
 import type { RetentionView } from "./view.ts";
 
 /** Growth since the last compaction that makes the next one urgent. */
@@ -71,8 +71,7 @@ export class Compaction {
   readonly #scattered: ScatteredMessages;
   /** The stream after the last compaction, with the last sequence that was read before it. */
   #afterLastRun: StreamState | undefined;
-  /** The number of consumers at the last compaction. */
-  #consumers = 0;
+  readonly #crowding: Crowding = new Crowding();
   readonly #durations: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   #next = Number.NEGATIVE_INFINITY;
   #nextQuiet = Number.NEGATIVE_INFINITY;
@@ -92,15 +91,14 @@ export class Compaction {
   isDue(stream: StreamState): boolean {
     // Measure growth from the stream's smallest size since the last compaction.
     if (this.#afterLastRun !== undefined) {
-      const { messages, bytes, subjects } = this.#afterLastRun;
+      const { messages, bytes } = this.#afterLastRun;
       this.#afterLastRun = {
         ...this.#afterLastRun,
         messages: Math.min(messages, stream.messages),
         bytes: Math.min(bytes, stream.bytes),
-        subjects: Math.min(subjects, stream.subjects),
       };
-      if (isCrowded(stream.subjects, subjects, this.#consumers)) return true;
     }
+    if (this.#crowding.look(stream.subjects)) return true;
     return performance.now() >= (this.#isUrgent(stream) ? this.#next : this.#nextQuiet);
   }
 
@@ -114,13 +112,13 @@ export class Compaction {
   async run(view: RetentionView, { sequence: floor, wanted, marker }: Floor, began: number): Promise<void> {
     const read = { ...view.stream, firstSequence: floor + 1 };
     const states = view.inNats;
-    this.#consumers = view.consumers.length;
+    this.#crowding.consumers = view.consumers.length;
     if (this.#afterLastRun?.created !== read.created) {
       this.#afterLastRun = undefined;
       this.#purged = new Map();
     }
     // A run that fails must not be repeated at once.
-    this.#afterLastRun &&= { ...this.#afterLastRun, subjects: read.subjects };
+    this.#crowding.reset(read.subjects);
     const scannedFrom = performance.now();
     const wants = await this.#wants(view.stream, wanted);
     const scanMs = HeaderScan.reads(read) ? performance.now() - scannedFrom : 0;
@@ -156,6 +154,7 @@ export class Compaction {
     this.#context.log.debug({ removed: Object.fromEntries(removed), left: left.messages }, "compacted the stream");
     if (this.#afterLastRun !== undefined) await this.#warnOfBacklog(plan, removed, left);
     this.#afterLastRun = { ...left, lastSequence: read.lastSequence };
+    this.#crowding.reset(left.subjects);
   }
 
   /** For each interval, its first stored message. */

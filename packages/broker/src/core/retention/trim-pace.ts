@@ -7,14 +7,12 @@
  */
 import { UsualDuration } from "@amqp/jetstream/util";
 import type { StreamState } from "../ports/jetstream.ts";
+import { Crowding } from "./crowding.ts";
 
 /** Growth since the last trim that justifies another one under traffic. */
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
-const MIN_CROWDED_SUBJECTS = 20_000;
-/** Each consumer makes a purge dearer, and so raises that number. */
-const CROWDED_SUBJECTS_PER_CONSUMER = 25;
 /** Unless the stream is crowded, trims take less than 0.5 % of the time under traffic, and reading the consumers less than 2 %. */
 const TRIM_PAUSE_FACTOR = 200;
 const READ_PAUSE_FACTOR = 50;
@@ -27,11 +25,6 @@ const MAX_QUIET_READ_PAUSE_MS = 4_000;
 const IDLE_FACTOR = 40;
 const MAX_IDLE_WAIT_MS = 5_000;
 
-/** Whether the stream has gained so many subjects that the next purge should not wait. */
-export function isCrowded(subjects: number, before: number, consumers: number): boolean {
-  return subjects >= Math.max(MIN_CROWDED_SUBJECTS + consumers * CROWDED_SUBJECTS_PER_CONSUMER, before * 2);
-}
-
 export class TrimPace {
   #lastSequence = -1;
   #isQuiet: boolean = false;
@@ -43,9 +36,7 @@ export class TrimPace {
   #hasGrownEnough: boolean = false;
   #isCrowded: boolean = false;
   #subjects = 0;
-  #consumers = 0;
-  /** The fewest subjects since a crowded stream was last read. */
-  #subjectsBefore: number | undefined;
+  readonly #crowding: Crowding = new Crowding();
   #isBounded: boolean = false;
   /** The stream as first seen after the last trim. */
   #afterLastTrim: StreamState | undefined;
@@ -66,8 +57,7 @@ export class TrimPace {
     this.#isBounded = maxBytes < Number.POSITIVE_INFINITY;
     this.#isFull = bytes > maxBytes * NEARLY_FULL_RATIO;
     this.#subjects = subjects;
-    this.#subjectsBefore = Math.min(this.#subjectsBefore ?? subjects, subjects);
-    this.#isCrowded = isCrowded(subjects, this.#subjectsBefore, this.#consumers);
+    this.#isCrowded = this.#crowding.look(subjects);
     this.#hasGrownEnough =
       lastSequence - this.#afterLastTrim.lastSequence >= MIN_GROWTH_MESSAGES ||
       bytes - this.#afterLastTrim.bytes >= MIN_GROWTH_BYTES;
@@ -94,14 +84,14 @@ export class TrimPace {
   }
 
   /** Whether to trim now. `isAll`: nothing would be left. `isMost`: less than half would. */
-  mayTrim(now: number, isAll: boolean, isMost: boolean = isAll): boolean {
+  mayTrim(now: number, isAll: boolean, isMost: boolean): boolean {
     return this.#isFull || (isAll && this.#isIdle(now)) || (isMost && this.#isCrowded) || now >= this.#nextTrim;
   }
 
   /** All consumers were read, which took `took` milliseconds. Their number is unknown if that failed. */
-  wasRead(now: number, took: number, consumers: number = this.#consumers): void {
-    this.#consumers = consumers;
-    if (this.#isCrowded) this.#subjectsBefore = this.#subjects;
+  wasRead(now: number, took: number, consumers: number = this.#crowding.consumers): void {
+    this.#crowding.consumers = consumers;
+    if (this.#isCrowded) this.#crowding.reset(this.#subjects);
     this.#nextRead = now + this.#reads.after(took) * READ_PAUSE_FACTOR;
     this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }

@@ -2,7 +2,13 @@ import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ConsumerState } from "../../../src/core/ports/jetstream.ts";
-import { type FirstWanted, removable, removableLike, wantedBy } from "../../../src/core/retention/removable.ts";
+import {
+  type FirstWanted,
+  type Removable,
+  removable,
+  removableLike,
+  wantedBy,
+} from "../../../src/core/retention/removable.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subject = fc.array(word, { minLength: 1, maxLength: 4 }).map((words) => words.join("."));
@@ -24,6 +30,17 @@ function counted(messages: readonly string[]): Map<string, number> {
   return counts;
 }
 
+/** `later`: the messages that are published after the planning. */
+function expectNeededKept(plan: Removable[], messages: string[], later: string[], wanted: FirstWanted[]): void {
+  for (const [place, each] of [...messages, ...later].entries()) {
+    const sequence = place + 1;
+    const isWanted =
+      sequence > messages.length || wanted.some((want) => intersects(want.filter, each) && want.first <= sequence);
+    const goes = plan.some((purge) => intersects(purge.filter, each) && sequence < purge.below);
+    expect(isWanted && goes).toBe(false);
+  }
+}
+
 describe("the compaction of the middle of the stream", () => {
   const anything = fc.tuple(stream, wants, fc.integer({ min: 0, max: 31 }));
 
@@ -35,14 +52,7 @@ describe("the compaction of the middle of the stream", () => {
     fc.assert(
       fc.property(anything, fc.array(subject), branches, ([messages, wanted, old], later, whole) => {
         const plan = removable(new Map([...counted(messages), ...whole]), wanted, messages.length, old);
-        for (const [place, each] of [...messages, ...later].entries()) {
-          const sequence = place + 1;
-          const isWanted =
-            sequence > messages.length ||
-            wanted.some((want) => intersects(want.filter, each) && want.first <= sequence);
-          const goes = plan.some((purge) => intersects(purge.filter, each) && sequence < purge.below);
-          expect(isWanted && goes).toBe(false);
-        }
+        expectNeededKept(plan, messages, later, wanted);
       }),
     );
   });
@@ -135,14 +145,7 @@ describe("the purges for keys with an id", () => {
         const samples = messages.map((each, place) => ({ subject: each, sequence: place + 1, messages: 9_000 }));
         const plan = removableLike(samples, "a", wanted, messages.length);
         for (const { below, pauses = [] } of plan) expect(Math.max(...pauses)).toBeLessThan(below);
-        for (const [place, each] of [...messages, ...later].entries()) {
-          const sequence = place + 1;
-          const isWanted =
-            sequence > messages.length ||
-            wanted.some((want) => intersects(want.filter, each) && want.first <= sequence);
-          const goes = plan.some((purge) => intersects(purge.filter, each) && sequence < purge.below);
-          expect(isWanted && goes).toBe(false);
-        }
+        expectNeededKept(plan, messages, later, wanted);
       }),
       { numRuns: 1_000 },
     );

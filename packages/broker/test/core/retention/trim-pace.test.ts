@@ -21,8 +21,8 @@ test("a quiet stream is looked through at once, and trimmed at once where nothin
   pace.look(log(10), 1);
   expect(pace.mayRead(1)).toBe(true);
   pace.wasTrimmed(1, 0);
-  expect(pace.mayTrim(2, true)).toBe(true);
-  expect(pace.mayTrim(2, false)).toBe(false);
+  expect(pace.mayTrim(2, true, true)).toBe(true);
+  expect(pace.mayTrim(2, false, false)).toBe(false);
 });
 
 test("where a trim takes long it waits until the stream is quiet for longer, seconds at most", () => {
@@ -31,9 +31,9 @@ test("where a trim takes long it waits until the stream is quiet for longer, sec
   pace.wasTrimmed(0, 1_000);
   for (const now of [1_000, 4_900]) {
     pace.look(log(10), now);
-    expect([pace.mayRead(now), pace.mayTrim(now, true)]).toEqual([false, false]);
+    expect([pace.mayRead(now), pace.mayTrim(now, true, true)]).toEqual([false, false]);
   }
-  expect([pace.mayRead(5_000), pace.mayTrim(5_000, true)]).toEqual([true, true]);
+  expect([pace.mayRead(5_000), pace.mayTrim(5_000, true, true)]).toEqual([true, true]);
   pace.look(log(11), 5_100);
   pace.look(log(11), 6_100);
   expect(pace.mayRead(6_100)).toBe(false);
@@ -63,7 +63,7 @@ test.for(["wasRead", "wasTrimmed"] as const)(
     pace[step](0, 10_000);
     pace.look(log(20), 1_000);
     pace.look(log(100_000), 59_000);
-    expect([pace.mayRead(59_000), pace.mayTrim(59_000, false)]).toEqual([true, true]);
+    expect([pace.mayRead(59_000), pace.mayTrim(59_000, false, false)]).toEqual([true, true]);
   },
 );
 
@@ -95,7 +95,7 @@ test("with a key for each message, no trim removes over 100,000 subjects, howeve
     pace.look({ ...log(second * 15_000), subjects }, now);
     if (!pace.mayRead(now)) continue;
     pace.wasRead(now, 300);
-    if (!pace.mayTrim(now, true)) continue;
+    if (!pace.mayTrim(now, true, true)) continue;
     pace.wasTrimmed(now, subjects * 0.002);
     [most, subjects] = [Math.max(most, subjects), 0];
   }
@@ -141,7 +141,7 @@ test("law: under traffic trims take less than 0.5 % of the time, and reading the
         now += read;
         spend("read", read);
         pace.wasRead(now, read);
-        if (!pace.mayTrim(now, false)) continue;
+        if (!pace.mayTrim(now, false, false)) continue;
         now += trim;
         spend("trim", trim);
         pace.wasTrimmed(now, trim);
