@@ -5,6 +5,14 @@ import { OutageWatch } from "../src/admin/health/outage.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
+async function watchDeadServer(problems: () => Promise<string[]>, storage = async (): Promise<never[]> => []) {
+  const servers = [`nats://127.0.0.1:${await freePort()}`];
+  return new OutageWatch(
+    { problems, storage },
+    { servers, tls: undefined, login: { kind: "none" }, domain: undefined },
+  );
+}
+
 it("does not call an outage lasting at its first finding, during which the gateway itself may have stood still", async () => {
   let now = 0;
   vi.spyOn(performance, "now").mockImplementation(() => now);
@@ -12,8 +20,7 @@ it("does not call an outage lasting at its first finding, during which the gatew
     now += 3_000;
     return ["the bucket does not answer"];
   };
-  const servers = [`nats://127.0.0.1:${await freePort()}`];
-  const watch = new OutageWatch({ problems }, { servers, tls: undefined, login: { kind: "none" }, domain: undefined });
+  const watch = await watchDeadServer(problems);
   expect(await watch.find()).toMatchObject({ isLost: true, isLasting: false });
   expect(await watch.find()).toMatchObject({ isLost: true, isLasting: true });
 });
@@ -23,9 +30,7 @@ it("stays while the servers are lost, until the check would have noticed a lost 
   let skippedMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => now() + skippedMs);
   let problems: string[] = [];
-  const servers = [`nats://127.0.0.1:${await freePort()}`];
-  const address = { servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
-  const watch = new OutageWatch({ problems: async () => problems }, address);
+  const watch = await watchDeadServer(async () => problems);
   expect(await watch.find()).toBeUndefined();
   problems = ["the bucket does not answer"];
   expect(await watch.find()).toMatchObject({ isLost: true, problems });
@@ -41,9 +46,7 @@ it.for([
   { listing: "hangs", storage: () => new Promise<never>(() => undefined), isLost: true },
   { listing: "answers", storage: async () => [], isLost: undefined },
 ])("believes dead addresses behind a slow reading only if the list of streams hangs: it $listing", async (each) => {
-  const servers = [`nats://127.0.0.1:${await freePort()}`];
-  const address = { servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
-  const watch = new OutageWatch({ problems: async () => [], storage: each.storage }, address);
+  const watch = await watchDeadServer(async () => [], each.storage);
   expect(await watch.find()).toBeUndefined();
   expect(await watch.findBehind(Promise.reject(new Error("refused")))).toBeUndefined();
   expect((await watch.findBehind(new Promise(() => undefined)))?.isLost).toBe(each.isLost);
