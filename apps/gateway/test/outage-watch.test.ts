@@ -1,12 +1,19 @@
 // Whether an outage lasts while the broker's own check passes, as it does on a surviving leader without a quorum.
-import { afterEach, expect, it, vi } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../e2e/harness/free-ports.ts";
 import { OutageWatch } from "../src/admin/health/outage.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-async function watchDeadServer(problems: () => Promise<string[]>, storage = async (): Promise<never[]> => []) {
-  const servers = [`nats://127.0.0.1:${await freePort()}`];
+/** By default, nothing listens at the server's address. */
+async function watchServer(
+  problems: () => Promise<string[]>,
+  storage = async (): Promise<never[]> => [],
+  port?: number,
+) {
+  const servers = [`nats://127.0.0.1:${port ?? (await freePort())}`];
   return new OutageWatch(
     { problems, storage },
     { servers, tls: undefined, login: { kind: "none" }, domain: undefined },
@@ -20,7 +27,7 @@ it("does not call an outage lasting at its first finding, during which the gatew
     now += 3_000;
     return ["the bucket does not answer"];
   };
-  const watch = await watchDeadServer(problems);
+  const watch = await watchServer(problems);
   expect(await watch.find()).toMatchObject({ isLost: true, isLasting: false });
   expect(await watch.find()).toMatchObject({ isLost: true, isLasting: true });
 });
@@ -30,7 +37,7 @@ it("stays while the servers are lost, until the check would have noticed a lost 
   let skippedMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => now() + skippedMs);
   let problems: string[] = [];
-  const watch = await watchDeadServer(async () => problems);
+  const watch = await watchServer(async () => problems);
   expect(await watch.find()).toBeUndefined();
   problems = ["the bucket does not answer"];
   expect(await watch.find()).toMatchObject({ isLost: true, problems });
@@ -46,8 +53,18 @@ it.for([
   { listing: "hangs", storage: () => new Promise<never>(() => undefined), isLost: true },
   { listing: "answers", storage: async () => [], isLost: undefined },
 ])("believes dead addresses behind a slow reading only if the list of streams hangs: it $listing", async (each) => {
-  const watch = await watchDeadServer(async () => [], each.storage);
+  const watch = await watchServer(async () => [], each.storage);
   expect(await watch.find()).toBeUndefined();
   expect(await watch.findBehind(Promise.reject(new Error("refused")))).toBeUndefined();
   expect((await watch.findBehind(new Promise(() => undefined)))?.isLost).toBe(each.isLost);
+});
+
+it("does not believe probes that only time out behind a slow reading, which may have kept this process busy", async () => {
+  const port = await freePort();
+  const silent = createServer((socket) => socket.on("error", () => undefined).resume()).listen(port, "127.0.0.1");
+  onTestFinished(() => void silent.close());
+  await once(silent, "listening");
+  const never = () => new Promise<never>(() => undefined);
+  const watch = await watchServer(async () => [], never, port);
+  expect(await watch.findBehind(never())).toBeUndefined();
 });

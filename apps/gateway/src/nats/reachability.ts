@@ -7,6 +7,7 @@ import { connectOnce, type NatsAddress } from "./nats.ts";
 /** Every server answers this for any account, if the login may ask. */
 const SERVER_PING_SUBJECT = "$SYS.REQ.ACCOUNT.PING.STATZ";
 const SMALLEST_CLUSTER = 3;
+const NO_ANSWER = "no answer";
 const NETWORK_ERRORS = /^(ECONNREFUSED|ECONNRESET|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|ENOTFOUND|EAI_AGAIN)$/;
 
 export interface Reachability {
@@ -16,6 +17,8 @@ export interface Reachability {
   readonly running: readonly string[];
   /** Too few servers run for JetStream to work. */
   readonly isLost: boolean;
+  /** Most addresses fail with an error. Unlike a timeout, that cannot come from a busy process. */
+  readonly isRefused: boolean;
 }
 
 /** Never rejects, and answers within the timeout. */
@@ -25,7 +28,8 @@ export async function probeServers(address: NatsAddress, timeoutMs: number): Pro
   const down = probes.flatMap(({ server, reason }) => (reason === undefined ? [] : [{ server, reason }]));
   const [running = []] = probes.map(({ names }) => names).sort((one, other) => other.length - one.length);
   const isLost = running.length > 0 ? 2 * running.length <= expected : 2 * down.length > probes.length;
-  return { down, running, isLost };
+  const isRefused = 2 * down.filter(({ reason }) => reason !== NO_ANSWER).length > probes.length;
+  return { down, running, isLost, isRefused };
 }
 
 async function probe(
@@ -40,7 +44,7 @@ async function probe(
   try {
     // The client's timeout does not cover the lookup of a host name.
     const connection = await Promise.race([connecting, sleep(timeoutMs, undefined, { ref: false })]);
-    if (connection === undefined) return { server, reason: "no answer", names: [] };
+    if (connection === undefined) return { server, reason: NO_ANSWER, names: [] };
     return { server, names: await findMajority(connection, expected, deadline - performance.now()).catch(() => []) };
   } catch (error) {
     return { server, reason: networkFailure(error), names: [] };
@@ -52,7 +56,7 @@ async function probe(
 /** Undefined for other errors: a server that refuses the login or the certificate is running. */
 function networkFailure(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
-  if (error instanceof TimeoutError) return "no answer";
+  if (error instanceof TimeoutError) return NO_ANSWER;
   if (error.message === "connection refused") return error.message;
   return NETWORK_ERRORS.exec(String(codeOf(error)))?.[0] ?? networkFailure(error.cause);
 }

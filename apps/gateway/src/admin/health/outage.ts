@@ -75,8 +75,9 @@ export class OutageWatch {
     const mayBeDeposed = earlier?.isLost === true && start - since < LOST_QUORUM_MS;
     if (!mayBeDeposed && (await within(PROBE_AFTER_MS, answering))?.length === 0) return undefined;
     const servers = await probeServers(this.#address, PROBE_TIMEOUT_MS);
-    const { isLost } = servers;
-    const found = await (isLost ? within(0, answering) : checking);
+    const { isLost, isRefused } = servers;
+    // A large reading can itself delay both the list and the probes.
+    const found = await (isLost ? within(0, isRefused ? answering : checking) : checking);
     if (found?.length === 0 && !(isLost && mayBeDeposed)) return undefined;
     const problems = found?.length ? found : ["JetStream does not answer"];
     // One finding proves too little: its timeouts also expire while this process is busy.
