@@ -8,6 +8,8 @@ import { JetStreamListeners } from "../core/host/health.ts";
 import { serves } from "../core/ports/behaviours.ts";
 import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
 import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
+import { SYSTEM_CLOCK } from "../core/queue/clock.ts";
+import { RenewalPace } from "../core/queue/renewal-pace.ts";
 import { Sorter } from "../core/reader/sorter.ts";
 import { HeaderScan } from "../core/storage/header-scan.ts";
 import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
@@ -131,6 +133,7 @@ export async function openStorage(
     profile: options.profile,
     headerScan: new HeaderScan(jetstream),
     sorter: new Sorter(jetstream, log),
+    renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
     keepsClassicConsumers: options.keepsClassicConsumers,
     replicatesClassicQueues: options.replicatesClassicQueues,
     visits,

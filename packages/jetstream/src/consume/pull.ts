@@ -39,6 +39,8 @@ export interface DeliverySink<Message = Delivery> {
   ended(missing: number, why: "empty" | "expired" | "gone" | "lost"): void;
   /** Awaited before each request to JetStream, which is limited in bytes. Never rejects. */
   ready?(): Promise<void>;
+  /** Asked before each request that waits. A number of milliseconds shortens its expiry. */
+  maxWaitMs?(): number | undefined;
 }
 
 /** Pull requests on a consumer, with inboxes of their own. */
@@ -228,6 +230,11 @@ const BUSY_MS = 250;
 const MAX_EXPIRY_WAIT_MS = 1_000;
 /** A message of this age may be in a block that the server has to load. */
 const BACKLOG_AGE_MS = 1_000;
+
+/** From half of that time to all of it, so that consumers which became idle together do not renew their requests together. */
+function spread(ms: number): number {
+  return Math.round((ms * (1 + Math.random())) / 2);
+}
 
 class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
   readonly #context: PullContext;
@@ -438,11 +445,11 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
     // No idle queue may occupy a turn.
     const hasTurn = this.#context.turns?.isHeldBy(this) === true;
     const isQuiet = this.#isBrief && wait && !hasTurn && this.#idle && performance.now() > this.#busyUntil;
-    const dormantMs = wait && !hasTurn ? this.#dormantExpiry() : undefined;
+    const expiry = wait && !hasTurn ? this.#specialExpiry() : undefined;
     // A long request outlives the lease of a frozen gateway, and may then take one message only.
     const count = Math.min(
       wait ? this.#want : this.#wantNow,
-      isQuiet || dormantMs !== undefined ? 1 : this.#sizes.fitting(octets),
+      isQuiet || (expiry ?? 0) > this.#context.expires ? 1 : this.#sizes.fitting(octets),
     );
     if (count === 0 || !this.#due()) return false;
     if (wait) this.#want -= count;
@@ -454,17 +461,21 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
       wait,
       octets,
       false,
-      hasTurn ? 0 : this.#isBrief && !isQuiet ? BRIEF_MS : dormantMs,
+      hasTurn ? 0 : this.#isBrief && !isQuiet ? BRIEF_MS : expiry,
     );
     return true;
   }
 
-  /** Random, so that consumers which became idle together do not renew their requests together. */
-  #dormantExpiry(): number | undefined {
-    if (!this.#isDormant) return undefined;
+  /** Longer than usual for a dormant consumer, and no longer than the sink allows. Undefined for the usual expiry. */
+  #specialExpiry(): number | undefined {
     const { budget, expires } = this.#context;
-    const expiry = Math.round((Math.min(budget.pulls * DORMANT_PER_PULL_MS, MAX_DORMANT_MS) * (1 + Math.random())) / 2);
-    return expiry > expires ? expiry : undefined;
+    const dormantMs = this.#isDormant ? spread(Math.min(budget.pulls * DORMANT_PER_PULL_MS, MAX_DORMANT_MS)) : 0;
+    const maxMs = this.#sink.maxWaitMs?.();
+    const expiry = Math.min(
+      Math.max(dormantMs, expires),
+      maxMs === undefined ? Number.POSITIVE_INFINITY : spread(maxMs),
+    );
+    return expiry === expires ? undefined : expiry;
   }
 
   #grantedLargest(octets: number): boolean {

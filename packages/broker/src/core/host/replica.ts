@@ -29,6 +29,7 @@ import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
 import type { QueueContext } from "../queue/queue-context.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
+import { RenewalPace } from "../queue/renewal-pace.ts";
 import { StepPace } from "../queue/step-pace.ts";
 import { Sorter } from "../reader/sorter.ts";
 import { Claims } from "../replicas/claims.ts";
@@ -79,6 +80,8 @@ export interface ReplicaOptions {
   readonly headerScan?: HeaderScan;
   /** Likewise. */
   readonly sorter?: Sorter;
+  /** Likewise. */
+  readonly renewals?: RenewalPace;
   readonly witness?: StorageWitness | undefined;
   /** Messages up to this sequence are flagged as redelivered. */
   readonly flaggedUpTo?: number;
@@ -346,6 +349,7 @@ export class Replica {
     const localQueues: LocalQueues = new LocalQueues({
       ...queueContext,
       headerScan,
+      renewals: options.renewals ?? new RenewalPace(jetstream, SYSTEM_CLOCK),
       clock: SYSTEM_CLOCK,
       ...(options.budgets ?? PROCESS_BUDGETS),
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),

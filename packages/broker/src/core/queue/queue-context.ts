@@ -14,11 +14,13 @@ import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
 import type { DeadLetterPublisher } from "./owner/dead-letter-publisher.ts";
 import type { RecoveryBudget } from "./recovery-budget.ts";
+import type { RenewalPace } from "./renewal-pace.ts";
 import type { StepPace } from "./step-pace.ts";
 
 export interface QueueContext {
   readonly jetstream: JetStream;
   readonly headerScan: HeaderScan;
+  readonly renewals: RenewalPace;
   readonly sorter: Sorter;
   readonly topology: Topology;
   readonly peers: Peers;

@@ -40,13 +40,6 @@ export function isCheaperSingly(
   return messages * DELETION_COST_US < recountUs + stallUs * STALL_FACTOR;
 }
 
-/** For each filter with a wildcard, the beginning of the subjects that it visits. */
-export function visitedPrefixes(consumers: readonly Pick<ConsumerState, "filters">[]): readonly string[] {
-  return consumers.flatMap(({ filters }) =>
-    filters.flatMap((filter) => /^(.+?\.)[*>](?:\.|$)/.exec(filter)?.[1] ?? []),
-  );
-}
-
 /** The filter of a purge of everything. */
 export const EVERYTHING = ">";
 

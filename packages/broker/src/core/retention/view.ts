@@ -12,11 +12,11 @@ import { isVolatile, usesReader } from "../ports/specs.ts";
 import type { RecordedQueue } from "../replicas/reader-states.ts";
 import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
-import { HeaderScan } from "../storage/header-scan.ts";
+import { HeaderScan, visitedPrefixes } from "../storage/header-scan.ts";
 import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
-import { MIN_STALLING_VISITS, visitedPrefixes } from "./purges.ts";
+import { MIN_STALLING_VISITS } from "./purges.ts";
 import { outsideOf, type Sample, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */

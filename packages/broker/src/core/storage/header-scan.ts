@@ -8,6 +8,7 @@
 import { Limiter, sleep } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import {
+  type ConsumerState,
   isRejection,
   JetStreamUnavailable,
   type StoredMessage,
@@ -171,6 +172,13 @@ export class HeaderScan {
     const { firstSequence, mayHaveDeposedLeader } = await this.#stream.streamState();
     return (firstSequence <= above || firstSequence > until) && mayHaveDeposedLeader !== true;
   }
+}
+
+/** For each filter with a wildcard, the beginning of the subjects that it visits. */
+export function visitedPrefixes(consumers: readonly Pick<ConsumerState, "filters">[]): readonly string[] {
+  return consumers.flatMap(({ filters }) =>
+    filters.flatMap((filter) => /^(.+?\.)[*>](?:\.|$)/.exec(filter)?.[1] ?? []),
+  );
 }
 
 /** The length of a long scan's next list. It grows, because nats-server may visit every subject to begin one. */

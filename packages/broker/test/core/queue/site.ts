@@ -16,6 +16,7 @@ import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
 import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
+import { RenewalPace } from "../../../src/core/queue/renewal-pace.ts";
 import { StepPace } from "../../../src/core/queue/step-pace.ts";
 import { Sorter } from "../../../src/core/reader/sorter.ts";
 import { HeaderScan } from "../../../src/core/storage/header-scan.ts";
@@ -251,6 +252,7 @@ export class Cursor {
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
       sorter: new Sorter(jetstream, QUIET),
       headerScan: new HeaderScan(jetstream),
+      renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       checkpoints: new CheckpointPace(SYSTEM_CLOCK),
       steps: new StepPace(SYSTEM_CLOCK),

@@ -7,8 +7,8 @@ import {
   EVERYTHING,
   isCheaperSingly,
   readingCost,
-  visitedPrefixes,
 } from "../../../src/core/retention/purges.ts";
+import { visitedPrefixes } from "../../../src/core/storage/header-scan.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subjects = fc.uniqueArray(

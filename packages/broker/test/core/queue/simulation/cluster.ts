@@ -9,6 +9,7 @@ import { CheckpointPace } from "../../../../src/core/queue/checkpoint-pace.ts";
 import { LocalQueues } from "../../../../src/core/queue/local-queues.ts";
 import type { Peers } from "../../../../src/core/queue/queue-context.ts";
 import { RecoveryBudget } from "../../../../src/core/queue/recovery-budget.ts";
+import { RenewalPace } from "../../../../src/core/queue/renewal-pace.ts";
 import { StepPace } from "../../../../src/core/queue/step-pace.ts";
 import { Sorter } from "../../../../src/core/reader/sorter.ts";
 import { checkpointSubject, decodeCheckpoint } from "../../../../src/core/storage/checkpoints.ts";
@@ -191,6 +192,7 @@ export class Gateway {
       clock,
       sorter: new Sorter(this.#jetstream(), console),
       headerScan: new HeaderScan(this.#jetstream()),
+      renewals: new RenewalPace(this.#jetstream(), clock),
       recoveries: new RecoveryBudget(clock),
       steps: new StepPace(clock),
       checkpoints: new CheckpointPace(clock),

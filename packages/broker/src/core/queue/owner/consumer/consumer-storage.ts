@@ -115,6 +115,7 @@ export class ConsumerStorage implements LevelStorage {
     if (this.#pull === undefined) {
       const pull: Pull = jetstream.openPull(level.name, {
         message: (message) => this.#pulled(message),
+        maxWaitMs: () => this.#parts.renewals.maxWaitMs(() => this.#parts.topology.filters(level.name)),
         ended: (missing, why) => {
           if (pull !== this.#pull) return;
           this.#outstanding -= missing;
@@ -284,6 +285,7 @@ export class ConsumerStorage implements LevelStorage {
     if (this.#parts.hasEnded()) return;
     if (this.#outstanding > 0) this.#outstanding--;
     this.#quietTicks = 0;
+    this.#parts.renewals.arrived(message.sequence);
     if (level.isSynced && message.deliverySequence !== (this.#deliverySequence ?? 0) + 1) this.resync();
     if (this.#replay.defers(message)) {
       this.resync();
