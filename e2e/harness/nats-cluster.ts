@@ -2,7 +2,7 @@
 // started again on its ports and store. The tests of this folder kill leaders, so it also finds them and waits until
 // the cluster is whole.
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/nats-core";
@@ -354,7 +354,10 @@ ${options.conf ?? ""}
     own(child);
     this.#child = child;
     for (const end = performance.now() + PATIENCE; ; await sleep(20)) {
-      if (!this.running || performance.now() > end) throw new Error(`${this.name} does not start; see ${log}`);
+      if (!this.running || performance.now() > end) {
+        const lines = existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : [];
+        throw new Error(`${this.name} does not start:\n${lines.slice(-3).join("\n")}`);
+      }
       const connection = await connect({
         ...this.#login,
         servers: this.url,
