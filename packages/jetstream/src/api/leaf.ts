@@ -9,6 +9,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { RequestOptions } from "../connection/reply-inbox.ts";
 import type { StreamInfo } from "./answers.ts";
+import { ATTEMPTS_BESIDE_MIRROR, type DirectAnswer, type DirectMessage, getDirect } from "./direct.ts";
 import { Code } from "./errors.ts";
 
 const STREAM_READ = /^(\$JS\.(?:([^.]+)\.)?API)\.STREAM\.(MSG\.GET|INFO)\.([^.]+)$/;
@@ -19,9 +20,11 @@ const HEADROOM_RATIO: number = 1 / 8;
 /** So many subjects suffice to extrapolate the size of their list. */
 const MIN_SAMPLE_SUBJECTS = 500;
 const BEYOND_LAST_SUBJECT: number = 2 ** 31 - 1;
-const NO_MESSAGE: string = JSON.stringify({
-  error: { code: 404, err_code: Code.noMessage, description: "no message found" },
-});
+/** For so long after the last sign of a mirror, a direct get that finds nothing is repeated. */
+const MIRROR_MEMORY_MS = 600_000;
+
+/** When each client last saw a sign of a mirror, by the monotonic clock. */
+const mirrorSeenAt: WeakMap<NatsConnection, number> = new WeakMap();
 
 /** Whether another server than the connected one runs the JetStream of that domain. */
 export function isBehindLeaf({ info }: NatsConnection, domain: string | undefined): boolean {
@@ -39,49 +42,74 @@ export function requestWithinPayload(
   const { client } = connection;
   const maxPayload = client.info?.max_payload ?? Number.POSITIVE_INFINITY;
   if (Buffer.byteLength(payload) > maxPayload) return Promise.resolve(refusal("request"));
-  const [, prefix, domain, verb, stream] = STREAM_READ.exec(subject) ?? [];
+  const [, prefix, domain, verb, stream = ""] = STREAM_READ.exec(subject) ?? [];
   if (verb === undefined || typeof payload !== "string" || payload === "" || !isBehindLeaf(client, domain)) {
     return connection.request(subject, payload, options);
   }
   const read: StreamRead = {
+    client,
     maxReplyBytes: maxPayload * (1 - HEADROOM_RATIO),
     send: (body = payload) => connection.request(subject, body, options),
     info: () => connection.request(`${prefix}.STREAM.INFO.${stream}`, "", options),
-    direct: () => client.request(`${prefix}.DIRECT.GET.${stream}`, payload, { timeout: options.timeout }),
+    direct: () =>
+      getDirect({ client, subject: (api) => `${prefix}.${api}`, stream, timeoutMs: options.timeout }, payload),
   };
   return verb === "INFO" ? listSubjects(read, JSON.parse(payload) as object) : getMessage(read);
 }
 
 interface StreamRead {
+  readonly client: NatsConnection;
   readonly maxReplyBytes: number;
   /** Sends the original request, or another body to its subject. */
   send(body?: string): Promise<string>;
   info(): Promise<string>;
-  direct(): ReturnType<NatsConnection["request"]>;
+  direct(): Promise<DirectAnswer>;
 }
 
 /**
  * A direct get returns the message unencoded. Any replica may answer it, also one that lags, so on a replicated stream the
- * leader is still asked unless the message is too large for that.
+ * leader is still asked unless the message is too large for that. Only the leader can say that there is no message.
  */
 async function getMessage(read: StreamRead): Promise<string> {
   const info = await read.info();
   const { config } = JSON.parse(info) as Partial<StreamInfo>;
   if (config === undefined) return info;
   if (config.allow_direct !== true) return await read.send();
-  const isReplicated = (config.num_replicas ?? 1) > 1;
-  const { headers, data } = await read.direct();
-  if (headers?.code === 404 && !isReplicated) return NO_MESSAGE;
-  if (headers?.code !== 0) return await read.send();
+  const found = await findDirectly(read);
+  if (found === undefined) return await confirmAbsence(read);
   const message = {
-    subject: headers.last("Nats-Subject"),
-    seq: Number(headers.last("Nats-Sequence")),
-    time: headers.last("Nats-Time-Stamp"),
-    hdrs: Buffer.from(headers.toString()).toString("base64"),
-    data: Buffer.from(data).toString("base64"),
+    subject: found.subject,
+    seq: found.sequence,
+    time: found.time,
+    hdrs: found.headers.toString("base64"),
+    data: Buffer.from(found.body).toString("base64"),
   };
   const reply = JSON.stringify({ message });
+  const isReplicated = (config.num_replicas ?? 1) > 1;
   return isReplicated && reply.length < read.maxReplyBytes ? await read.send() : reply;
+}
+
+/** Repeats the direct get beside a mirror, because the message that the mirror lacks may be too large for the leader's reply. */
+async function findDirectly({ client, direct }: StreamRead): Promise<DirectMessage | undefined> {
+  for (let attempt = 0; attempt < ATTEMPTS_BESIDE_MIRROR; attempt++) {
+    const answer = await direct();
+    if (answer === "mirror" || (typeof answer === "object" && attempt > 0)) mirrorSeenAt.set(client, performance.now());
+    if (typeof answer === "object") return answer;
+    const sinceMirrorMs = performance.now() - (mirrorSeenAt.get(client) ?? Number.NEGATIVE_INFINITY);
+    if (answer === "status" || sinceMirrorMs > MIRROR_MEMORY_MS) break;
+  }
+  return undefined;
+}
+
+/** Asks the leader for a message that no direct get has found. Any other outcome than "no message" is a sign of a mirror. */
+async function confirmAbsence({ client, send }: StreamRead): Promise<string> {
+  let reply: string | undefined;
+  try {
+    reply = await send();
+    return reply;
+  } finally {
+    if (reply?.includes(`"err_code":${Code.noMessage}`) !== true) mirrorSeenAt.set(client, performance.now());
+  }
 }
 
 /** The API has an offset but no page size. So the list is read from its end, in steps that are certain to fit. */

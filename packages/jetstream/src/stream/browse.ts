@@ -1,6 +1,6 @@
 // Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
 // and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
-import type { Msg } from "@nats-io/nats-core";
+import { ATTEMPTS_BESIDE_MIRROR, type DirectBatch, type DirectMessage, getDirectBatch } from "../api/direct.ts";
 import { JetStreamError } from "../api/errors.ts";
 import { atMost, sleep } from "../util/wait.ts";
 import type { StoredMessage, StreamRequests } from "./stream-requests.ts";
@@ -44,33 +44,46 @@ export class Browser {
     const wide = this.#wideFilters.get(filter) ?? { subjects: 0, first: 1 };
     const readsSingly = wide.subjects >= count * SUBJECTS_PER_READ;
     const start = readsSingly ? Math.max(from, wide.first) : from;
-    const found: StoredMessage[] = [];
-    let [bytes, pending] = [0, 0];
-    for (let hasMore = !readsSingly; hasMore && found.length < count && bytes < MAX_BROWSED_BYTES; ) {
-      const next = (found.at(-1)?.sequence ?? start - 1) + 1;
-      const step = await readDirect(this.#stream, filter, next, count - found.length, MAX_BROWSED_BYTES - bytes);
-      for (const message of step.found) {
-        found.push(message);
-        bytes += message.payload.length;
-      }
-      pending = step.pending ?? 0;
-      hasMore = step.found.length > 0 && pending > 0;
-    }
-    while (found.length < count && bytes < MAX_BROWSED_BYTES) {
-      const last = found.at(-1);
-      const next = await this.#stream.get({
-        seq: last === undefined ? start : last.sequence + 1,
-        next_by_subj: filter,
-      });
-      if (next === undefined) break;
-      found.push(next);
-      bytes += next.payload.length;
-    }
+    const { found, pending } = await this.#readRun(filter, start, count, !readsSingly);
     const subjects = readsSingly ? wide.subjects : estimateSubjects(found, pending);
     const [head] = found;
     if (head === undefined || found.length < count || subjects < SUBJECTS_PER_READ) this.#wideFilters.delete(filter);
     else this.#wideFilters.set(filter, { subjects, first: from <= wide.first ? head.sequence : wide.first });
     return found;
+  }
+
+  /** Reads in batches, and asks the leader whenever they end. `pending` is the number of messages behind the last batch. */
+  async #readRun(
+    filter: string,
+    start: number,
+    count: number,
+    mayBatch: boolean,
+  ): Promise<{ readonly found: readonly StoredMessage[]; readonly pending: number }> {
+    const found: StoredMessage[] = [];
+    let bytes = 0;
+    let pending = 0;
+    let attempts = mayBatch ? 1 : 0;
+    const position = (): number => (found.at(-1)?.sequence ?? start - 1) + 1;
+    const hasRoom = (): boolean => found.length < count && bytes < MAX_BROWSED_BYTES;
+    const add = (message: StoredMessage): void => {
+      found.push(message);
+      bytes += message.payload.length;
+    };
+    while (hasRoom()) {
+      if (attempts > 0) {
+        const limits = { count: count - found.length, maxBytes: MAX_BROWSED_BYTES - bytes, attempts };
+        const batch = await readDirect(this.#stream, filter, position(), limits);
+        for (const message of batch?.messages ?? []) add(toStored(message));
+        pending = batch?.pending ?? 0;
+        if (pending > 0 || !hasRoom()) continue;
+        // If the leader now has a message, a mirror may have answered, and further attempts can reach the stream.
+        attempts = batch === undefined && attempts === 1 ? ATTEMPTS_BESIDE_MIRROR : 0;
+      }
+      const next = await this.#stream.get({ seq: position(), next_by_subj: filter });
+      if (next === undefined) break;
+      add(next);
+    }
+    return { found, pending };
   }
 
   /**
@@ -81,7 +94,7 @@ export class Browser {
     const deadline = performance.now() + 2 * DIRECT_GET_TIMEOUT_MS;
     const answers: number[] = [];
     const sample = async (): Promise<void> => {
-      const [next] = (await readDirect(this.#stream, ">", sequence, 1)).found;
+      const next = (await readDirect(this.#stream, ">", sequence))?.messages[0];
       if (next === undefined) await sleep(SAMPLE_WAIT_MS);
       else answers.push(next.sequence);
     };
@@ -97,8 +110,9 @@ export class Browser {
   /** The number of messages on a filter. */
   async count(filter: string): Promise<number> {
     if (this.#unlistedFilters.has(filter)) {
-      const { found, pending = 0 } = await readDirect(this.#stream, filter, 1, 1);
-      if (found.length + pending > MAX_LISTED_SUBJECTS) return found.length + pending;
+      const batch = await readDirect(this.#stream, filter, 1, { attempts: ATTEMPTS_BESIDE_MIRROR });
+      const count = (batch?.messages.length ?? 0) + (batch?.pending ?? 0);
+      if (count > MAX_LISTED_SUBJECTS) return count;
     }
     // The leader's answer is exact, but lists every subject: one for each scheduled message and session.
     const subjects = await this.#stream.subjects(filter);
@@ -115,40 +129,27 @@ function estimateSubjects(found: readonly StoredMessage[], pending: number): num
   return size === 1 && found.length > 1 ? 1 : (pending * size) / found.length;
 }
 
-/** The messages that arrive before the first status, gap or failure, and the number of later ones if the server has told it. */
-async function readDirect(
-  { requests, name }: StreamRequests,
+function readDirect(
+  stream: StreamRequests,
   filter: string,
   from: number,
-  count: number,
-  maxBytes: number = MAX_BROWSED_BYTES,
-): Promise<{ readonly found: readonly StoredMessage[]; readonly pending: number | undefined }> {
-  const found: StoredMessage[] = [];
-  const { client } = requests.connection;
+  {
+    count = 1,
+    maxBytes = MAX_BROWSED_BYTES,
+    attempts = 1,
+  }: { count?: number; maxBytes?: number; attempts?: number } = {},
+): Promise<DirectBatch | undefined> {
   // The server's max_pending is unknown, but at least its max_payload.
-  const stepBytes = Math.min(maxBytes, Math.ceil((client.info?.max_payload ?? MAX_BROWSED_BYTES) / 2));
-  const request = JSON.stringify({ seq: from, next_by_subj: filter, batch: count, max_bytes: stepBytes });
-  const options = { strategy: "count", maxMessages: count + 1, maxWait: DIRECT_GET_TIMEOUT_MS, noMux: true } as const;
-  try {
-    for await (const message of await client.requestMany(requests.subject(`DIRECT.GET.${name}`), request, options)) {
-      if (message.headers?.code !== 0) {
-        const pending = message.headers?.last("Nats-Num-Pending");
-        return { found, pending: pending ? Number(pending) : undefined };
-      }
-      if (Number(message.headers.last("Nats-Last-Sequence")) !== (found.at(-1)?.sequence ?? 0)) break;
-      found.push(toStored(message));
-    }
-  } catch {
-    // The request to the leader reports a failure that persists.
-  }
-  return { found, pending: undefined };
+  const maxPayload = stream.requests.connection.client.info?.max_payload ?? MAX_BROWSED_BYTES;
+  const query = {
+    seq: from,
+    next_by_subj: filter,
+    batch: count,
+    max_bytes: Math.min(maxBytes, Math.ceil(maxPayload / 2)),
+  };
+  return getDirectBatch(stream, query, { timeoutMs: DIRECT_GET_TIMEOUT_MS, attempts });
 }
 
-function toStored({ headers, data: payload }: Msg): StoredMessage {
-  return {
-    subject: headers?.get("Nats-Subject") ?? "",
-    sequence: Number(headers?.get("Nats-Sequence")),
-    time: Date.parse(headers?.get("Nats-Time-Stamp") ?? ""),
-    payload,
-  };
+function toStored({ subject, sequence, time, body: payload }: DirectMessage): StoredMessage {
+  return { subject, sequence, time: Date.parse(time), payload };
 }

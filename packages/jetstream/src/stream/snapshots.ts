@@ -2,6 +2,7 @@
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 import type { ConsumerInfo, RawMessage, StreamConfig } from "../api/answers.ts";
 import { clientRequests } from "../api/client-requests.ts";
+import { getDirectBatch } from "../api/direct.ts";
 import type { Requests } from "../api/requests.ts";
 import type { StreamSnapshot } from "../provision/rules.ts";
 import { parsePubAck } from "../publish/pub-ack.ts";
@@ -15,11 +16,6 @@ const CHUNK_TIMEOUT_MS = 60_000;
 const CONSUMER_CONCURRENCY = 64;
 /** A stream stores nothing while it serves a batch. */
 const BATCH = { batch: 2_000, max_bytes: 2 * 1024 * 1024 } as const;
-/** The headers that a direct get appends to those of the message. */
-const DIRECT_HEADERS =
-  /^Nats-Stream: .*\r\nNats-Subject: ([^\r]*)\r\nNats-Sequence: (\d+)\r\nNats-Time-Stamp: (.*)\r\n.*\r\nNats-Last-Sequence: (\d+)\r\n\r\n$/;
-const EMPTY_HEADERS = "NATS/1.0\r\n";
-const CRLF = Buffer.from("\r\n");
 
 /** What a snapshot records of its stream. */
 export interface StreamDescription {
@@ -84,33 +80,17 @@ export class Snapshots {
     return all;
   }
 
-  /** The next messages above a sequence, as any one replica has them at one instant; undefined if it has none. */
+  /** The next messages above a sequence, as any one replica has them at one instant; undefined if the leader has to be asked. */
   async readBatch(stream: string, after: number): Promise<MessageRun | undefined> {
-    const reply = createInbox();
-    const subscription = this.#connection.subscribe(reply);
-    const stalled = setTimeout(() => subscription.unsubscribe(), REQUEST_TIMEOUT_MS);
-    const messages: ArchivedMessage[] = [];
-    try {
-      const request = JSON.stringify({ seq: after + 1, ...BATCH });
-      this.#connection.publish(this.requests.subject(`DIRECT.GET.${stream}`), request, { reply });
-      for await (const answer of subscription) {
-        stalled.refresh();
-        const { message, previous = Number(answer.headers?.get("Nats-Last-Sequence")) } = parseDirect(answer) ?? {};
-        if (message === undefined && answer.headers?.code === 404) return undefined;
-        // Nothing is sent again after a reconnect.
-        if (previous !== (messages.at(-1)?.sequence ?? 0)) break;
-        if (message !== undefined) messages.push(message);
-        else if (answer.headers?.code === 204)
-          return { messages, isLast: answer.headers.get("Nats-Num-Pending") === "0" };
-        else break;
-      }
+    const query = { seq: after + 1, ...BATCH };
+    const batch = await getDirectBatch(this.stream(stream), query, { timeoutMs: REQUEST_TIMEOUT_MS });
+    if (batch === undefined) return undefined;
+    if (batch.messages.length === 0)
       throw new Error(
         `the messages of ${stream} did not arrive; this login must publish to ${this.requests.subject("DIRECT.>")}`,
       );
-    } finally {
-      clearTimeout(stalled);
-      subscription.unsubscribe();
-    }
+    const messages = batch.messages.map((message) => ({ ...message, time: parseTime(message.time) }));
+    return { messages, isLast: batch.pending === 0 };
   }
 
   /** The first message above a sequence, from the stream's leader. `end` is the stream's last sequence before this call. */
@@ -190,19 +170,6 @@ export class Snapshots {
     }
     await send(end, TRANSFER_TIMEOUT_MS);
   }
-}
-
-/** A message of a batch, with the sequence of the one before it; undefined for a status. */
-function parseDirect(answer: Msg): { readonly message: ArchivedMessage; readonly previous: number } | undefined {
-  // The client's parsed headers would not give the stored bytes back.
-  const { _rdata: raw, data: body } = answer as Msg & { readonly _rdata: Uint8Array };
-  const all = Buffer.from(raw.buffer, raw.byteOffset, raw.length - body.length);
-  const start = all.lastIndexOf("\r\nNats-Stream: ") + CRLF.length;
-  const [, subject, sequence, time = "", previous] = DIRECT_HEADERS.exec(all.toString("utf8", start)) ?? [];
-  if (subject === undefined) return undefined;
-  const headers = Buffer.concat(start === EMPTY_HEADERS.length ? [] : [all.subarray(0, start), CRLF]);
-  const message = { subject, sequence: Number(sequence), time: parseTime(time), headers, body };
-  return { message, previous: Number(previous) };
 }
 
 function parseTime(text: string): bigint {
