@@ -8,7 +8,7 @@ import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.t
 import { shownName } from "../ports/shown-name.ts";
 import type { Feed } from "./feed.ts";
 import { toPulled } from "./recent.ts";
-import { isCheapToSearch } from "./seek.ts";
+import { emptyUpTo, isCheapToSearch } from "./seek.ts";
 import type { Sorter } from "./sorter.ts";
 
 const MAX_CURSORS = 128;
@@ -144,17 +144,17 @@ export class Bodies {
 
   async #readSingly(): Promise<void> {
     const { sequences, owner } = this.#feed;
-    const { requests, facts } = this.#sorter;
+    const { requests } = this.#sorter;
     const count = Math.min(BATCH_MESSAGES, Math.ceil(SHARED_BYTES / MAX_CURSORS / this.#latestBytes));
     const wanted = sequences.head(count).filter((sequence) => !this.#loaded.has(sequence));
-    const first = wanted[0] as number;
     this.#isReading = true;
     try {
       const messages = await Promise.all(
         wanted.map((sequence) => requests.run(() => this.#jetstream.readMessage(sequence))),
       );
       for (const message of messages) if (message !== undefined) this.#keep(toPulled(message));
-      if (messages[0] === undefined) this.#feed.dropUpTo(await facts.deletedUpTo(first));
+      if (messages[0] === undefined)
+        await this.#dropDeleted(wanted.filter((_, index) => messages[index] === undefined));
       this.#status.succeeded();
     } catch (error) {
       this.#hasFailed = true;
@@ -162,6 +162,21 @@ export class Bodies {
     }
     this.#isReading = false;
     owner.grew();
+  }
+
+  /** Proves that the messages which the stream did not return are deleted, and removes them from the feed. They begin at its head. */
+  async #dropDeleted(missing: readonly number[]): Promise<void> {
+    const { requests, facts } = this.#sorter;
+    const { sequences, owner, position } = this.#feed;
+    const filters = owner.topology.filters(owner.name);
+    const [head = 0] = await Promise.all(missing.map((sequence) => requests.run(() => facts.deletedUpTo(sequence))));
+    sequences.remove(missing.map((sequence) => [sequence - 1, sequence]));
+    this.#feed.dropUpTo(head);
+    // After a purge of one subject, a search passes all deleted messages at once.
+    const stream = await facts.read();
+    if (filters.length === 0 || !isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return;
+    const ends = await Promise.all(filters.map((filter) => emptyUpTo(this.#jetstream, filter, head)));
+    this.#feed.dropUpTo(Math.min(position, stream.lastSequence, ...ends));
   }
 }
 

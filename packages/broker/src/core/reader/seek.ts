@@ -42,7 +42,8 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   return feed.position - above > listed.length * DENSE_SPACING;
 }
 
-async function emptyUpTo(jetstream: JetStream, filter: string, above: number): Promise<number> {
+/** The sequence up to which the stream has no message on the filter above `above`. */
+export async function emptyUpTo(jetstream: JetStream, filter: string, above: number): Promise<number> {
   const next = await jetstream.nextAbove(filter, above);
   if (next !== undefined) return next - 1;
   // The server also finds no message when it cannot read a block.
