@@ -17,7 +17,7 @@ export function bucketSpec(name: string): StreamSpec {
     // Each open virtual host of each process watches it with one consumer.
     maxConsumers: 100_000,
     requiredSize: { share: 1 / 4, maxBytes: 256 * 1024 * 1024 },
-    protective: { retention: "limits", discard: "new", max_age: 0 },
+    protective: { retention: "limits", discard: "new", max_age: 0, subject_transform: null },
     corrected: { max_msgs_per_subject: 1, allow_msg_ttl: true },
     defaults: { subject_delete_marker_ttl: MARKER_TTL_MS * 1_000_000, allow_rollup_hdrs: true, allow_direct: true },
     identifying: ["max_age"],

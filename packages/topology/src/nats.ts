@@ -12,7 +12,7 @@ import {
 } from "@amqp/jetstream";
 import { Limiter } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
-import type { Bucket, BucketListener, Entry, Watch, Written } from "./bucket.ts";
+import { type Bucket, type BucketListener, BucketSilent, type Entry, type Watch, type Written } from "./bucket.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./bucket-spec.ts";
 import { isGone, isGoneBlock, streamApi, withBucketErrors } from "./nats/api.ts";
 import { encodeManifest, MANIFEST_KEY, Manifest } from "./nats/manifest.ts";
@@ -175,6 +175,8 @@ class KvBucket implements Bucket {
 
   async #readManifest(): Promise<Manifest> {
     const entry = await this.#readStored(MANIFEST_KEY);
+    // Rejects after a purge, while the former manifest still shows it.
+    if (entry.revision === 0 && this.#manifest.revision > 0) await this.lastRevision();
     this.#manifestReadAt = performance.now();
     if (entry.revision !== this.#manifest.revision) this.#manifest = new Manifest(entry);
     return this.#manifest;
@@ -198,8 +200,17 @@ class KvBucket implements Bucket {
     return { key, value: gone ? undefined : found.payload, revision: found.sequence };
   }
 
+  /** Rejects if the bucket was purged, so that no reader takes its queues for deleted. Only a purge removes the manifest. */
   async lastRevision(): Promise<number> {
-    return (await this.#stream.info()).state.last_seq;
+    const whole = this.#whole;
+    const { state } = await this.#stream.info();
+    const { revision } = whole.#manifest;
+    if (revision > 0 && revision < state.first_seq && (await whole.#readStored(MANIFEST_KEY)).revision === 0)
+      throw new BucketSilent(
+        `the bucket ${this.#options.name} was purged, which removed the records of all queues: ` +
+          "copy their messages out of the stream, then restore a backup or restart the gateways",
+      );
+    return state.last_seq;
   }
 
   async #holdsAbove(revision: number): Promise<boolean> {

@@ -79,6 +79,11 @@ const KNOWN_FAULTS: readonly Fault[] = [
     backportedTo: [2, 14, 11],
     risk: "can bring back completed Service Bus messages and delivered delayed messages after it crashes",
   },
+  // `consumer.purge` in nats-server's consumer.go
+  {
+    fixedIn: RECOMMENDED_VERSION,
+    risk: "can lose a queue's other unacknowledged messages if you purge one of its subjects in NATS",
+  },
 ];
 /**
  * Together with the pulls' 40 MiB, more than this may exceed the 64 MiB at which a server closes a connection as too

@@ -160,7 +160,7 @@ export function planStream(spec: StreamSpec, { config, state }: StreamSnapshot, 
   const { label, owner, replicas, maxBytes } = spec;
   const hazards = differing(config, spec.protective).map(
     ([setting, value]) =>
-      `${label}: ${setting} is ${show(config[setting])}, which can drop messages: set it to ${value}`,
+      `${label}: ${setting} is ${show(config[setting])}, which can drop messages: ${value === null ? "remove it" : `set it to ${value}`}`,
   );
   const quota = quotaOf(config);
   const refusal = refusalOf(spec, config);
@@ -347,5 +347,7 @@ function differing(config: StreamSettings, wanted: StreamSettings): [string, unk
 }
 
 function show(value: unknown): string {
-  return typeof value === "object" && !Array.isArray(value) ? JSON.stringify(value) : String(value ?? "unset");
+  return typeof value === "object" && value !== null && !Array.isArray(value)
+    ? JSON.stringify(value)
+    : String(value ?? "unset");
 }

@@ -28,7 +28,8 @@ const TENANT_SIZE = { share: 1 / 16 } as const;
 const REMEDY = "use another NATS account, or set AMQP_STREAM to another name if the subjects do not overlap";
 /** Queues would inherit an `inactive_threshold`, and be deleted while idle. */
 const NO_CONSUMER_LIMITS = { consumer_limits: {} } as const;
-const NO_EXPIRY = { retention: "limits", max_age: 0, max_msgs_per_subject: -1 } as const;
+/** A transform would store confirmed messages under subjects that no queue reads. */
+const NO_LOSS = { retention: "limits", max_age: 0, max_msgs_per_subject: -1, subject_transform: null } as const;
 
 /** The size that a start gives a stream of the deployment in an account that requires one. */
 export function requiredSizeOf(name: string, deployment: Deployment): StreamSpec["requiredSize"] {
@@ -50,7 +51,7 @@ export function messageSpec({ stream, bucket, root, replicas, maxBytes, tenant }
     requiredSize: tenant === undefined ? MESSAGES_SIZE : TENANT_SIZE,
     maxConsumers: 100_000,
     // NATS refuses to lift the limit per subject while discard_new_per_subject is set.
-    protective: { discard_new_per_subject: false, ...NO_EXPIRY, discard: "new" },
+    protective: { discard_new_per_subject: false, ...NO_LOSS, discard: "new" },
     corrected: { max_msgs: -1, max_msg_size: -1, no_ack: false, allow_atomic: true, ...NO_CONSUMER_LIMITS },
     // Large messages cross a leaf node only by a direct get.
     defaults: { allow_direct: true },
@@ -91,7 +92,7 @@ export function serviceBusSpec(
     tags,
     requiredSize: root === SERVICE_BUS_ROOT ? SERVICE_BUS_SIZE : TENANT_SIZE,
     maxConsumers: 1_000_000,
-    protective: NO_EXPIRY,
+    protective: NO_LOSS,
     corrected: { ...features, no_ack: false, ...NO_CONSUMER_LIMITS },
     // The only policy that NATS allows with schedules, so the gateway itself has to keep below a size limit.
     defaults: { discard: "old" },

@@ -69,7 +69,13 @@ function sideSpec({ name, subject }: SideAddress, parent: StreamSettings, descri
     requiredSize: { share: 1 / 16 },
     maxConsumers: 100_000,
     // With `discard: old`, the gateway has to keep below a size limit that the account requires.
-    protective: { retention: "limits", discard: "old", max_msgs: -1, max_msgs_per_subject: -1 },
+    protective: {
+      retention: "limits",
+      discard: "old",
+      max_msgs: -1,
+      max_msgs_per_subject: -1,
+      subject_transform: null,
+    },
     corrected: { max_msg_size: -1, no_ack: false, allow_atomic: true, consumer_limits: {} },
     defaults: { allow_direct: true, ...(placement !== undefined && { placement }) },
     identifying: ["description"],
