@@ -1,6 +1,6 @@
 /** `@amqp/jetstream/util`: helpers that the broker and the gateway share with this package. Any release may change them. */
 
-export { backgroundFailures, type RetriedTask, TaskStatus, untilDone } from "./util/background.ts";
+export { backgroundFailures, type RetriedTask, reportRefusedPurge, TaskStatus, untilDone } from "./util/background.ts";
 export { Deadline } from "./util/deadline.ts";
 export { diskSpace } from "./util/disk-space.ts";
 export { Fifo } from "./util/fifo.ts";
@@ -13,3 +13,4 @@ export { natsNow, toNatsTime } from "./util/nats-time.ts";
 export { type Backoff, backoffMs, retry } from "./util/retry.ts";
 export { UsualDuration } from "./util/usual-duration.ts";
 export { atMost, atMostUntil, nextTurn, settledOr, sleep, within } from "./util/wait.ts";
+export { isLiteralSubject, purgedBy } from "./util/wildcards.ts";

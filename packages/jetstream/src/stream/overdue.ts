@@ -12,6 +12,7 @@ import type { RequestConnection } from "../connection/connection.ts";
 import type { Log } from "../log.ts";
 import { NO_PUB_ACK, parsePubAck } from "../publish/pub-ack.ts";
 import { TaskStatus } from "../util/background.ts";
+import { isLiteralSubject } from "../util/wildcards.ts";
 import type { StreamRequests } from "./stream-requests.ts";
 
 const SWEEP_INTERVAL_MS = 5_000;
@@ -131,7 +132,8 @@ export class OverdueSchedules {
       else
         for await (const schedules of this.#read(page)) {
           listed += schedules.length;
-          overdue.push(...schedules.filter(({ dueAt }) => dueAt < before));
+          // A release purges the subject of its schedule.
+          overdue.push(...schedules.filter(({ dueAt, subject }) => dueAt < before && isLiteralSubject(subject)));
           append(pages, toPage(schedules));
         }
     }

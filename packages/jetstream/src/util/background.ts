@@ -16,6 +16,17 @@ export function backgroundFailures(): Readonly<Record<string, number>> {
   return Object.fromEntries(counts);
 }
 
+function countFailure(name: string): void {
+  counts.set(name, (counts.get(name) ?? 0) + 1);
+}
+
+/** Logs and counts a purge that a guard has stopped. Correct code plans no such purge, so the first one counts. */
+export function reportRefusedPurge(log: Log, fields: object): void {
+  const task = "purge-guard";
+  countFailure(task);
+  log.error({ ...fields, task }, "refused a purge that could delete needed messages; this is a bug, please report it");
+}
+
 export interface Task {
   /** A metric label: a constant, never the name of a queue. */
   readonly name: string;
@@ -44,7 +55,7 @@ export class TaskStatus {
     const reason = error instanceof Error ? error.message : String(error);
     const now = performance.now();
     const isPersistent = ++this.#failures > 1;
-    if (isPersistent) counts.set(name, (counts.get(name) ?? 0) + 1);
+    if (isPersistent) countFailure(name);
     const warns = isPersistent && (this.#warned?.reason !== reason || now - this.#warned.at >= WARNING_INTERVAL_MS);
     if (warns) this.#warned = { reason, at: now };
     log[warns ? "warn" : "debug"]({ ...fields, task: name, err: error }, `${failure}: ${reason}`);

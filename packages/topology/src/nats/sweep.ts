@@ -1,6 +1,7 @@
 /** Reads the whole bucket for a new manifest, and finds the entries that the manifest makes unnecessary. */
 
 import type { StreamInfo } from "@amqp/jetstream";
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import { BucketSilent } from "../bucket.ts";
 import { isGone } from "./api.ts";
 import type { Manifest } from "./manifest.ts";
@@ -38,7 +39,7 @@ export async function takeInventory(
     return {
       upTo,
       live: covered.filter(({ isLive }) => isLive).map(({ revision }) => revision),
-      obsolete: covered.filter(({ isLive, expires }) => !isLive && !expires),
+      obsolete: covered.filter(({ key, isLive, expires }) => !isLive && !expires && isLiteralSubject(key)),
     };
   } finally {
     await watch.stop();

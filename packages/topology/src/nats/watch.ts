@@ -14,9 +14,10 @@
  *
  * States: unsettled ⇄ settled, unsettled → unsettled (a new consumer), either → ended (stopped, or lost).
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { Code, type Consumers, hasCode, parseAckSubject } from "@amqp/jetstream";
-import { within } from "@amqp/jetstream/util";
+import { isLiteralSubject, within } from "@amqp/jetstream/util";
 import {
   createInbox,
   type Msg,
@@ -237,6 +238,8 @@ export class BucketWatch implements Watch {
     const key = message.subject.slice(this.#bucket.prefix.length);
     // Only a replay can bring a deleted value. Later entries are reported even if they are outdated: their writers wait for them.
     if (!this.#bucket.accepts(key, revision, message) && this.#replayed !== undefined) return;
+    // A read or a conditional write would take a wildcard in a foreign key for a filter.
+    if (!isLiteralSubject(key)) return;
     this.#replayed?.add(key);
     // A member that lags replays keys that were deleted since.
     if (revision <= (this.#reported.get(key) ?? this.#waiters.reached)) return;

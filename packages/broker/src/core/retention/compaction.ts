@@ -5,24 +5,19 @@
  * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
  * docs/contributors/design-notes.md.
  */
-import { forEachConcurrently, UsualDuration } from "@amqp/jetstream/util";
-import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import { isLiteralSubject, UsualDuration } from "@amqp/jetstream/util";
+import type { StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
-import { recordFilter, recordsLike } from "../storage/transaction.ts";
+import { recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 import { Crowding } from "./crowding.ts";
+import type { Floor } from "./floor.ts";
 import { isCheaperSingly } from "./purges.ts";
-import {
-  type FirstWanted,
-  type Removable,
-  removable,
-  removableLike,
-  settledTo,
-  type WantedInterval,
-} from "./removable.ts";
+import { type Removable, removable, removableLike } from "./removable.ts";
 import type { ScatteredMessages } from "./scattered.ts";
+import { headsWanted, messagesWanted, recordsWanted } from "./spared.ts";
 import { removeSuperseded } from "./superseded.ts";
 import type { RetentionView } from "./view.ts";
 
@@ -47,22 +42,12 @@ const MIN_SCATTERED_RATIO = 0.05;
 /** A subject with more messages is cheaper to purge. */
 const MAX_SCATTERED_PER_SUBJECT = 100;
 const STEP_PAUSE_MS = 50;
-const SEARCH_CONCURRENCY = 16;
 
-/** An interval and the consumer that needs it. */
-export interface WantedBy extends WantedInterval {
-  readonly by: ConsumerState;
-}
-
-/** The highest sequence up to which no consumer needs a message. */
-export interface Floor {
-  readonly sequence: number;
-  /** The consumer that needs the next message; undefined if none does. */
-  readonly holder: ConsumerState | undefined;
-  /** The intervals that a compaction has to spare. */
-  readonly wanted: readonly WantedBy[];
-  /** The records of transactions stay from this sequence on, to refuse late commits. */
-  readonly marker?: number;
+interface Listed {
+  /** The subjects or branches to plan purges for, with their numbers of messages. Those of checkpoints are left out. */
+  readonly subjects: ReadonlyMap<string, number>;
+  /** Further subjects contain a wildcard. No filter matches only them, so their messages are deleted singly. */
+  readonly hasWildcards: boolean;
 }
 
 export class Compaction {
@@ -120,10 +105,10 @@ export class Compaction {
     // A run that fails must not be repeated at once.
     this.#crowding.reset(read.subjects);
     const scannedFrom = performance.now();
-    const wants = await this.#wants(view.stream, wanted);
+    const wants = await messagesWanted(this.#context, view.stream, wanted);
     const scanMs = HeaderScan.reads(read) ? performance.now() - scannedFrom : 0;
     const old = this.#afterLastRun?.lastSequence ?? read.lastSequence + 1;
-    const subjects = await this.#subjects(read);
+    const { subjects, hasWildcards } = await this.#subjects(read);
     const checkpoints = await this.#checkpointFilters();
     const { root } = this.#context.topology;
     const spared = [
@@ -141,9 +126,11 @@ export class Compaction {
     const removed = new Map<string, number>();
     let purgedAt: number | undefined;
     try {
-      const wasInterrupted = canPurge && !(await this.#purge([...alike, ...plan], view, read.firstSequence, removed));
+      const wasInterrupted =
+        canPurge && !(await this.#purge([...alike, ...plan], view.sparing(spared), read.firstSequence, removed));
       purgedAt = performance.now();
-      const scattered = wasInterrupted || this.#areScattered(plan, read) ? await this.#scattered.remove(view) : 0;
+      const isSingly = wasInterrupted || hasWildcards || this.#areScattered(plan, read);
+      const scattered = isSingly ? await this.#scattered.remove(view) : 0;
       if (scattered > 0) removed.set("scattered", scattered);
       const superseded = await removeSuperseded(this.#stream, view, checkpoints);
       if (superseded > 0) removed.set("checkpoints", superseded);
@@ -157,21 +144,6 @@ export class Compaction {
     this.#crowding.reset(left.subjects);
   }
 
-  /** For each interval, its first stored message. */
-  async #wants(stream: StreamState, wanted: readonly WantedBy[]): Promise<readonly FirstWanted[]> {
-    const [outside, wants]: [FirstWanted[], FirstWanted[]] = [[], []];
-    const { headerScan, lifetime } = this.#context;
-    const find = async ({ filter, above, until = stream.lastSequence, by, isOutside }: WantedBy): Promise<void> => {
-      const first = await headerScan.next(stream, filter, above, () => (lifetime.hasEnded ? 0 : until));
-      if (first === undefined || first > Math.min(until, stream.lastSequence)) return;
-      if (isOutside === true) outside.push({ filter, first, by: undefined });
-      else wants.push({ filter, first, by: by.queue });
-    };
-    await Promise.all(wanted.map(find));
-    lifetime.signal.throwIfAborted();
-    return [...outside, ...wants];
-  }
-
   /** One for each virtual host that has checkpoints in the stream. */
   async #checkpointFilters(): Promise<readonly string[]> {
     const { jetstream, topology } = this.#context;
@@ -180,18 +152,22 @@ export class Compaction {
     return [...new Set(subjects.filter(isCheckpointSubject).map((subject) => subject.replace(/[^.]+$/, "*")))];
   }
 
-  /** Without those of checkpoints. */
-  async #subjects({ subjects, messages }: StreamState): Promise<ReadonlyMap<string, number>> {
+  async #subjects({ subjects, messages }: StreamState): Promise<Listed> {
     if (subjects > MAX_LISTED_SUBJECTS) {
       const { topology } = this.#context;
       const predeclared = [...topology.predeclared()].map(({ name }) => name);
       const exchanges = ["_", "$txn", ...predeclared, ...[...topology.exchanges()].map(({ name }) => name)];
-      return new Map(exchanges.map((name) => [`${topology.root}.${name}.>`, messages]));
+      const branches = new Map(exchanges.map((name) => [`${topology.root}.${name}.>`, messages]));
+      return { subjects: branches, hasWildcards: false };
     }
-    const all = mergeRecords(await this.#stream.subjects());
-    return all.size <= MAX_EXAMINED_SUBJECTS
-      ? all
-      : new Map([...all].sort(([, a], [, b]) => b - a).slice(0, MAX_EXAMINED_SUBJECTS));
+    const stored = await this.#stream.subjects();
+    const literal = [...stored].filter(([subject]) => isLiteralSubject(subject));
+    const all = mergeRecords(literal);
+    const examined =
+      all.size <= MAX_EXAMINED_SUBJECTS
+        ? all
+        : new Map([...all].sort(([, a], [, b]) => b - a).slice(0, MAX_EXAMINED_SUBJECTS));
+    return { subjects: examined, hasWildcards: literal.length < stored.size };
   }
 
   /**
@@ -210,7 +186,9 @@ export class Compaction {
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
       // Among thousands of subjects with one message each, the purges would otherwise go to those that are needed.
       .sort((a, b) => b.messages - a.messages || b.below - a.below)
-      .slice(0, MAX_PURGES);
+      .slice(0, MAX_PURGES)
+      // Checked before the fence stores them, because whoever lifts it repeats them.
+      .filter((purge) => view.guard.allows(purge));
     const atHead = view.inNats.filter(
       ({ ackFloor, pending, ackPending }) => ackFloor < head && pending + ackPending > 0,
     );
@@ -286,7 +264,7 @@ export class Compaction {
 }
 
 /** The records of transactions have a subject each: those of a queue are removed as one. */
-function mergeRecords(subjects: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
+function mergeRecords(subjects: Iterable<readonly [string, number]>): ReadonlyMap<string, number> {
   const merged = new Map<string, number>();
   for (const [subject, messages] of subjects) {
     if (isCheckpointSubject(subject)) continue;
@@ -294,32 +272,4 @@ function mergeRecords(subjects: ReadonlyMap<string, number>): ReadonlyMap<string
     merged.set(branch, (merged.get(branch) ?? 0) + messages);
   }
   return merged;
-}
-
-/**
- * Keeps purges off the filters of the consumers that have unacknowledged messages at the stream's head. After a kill of the server,
- * one of those may be deleted, and any purge on the filters then moves the ack floor as `outsideOf` describes.
- */
-function headsWanted(states: readonly ConsumerState[], wants: readonly FirstWanted[], floor: number): FirstWanted[] {
-  const wantedBy = new Map(wants.map(({ filter, by }) => [filter, by]));
-  return states
-    .filter(({ ackPending, ackFloor }) => ackPending > 0 && ackFloor <= floor)
-    .flatMap(({ filters }) => filters.map((filter) => ({ filter, first: floor + 1, by: wantedBy.get(filter) })));
-}
-
-/** A queue needs the records above its ack floor: they say which of its messages are acknowledged. */
-async function recordsWanted(
-  root: string,
-  view: RetentionView,
-  subjects: ReadonlyMap<string, number>,
-  marker: number = Number.POSITIVE_INFINITY,
-): Promise<FirstWanted[]> {
-  const hasAny = subjects.has(`${root}.$txn.>`);
-  const wants: FirstWanted[] = [];
-  await forEachConcurrently(view.consumers, SEARCH_CONCURRENCY, async (state) => {
-    const filter = recordFilter(root, state.queue);
-    const settled = hasAny || subjects.has(filter) ? await view.safelySettledTo(state) : settledTo(state);
-    wants.push({ filter, first: Math.min(settled + 1, marker), by: marker <= settled ? undefined : state.queue });
-  });
-  return wants;
 }

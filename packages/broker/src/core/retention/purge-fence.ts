@@ -13,7 +13,7 @@
 import { atMostUntil } from "@amqp/jetstream/util";
 import { type Bucket, PURGE_KEY, type Topology } from "@amqp/topology";
 import { JetStreamUnavailable, type TrimmedStream } from "../ports/jetstream.ts";
-import type { Removable } from "./removable.ts";
+import type { Purge } from "./purge-guard.ts";
 
 /** How long a bind lets the compaction finish by itself. */
 const GRACE_MS = 1_000;
@@ -22,7 +22,7 @@ const MAX_NAMED_CONSUMERS = 1_000;
 
 export interface FencedPurges {
   readonly consumers: readonly string[];
-  readonly purges: readonly Pick<Removable, "filter" | "below">[];
+  readonly purges: readonly Purge[];
   /** The server's time of the stream's last message when the purges were planned. */
   readonly newest: number;
 }
@@ -105,6 +105,6 @@ export class PurgeFence {
   }
 }
 
-function isPurge(value: Partial<Removable> | null): boolean {
+function isPurge(value: Partial<Purge> | null): boolean {
   return typeof value?.filter === "string" && Number.isSafeInteger(value.below) && Number(value.below) > 1;
 }

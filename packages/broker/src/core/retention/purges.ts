@@ -5,6 +5,7 @@
  * all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but reads the
  * messages to find those that match.
  */
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath } from "./removable.ts";
 
@@ -68,6 +69,8 @@ export function cheapestPurges(
   consumers: readonly string[],
   reading: number,
 ): readonly string[] {
+  const stored = [...subjects];
+  if (!stored.every(isLiteralSubject)) return [EVERYTHING];
   const least = FILTERED_PURGE_COST_US + reading;
 
   /** `within`: the subjects that begin with `path`; `met`: the consumers' filters that may match one of them. */
@@ -96,7 +99,7 @@ export function cheapestPurges(
   const split = (filter: string): readonly string[] => filter.split(".");
   return visit(
     [],
-    [...subjects].map(split),
+    stored.map(split),
     consumers.map((filter) => ({ words: split(filter), isRest: false })),
   ).filters;
 }

@@ -4,6 +4,7 @@
  * `wantedBy` gives the intervals of the stream that a consumer may still need; `removable` turns the oldest needed message
  * of each filter into as few purges as possible: a branch of the subjects in which nobody needs anything old takes one.
  */
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { intersects } from "@amqp/translator";
 import type { ConsumerState, StoredMessage } from "../ports/jetstream.ts";
@@ -89,7 +90,7 @@ interface Subject {
 interface WantedOn extends FirstWanted, FilterOnPath {}
 
 /**
- * @param subjects the stream's subjects with their numbers of messages; whole branches (`a.b.>`) if there are too many
+ * @param subjects the stream's literal subjects with their numbers of messages; whole branches (`a.b.>`) if there are too many
  * @param wants the messages up to `end` that consumers may need
  * @param old a branch of which something below this sequence is needed is not removed as a whole
  */
@@ -170,6 +171,7 @@ export function removableLike(
     );
   };
   for (const { subject, sequence, messages } of samples) {
+    if (!isLiteralSubject(subject)) continue;
     let words = subject.split(".");
     const depth = root.split(".").length;
     const exchangeAt = words[depth]?.startsWith("@") === true ? depth + 1 : depth;

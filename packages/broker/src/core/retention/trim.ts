@@ -4,20 +4,19 @@
  * `view.ts` proves what may be deleted, and `trim-pace.ts` decides when.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
-import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { STREAM_FORMAT } from "../replicas/replica-lease.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
-import { markerFilters } from "../storage/transaction.ts";
-import { Compaction, type Floor, type WantedBy } from "./compaction.ts";
+import { Compaction } from "./compaction.ts";
 import { type ConsumerFilters, ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
+import { belowMarkers, type Floor, findFloor, MAX_SUBJECTS_PER_FILTER } from "./floor.ts";
 import { CONSUMER_COST_US, cheapestPurges, EVERYTHING, isCheaperSingly, readingCost } from "./purges.ts";
 import { settledTo } from "./removable.ts";
 import { ScatteredMessages } from "./scattered.ts";
 import { SettledMessages } from "./settled.ts";
 import { type Keep, KeptHistory, TrimPace } from "./trim-pace.ts";
-import { IncompleteView, RetentionView } from "./view.ts";
+import { RetentionView } from "./view.ts";
 
 /** Between two checks, milliseconds: under traffic, while the stream is nearly full, and at most. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -31,8 +30,6 @@ const FILTERED_PURGE_MIN_CONSUMERS = 100;
 const MAX_PURGE_STALL_MS = 10;
 const REMOVAL_BATCH_MESSAGES = 2_000;
 
-/** Listing this many subjects costs about as much as searching for one filter. */
-const MAX_SUBJECTS_PER_FILTER = 10;
 const REPAIR_PAUSE_MS = 10_000;
 const ROLLBACK_PAUSE_MS = 600_000;
 const DEFAULT_LATE_COMMIT_MS = 60_000;
@@ -167,9 +164,9 @@ export class Trim {
       view = await this.#readView(stream);
       // The scan reads each message once, however long it pauses.
       if (HeaderScan.reads(stream)) readAt = performance.now();
-      floor = await this.#findFloor(view);
+      floor = await findFloor(this.#context, this.#stream, view);
       // Without any queue, a late commit reaches nobody.
-      if (view.consumers.length > 0) floor = await this.#belowMarkers(floor, recentAbove);
+      if (view.consumers.length > 0) floor = await belowMarkers(this.#context, this.#stream, floor, recentAbove);
     } finally {
       this.#pace.wasRead(performance.now(), (readAt ?? performance.now()) - began, view?.consumers.length);
     }
@@ -178,7 +175,8 @@ export class Trim {
     const hasHead = last >= stream.firstSequence;
     const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
     const isPostponed = hasHead && !this.#pace.mayTrim(performance.now(), last === stream.lastSequence, isMostlyHead);
-    if (hasHead && !isPostponed) await this.#trim(last, view);
+    const aboveFloor = { filter: EVERYTHING, first: floor.sequence + 1, by: floor.holder?.queue };
+    if (hasHead && !isPostponed) await this.#trim(last, view.sparing([aboveFloor]));
     if (!isPostponed) {
       this.#holder = floor.holder;
       this.#heldBy = floor.holder?.queue;
@@ -242,58 +240,6 @@ export class Trim {
     // The leader of each virtual host rebuilds them.
     this.#stream.announceMissing([...missing, ...view.lackingFilters]);
     return view;
-  }
-
-  /**
-   * Finds the sequence up to which no consumer needs a message. A consumer's own numbers may lag behind the stream, so the
-   * stream is searched for the first message of each filter, from the position of the consumer that is furthest behind.
-   */
-  async #findFloor(view: RetentionView): Promise<Floor> {
-    const { stream } = view;
-    const all = new Map<string, WantedBy>();
-    for (const by of view.consumers) {
-      for (const wanted of view.sparedFor(by)) {
-        const key = `${wanted.filter} ${wanted.until} ${wanted.isOutside}`;
-        const least = all.get(key);
-        if (wanted.above < Math.min(least?.above ?? stream.lastSequence, stream.lastSequence))
-          all.set(key, { ...wanted, by });
-      }
-    }
-    let left = [...all.values()].sort((a, b) => a.above - b.above);
-    const areListed = stream.subjects < left.length * MAX_SUBJECTS_PER_FILTER;
-    if (areListed) {
-      const present = matched(left, await this.#stream.subjects());
-      left = left.filter(({ filter }) => present.has(filter));
-    }
-    let floor: Floor = { sequence: stream.lastSequence, holder: undefined, wanted: left };
-    const { headerScan, lifetime } = this.#context;
-    const lower = async ({ filter, above, until = stream.lastSequence, by }: WantedBy): Promise<void> => {
-      const end = (): number => (lifetime.hasEnded ? 0 : Math.min(until, floor.sequence));
-      const first = await headerScan.next(stream, filter, above, end);
-      if (first !== undefined && first <= end()) floor = { ...floor, sequence: first - 1, holder: by };
-      // The server also answers "no message found" when it cannot read a block.
-      if (
-        first === undefined &&
-        areListed &&
-        !HeaderScan.reads(stream, filter) &&
-        above < Math.min(stream.firstSequence, end())
-      )
-        throw new IncompleteView(`JetStream lists messages on ${filter} but cannot read them`);
-    };
-    await Promise.all(left.filter(({ isOutside }) => isOutside !== true).map(lower));
-    lifetime.signal.throwIfAborted();
-    return floor;
-  }
-
-  /** Lowers the floor below the first marker of a transaction above that sequence. See `storage/transaction.ts`. */
-  async #belowMarkers(floor: Floor, above: number): Promise<Floor> {
-    const filters = markerFilters(this.#context.topology.root);
-    const found = await Promise.all(filters.map((filter) => this.#stream.nextAbove(filter, above)));
-    const marker = Math.min(...found.filter((sequence) => sequence !== undefined));
-    if (!Number.isFinite(marker)) return floor;
-    return marker > floor.sequence
-      ? { ...floor, marker }
-      : { ...floor, marker, sequence: marker - 1, holder: undefined };
   }
 
   async #trim(sequence: number, view: RetentionView): Promise<void> {
@@ -369,13 +315,4 @@ export class Trim {
     }
     return longest;
   }
-}
-
-/** The filters among these that match one of the subjects. */
-function matched(all: readonly WantedBy[], subjects: ReadonlyMap<string, number>): ReadonlySet<string> {
-  const index = new FilterIndex<string>();
-  for (const { filter } of all) index.add(filter, filter);
-  const found = new Set<string>();
-  for (const subject of subjects.keys()) index.collect(subject, found);
-  return found;
 }

@@ -16,8 +16,9 @@ import { HeaderScan, visitedPrefixes } from "../storage/header-scan.ts";
 import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
 import type { RetentionContext } from "./context.ts";
-import { MIN_STALLING_VISITS } from "./purges.ts";
-import { outsideOf, type Sample, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
+import { PurgeGuard } from "./purge-guard.ts";
+import { EVERYTHING, MIN_STALLING_VISITS } from "./purges.ts";
+import { type FirstWanted, outsideOf, type Sample, settledTo, type WantedInterval, wantedBy } from "./removable.ts";
 
 /** Nothing may be deleted now. The message names the reason. */
 export class IncompleteView extends Error {
@@ -36,6 +37,8 @@ export class RetentionView {
   readonly consumers: readonly ConsumerState[];
   /** The consumer names of those queues. */
   readonly missing: readonly string[];
+  /** Refuses every purge until {@link sparing} has named the wanted messages. */
+  readonly guard: PurgeGuard;
   readonly #context: RetentionContext;
   readonly #jetstream: TrimmedStream;
 
@@ -96,19 +99,21 @@ export class RetentionView {
     for (const [index, queue] of [...readers.keys()].entries())
       consumers.push({ ...(positions[index] as ConsumerState), queue });
     missing.sort();
-    return new RetentionView(context, jetstream, { stream, consumers, missing });
+    const guard = new PurgeGuard([{ filter: EVERYTHING, first: 0, by: undefined }], context.log);
+    return new RetentionView(context, jetstream, { stream, consumers, missing, guard });
   }
 
   private constructor(
     context: RetentionContext,
     jetstream: TrimmedStream,
-    { stream, consumers, missing }: Pick<RetentionView, "stream" | "consumers" | "missing">,
+    { stream, consumers, missing, guard }: Pick<RetentionView, "stream" | "consumers" | "missing" | "guard">,
   ) {
     this.#context = context;
     this.#jetstream = jetstream;
     this.stream = stream;
     this.consumers = consumers;
     this.missing = missing;
+    this.guard = guard;
   }
 
   /** The present state of one of {@link consumers}. */
@@ -130,6 +135,12 @@ export class RetentionView {
   /** The same view, limited to the messages up to that sequence. */
   upTo(lastSequence: number): RetentionView {
     return new RetentionView(this.#context, this.#jetstream, { ...this, stream: { ...this.stream, lastSequence } });
+  }
+
+  /** The same view, which may purge all messages but these. */
+  sparing(wanted: readonly FirstWanted[]): RetentionView {
+    const guard = new PurgeGuard(wanted, this.#context.log);
+    return new RetentionView(this.#context, this.#jetstream, { ...this, guard });
   }
 
   /** The intervals of the stream that a consumer may still need. */
@@ -240,12 +251,14 @@ export class RetentionView {
 
   /** Deletes every message up to that sequence. */
   async trim(sequence: number): Promise<void> {
+    if (!this.guard.allows({ filter: EVERYTHING, below: sequence + 1 })) return;
     await this.#requireCovered(sequence);
     await this.#jetstream.trim(sequence, this.#context.election.leaseCheck);
   }
 
   /** Deletes the messages that match the filter below that sequence; resolves to their number. */
   async purge(filter: string, below: number): Promise<number> {
+    if (!this.guard.allows({ filter, below })) return 0;
     await this.#requireCovered(below - 1);
     return await this.#jetstream.purge(filter, below, this.#context.election.leaseCheck);
   }

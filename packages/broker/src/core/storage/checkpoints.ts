@@ -6,6 +6,7 @@
  * The message is signed with the epoch in the queue's record, because NATS users who may publish to every exchange can write to its subject.
  */
 import { createHmac, randomBytes } from "node:crypto";
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
@@ -42,7 +43,7 @@ export function checkpointSubject(root: string, queue: string): string {
 }
 
 export function isCheckpointSubject(subject: string): boolean {
-  return SUBJECT.test(subject);
+  return SUBJECT.test(subject) && isLiteralSubject(subject);
 }
 
 /** A checkpoint that is too large leaves out its highest ranges and counts. `wasCut` is called if it lacks a range. */

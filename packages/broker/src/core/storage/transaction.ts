@@ -11,7 +11,7 @@
  * stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent marker.
  */
 import { randomUUID } from "node:crypto";
-import { nextTurn } from "@amqp/jetstream/util";
+import { isLiteralSubject, nextTurn } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import type { LoginJetStream } from "../ports/jetstream.ts";
@@ -89,7 +89,8 @@ export async function readCommitted(
   queue: string,
 ): Promise<ReadonlySet<number>> {
   const subjects = await jetstream.subjectsOn(`${root}.${RECORD_TOKEN}.${queue}.*`);
-  return new Set(subjects.map((subject) => Number(subject.slice(subject.lastIndexOf(".") + 1))));
+  const sequences = subjects.map((subject) => Number(subject.slice(subject.lastIndexOf(".") + 1)));
+  return new Set(sequences.filter(Number.isSafeInteger));
 }
 
 /** As {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host has transactions. */
@@ -134,7 +135,7 @@ export function markerFilters(root: string): readonly string[] {
 
 /** All records of a queue, for the subject of one of them; undefined for other subjects. */
 export function recordsLike(subject: string): string | undefined {
-  if (!subject.includes(`.${RECORD_TOKEN}.`)) return undefined;
+  if (!subject.includes(`.${RECORD_TOKEN}.`) || !isLiteralSubject(subject)) return undefined;
   const words = subject.split(".");
   return [...words.slice(0, Math.min(words.indexOf(RECORD_TOKEN) + 2, words.length - 1)), ">"].join(".");
 }

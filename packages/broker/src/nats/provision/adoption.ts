@@ -14,6 +14,7 @@ import {
   streamNames,
   unless,
 } from "@amqp/jetstream";
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import { FLEET_KEY } from "@amqp/topology";
 import { isJetStreamFailure } from "../../core/ports/jetstream.ts";
 
@@ -107,7 +108,7 @@ async function* queuesOnStream(
 async function keysOf(api: Requests, bucket: string, filter: string): Promise<readonly string[]> {
   const prefix = `$KV.${bucket}.`;
   const subjects = await unless(new StreamRequests(api, `KV_${bucket}`).subjects(prefix + filter), Code.streamNotFound);
-  return [...(subjects?.keys() ?? [])].map((subject) => subject.slice(prefix.length));
+  return [...(subjects?.keys() ?? [])].filter(isLiteralSubject).map((subject) => subject.slice(prefix.length));
 }
 
 async function recordId(api: Requests, bucket: string, key: string): Promise<number | undefined> {
