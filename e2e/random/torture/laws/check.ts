@@ -22,7 +22,7 @@ import type { Violation } from "./violation.ts";
 
 /** Laws that hold across a storage fault: always, and if the fault must lose no message. */
 const INTEGRITY_LAWS: readonly string[] = ["delivered as published"];
-const LOSS_LAWS: readonly string[] = ["confirmed is delivered", "handed back comes again"];
+export const LOSS_LAWS: readonly string[] = ["confirmed is delivered", "handed back comes again"];
 
 /** Every breach of every law. */
 export function check(history: History): Violation[] {

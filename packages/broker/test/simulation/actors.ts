@@ -81,7 +81,12 @@ export class Actor {
     if (this.#role !== "overflowing") for (const queue of this.#queues) client.history.drained.set(queue, time.now);
     else
       for (const { id, routingKey, outcome } of client.history.publishes)
-        if (routingKey === this.queue && outcome === "acked" && !this.#hasCome(client, id))
+        if (
+          routingKey === this.queue &&
+          outcome === "acked" &&
+          !this.#hasCome(client, id) &&
+          !this.#site.deleted.has(id)
+        )
           violate(`${id} left ${this.queue} without a dead letter`);
     await sleep(1);
     for (const queue of this.#queues) await client.delete(queue);

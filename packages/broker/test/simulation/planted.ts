@@ -1,7 +1,13 @@
 // Known faults, as changes of the source that take their remedies out. The simulation has to find each.
 import type { Patch } from "./source.ts";
 
+const WILDCARDS_UNNOTICED: Patch = ["util/wildcards.ts", "!NOT_LITERAL.test(subject)", "true"];
+
 export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
+  "wildcard-planned": [WILDCARDS_UNNOTICED],
+  "wildcard-purged": [WILDCARDS_UNNOTICED, ["retention/purge-guard.ts", "each.first < below", "false"]],
+  "mirror-lacks": [["api/leaf.ts", "await confirmAbsence(read)", '"{}"']],
+  "mirror-skips": [["api/direct.ts", "sender !== stream", "false"]],
   "late-call": [
     ["host/replica.ts", "if (stamp !== undefined) this.#lateCalls.refuseOvertaken(stamp);", "stamp = undefined;"],
   ],
@@ -36,7 +42,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "trimmed-returns": [["reader/takeover.ts", "firstSequence - 1,", ""]],
   "late-checkpoint": [["storage/checkpoints.ts", ".seenUpTo === message.sequence", " && false"]],
   "cut-vouches": [["storage/checkpoints.ts", "wasCut?.();", ""]],
-  "record-removed": [["retention/compaction.ts", "await view.safelySettledTo(", "settledTo("]],
+  "record-removed": [["retention/spared.ts", "await view.safelySettledTo(", "settledTo("]],
   "rollback-trims": [["host/replica.ts", "replica.leader.rolledBack()", "undefined"]],
   "level-unknown": [["reader/reader-storage.ts", "lane?.lag === 0)", "true)"]],
   "mode-first": [["leader/conversion.ts", "await this.#checkpoint(queue);", ""]],

@@ -1,6 +1,8 @@
 // One random run: the seed chooses the site, the limits, the applications and the faults.
-import { check, explain } from "../../../../e2e/random/torture/laws/check.ts";
+import { check, explain, LOSS_LAWS } from "../../../../e2e/random/torture/laws/check.ts";
+import type { Violation } from "../../../../e2e/random/torture/laws/violation.ts";
 import { Actor, ROLES, type Role } from "./actors.ts";
+import { Neighbour } from "./neighbour.ts";
 import { type Gateway, note, Site, violate } from "./site.ts";
 import { drawLimits } from "./source.ts";
 import { random, sleep, time, until } from "./time.ts";
@@ -96,6 +98,7 @@ export async function randomRun() {
     tenants: random.chance(0.3) ? ["shop"] : [],
     replicatesClassicQueues: random.chance(0.1),
     keepsClassicConsumers: random.chance(0.2),
+    isBehindLeaf: random.chance(0.3),
   });
   note(`${JSON.stringify(site.settings)} ${drawLimits(random.pick([0.3, 0.9])).join(" ")}`);
   for (let count = random.integer(1, 3); count > 0; count--) await site.start();
@@ -112,6 +115,7 @@ export async function randomRun() {
       .work(() => isOver)
       .then(() => actor.drain())
       .then(() => stalled.delete(actor));
+  if (random.chance(0.5)) void new Neighbour(site).work(() => isOver);
   await injure(site);
   isOver = true;
   await Promise.all([until(() => stalled.size === 0, RECOVERY_MS).then(() => sleep(500)), sleep(REQUEUE_MS)]);
@@ -127,8 +131,12 @@ export async function randomRun() {
     for (const timer of await gateway.stop(IN_FLIGHT_MS)) violate(`a closed replica has left a timer of ${timer}`);
 }
 
-export function checkLaws({ histories }: Site) {
+export function checkLaws({ histories, deleted }: Site) {
+  // A message that the neighbour has deleted need not arrive. Every other law holds for it.
+  const isAbsence = ({ law, text }: Violation) =>
+    LOSS_LAWS.includes(law) || /: 0 of its 1 messages came|never came again/.test(text);
+  const isOwnFault = (violation: Violation) => !(isAbsence(violation) && deleted.has(violation.message ?? ""));
   for (const history of histories.values())
-    for (const violation of check(history).slice(0, 3))
+    for (const violation of check(history).filter(isOwnFault).slice(0, 3))
       violate([`${violation.law}: ${violation.text}`, ...explain(history, violation)].join("\n    "));
 }

@@ -3,6 +3,7 @@ import { deepStrictEqual, ok, rejects } from "node:assert";
 import { JetStreamUnavailable } from "../../src/core/ports/jetstream.ts";
 import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
+import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { prepare as prepareSite } from "./prepare.ts";
 import { READER_RULES } from "./reader-rules.ts";
 import { Site } from "./site.ts";
@@ -192,6 +193,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
       .map(([name, run]) => [`${name}, with the reader`, run]),
   ),
   ...READER_RULES,
+  ...NEIGHBOUR_SCENARIOS,
 
   "stop-unheard: a stop that began while NATS was down is no orderly one, although NATS returns before its end":
     async () => {

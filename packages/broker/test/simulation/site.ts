@@ -21,6 +21,7 @@ export const EXCHANGE = "amq.topic";
 
 export interface Settings
   extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues" | "keepsClassicConsumers" | "flaggedUpTo"> {
+  readonly isBehindLeaf?: boolean;
   readonly servers?: number;
   readonly tenants?: readonly string[];
 }
@@ -52,7 +53,7 @@ export class Gateway {
     this.#site = site;
     this.number = number;
     this.link = new Link();
-    this.jetstream = jetstreamOf(site.nats, this.link);
+    this.jetstream = jetstreamOf(site.nats, this.link, site.settings.isBehindLeaf);
     site.nats.links.push(this.link);
   }
 
@@ -67,6 +68,7 @@ export class Gateway {
     const line = ({ err, queue = "", vhost = "" }: { err?: unknown; queue?: string; vhost?: string }, text: string) => {
       reportBug(err);
       note(`g${this.number} logs: ${text} ${vhost} ${queue}`);
+      if (text.includes("this is a bug")) violate(text);
       if (text.startsWith("the replica lease lapsed"))
         this.#site.faults.push({ kind: "lease-lapsed", target: this.number, from: time.now, until: time.now });
     };
@@ -141,6 +143,8 @@ export class Gateway {
 export class Site {
   readonly nats: Nats;
   readonly faults: Fault[] = [];
+  /** The ids of the messages that the neighbour has deleted. */
+  readonly deleted = new Set<string>();
   /** By virtual host. */
   readonly histories = new Map<string, History>();
   /** Those that accept clients. */

@@ -11,6 +11,7 @@ import type {
   TrimmedStream,
 } from "../../../src/core/ports/jetstream.ts";
 import { at, time } from "../time.ts";
+import { type Find, readsBehindLeaf } from "./leaf.ts";
 import { type Link, NATS_TIMEOUT_MS } from "./link.ts";
 import type { Consumer, Nats } from "./server.ts";
 
@@ -67,13 +68,14 @@ function openPull({ delivering, onLoss, process }: Link, find: () => Consumer | 
   };
 }
 
-export function jetstreamOf(nats: Nats, link: Link): JetStream & TrimmedStream {
+export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetStream & TrimmedStream {
   const { publishing, delivering } = link;
   const { consumers, isClustered } = nats;
   const read =
     <Args extends unknown[], T>(work: (...args: Args) => T) =>
     (...args: Args) =>
       delivering.read(() => work(...args));
+  const get = isBehindLeaf ? readsBehindLeaf(nats, link) : read((find: Find) => find());
   const settle = (name: string, sequence: number, how: string) =>
     delivering.up(() => {
       const consumer = consumers.get(name);
@@ -144,10 +146,10 @@ export function jetstreamOf(nats: Nats, link: Link): JetStream & TrimmedStream {
       return await read(() => nats.above(filters, Number(above), server).length)();
     },
     list: read((filters, above, count) => nats.above(filters, above, nats.anyServer()).slice(0, count)),
-    messageAbove: read((filter, above) => nats.above([filter], above)[0]),
-    nextAbove: read((filter, above) => nats.above([filter], above)[0]?.sequence),
-    readMessage: read((sequence) => nats.at(sequence)),
-    lastOn: read((subject) => nats.above([subject], 0).at(-1)),
+    messageAbove: (filter, above) => get((copy) => nats.above([filter], above, copy)[0]),
+    nextAbove: async (filter, above) => (await get((copy) => nats.above([filter], above, copy)[0]))?.sequence,
+    readMessage: (sequence) => get((copy) => nats.at(sequence, copy)),
+    lastOn: (subject) => get((copy) => nats.above([subject], 0, copy).at(-1)),
     subjects: read(() => subjects()),
     subjectsOn: read((filter) => [...subjects(filter).keys()]),
     publishedAt: read((sequence) => nats.at(sequence)?.time),

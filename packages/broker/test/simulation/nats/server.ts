@@ -1,6 +1,5 @@
 // A model of NATS: one server or three, with a stream, its consumers and a bucket. It has no Raft, no disks and no overload.
 import type { Entry } from "@amqp/topology";
-import { matches } from "@amqp/translator";
 import type { ConsumerSpec, ConsumerState, StreamState, WholeMessage } from "../../../src/core/ports/jetstream.ts";
 import { ModelConsumer } from "../../core/queue/simulation/jetstream.ts";
 import { at, random, sleep, time } from "../time.ts";
@@ -24,6 +23,20 @@ export interface Consumer {
   isDirty?: boolean;
 }
 
+/** As nats-server's `isSubsetMatchTokenized`, which also has a reading for malformed filters and for wildcards in a stored subject. */
+function matches(filter: string, subject: string) {
+  const wanted = filter.split(".");
+  if (!wanted.includes("*") && !wanted.includes(">")) return filter === subject;
+  const tokens = subject.split(".");
+  for (const [index, word] of wanted.entries()) {
+    const token = tokens[index];
+    if (token === undefined) return false;
+    if (word === ">") return true;
+    if (token === ">" || (token !== word && (token === "*" || !word.startsWith("*")))) return false;
+  }
+  return tokens.length === wanted.length;
+}
+
 export class Nats {
   readonly servers: readonly Server[];
   readonly links: Link[] = [];
@@ -35,6 +48,8 @@ export class Nats {
   last = 0;
   revision = 0;
   isFull = false;
+  /** The messages of a mirror, which answers half of the direct gets. */
+  mirror: readonly WholeMessage[] | undefined;
   /** The publishes that never arrive. */
   loses: (subject: string) => boolean = () => false;
   /** How long a route holds back a call between gateways. */
@@ -56,7 +71,7 @@ export class Nats {
   }
 
   /** As that server has them; by default, as the leader does. */
-  above(filters: readonly string[], sequence: number, server?: Server) {
+  above(filters: readonly string[], sequence: number, server?: Pick<Server, "copy">) {
     return (server?.copy ?? this.messages).filter(
       (each) => each.sequence > sequence && filters.some((filter) => this.#matches(filter, each.subject)),
     );
@@ -69,7 +84,7 @@ export class Nats {
     return known.get(subject);
   }
 
-  at(sequence: number, server?: Server) {
+  at(sequence: number, server?: Pick<Server, "copy">) {
     return (server?.copy ?? this.messages).findLast((each) => each.sequence === sequence);
   }
 
