@@ -1,7 +1,7 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
 import { BootError } from "@amqp/jetstream/internal";
-import { Lifetime, natsNow } from "@amqp/jetstream/util";
+import { Lifetime, natsNow, within } from "@amqp/jetstream/util";
 import type { Gateways } from "../core/ports/gateways.ts";
 import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
 import { logWait } from "../util/log-wait.ts";
@@ -25,6 +25,8 @@ import type { EntityUse } from "./queue/use.ts";
 
 /** With more stored messages, the port opens before the work on them. */
 const MAX_AWAITED_BACKLOG = 200;
+/** How long a stop waits for the last uses of entities to be stored. */
+const STORE_USE_TIMEOUT_MS = 2_000;
 
 export interface EntityStreamOptions extends StoreOptions {
   /** Applied to each namespace at the start, or at its first use. */
@@ -83,7 +85,12 @@ export class EntityStream {
     this.idle = new IdleEntities({ entities, records, store, log, now: () => performance.now() });
     this.namespaces = new Namespaces(records, store, options.entities);
     this.isTenant = options.tenant !== undefined;
-    this.#due = new DueMessages(store, log, (subject) => entities.findDue(subject));
+    this.#due = new DueMessages(store, log, (subject) => {
+      // The entity was in use for as long as the message was scheduled.
+      const node = entities.findByToken(tokenIn(store.root, subject));
+      if (node?.target !== undefined) node.links.touch();
+      return entities.findDue(subject);
+    });
     this.#expiry = new Expiry(store, entities, log, this.#lifetime);
     store.admission.makeRoom = () => this.#expiry.sweep();
     store.journal.isServed = (subject) => entities.serves(subject);
@@ -121,8 +128,13 @@ export class EntityStream {
     this.#lifetime.end();
     for (const alarm of this.#alarms) alarm.close();
     await this.#due.close();
+    const storing = this.idle.storeUses().then(
+      () => true,
+      () => false,
+    );
+    const isStored = await within(STORE_USE_TIMEOUT_MS, storing);
     this.entities.close();
-    await this.store.close();
+    await this.store.close(isStored);
   }
 }
 

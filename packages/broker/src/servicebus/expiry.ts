@@ -120,12 +120,9 @@ export class Expiry {
       if (queue === undefined) continue;
       const sequences = messages.map(({ sequence }) => sequence);
       // Nobody can lock an expired message, so one that is free now stays free.
-      const [held, heldSessions] = await Promise.all([
-        this.#store.holders.heldAnywhere(queue.subject, sequences),
-        sessions?.heldSubjects(),
-      ]);
+      const [held, heldSessions] = await Promise.all([queue.mayBeHeld(sequences), sessions?.heldSubjects()]);
       const free = messages.filter(
-        (stored) => held?.has(stored.sequence) === false && heldSessions?.has(stored.subject) !== true,
+        (stored) => !held.has(stored.sequence) && heldSessions?.has(stored.subject) !== true,
       );
       // The next sweep finds those that were locked, and those whose expiry has failed.
       if ((await this.#expire(queue, free)) < messages.length) nextDueAt = 0;

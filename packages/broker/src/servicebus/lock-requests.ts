@@ -1,9 +1,9 @@
 // Uses a message lock by its token, on any replica. The replica that holds the lock carries out the request. If none holds it,
 // because that replica has ended, the asking one adopts the lock.
 import { ACCEPTED, decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
-import { JetStreamError } from "@amqp/jetstream";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { LockRequest } from "./nats/announcements.ts";
+import { silentHolder } from "./nats/holders.ts";
 import type { Store } from "./nats/store.ts";
 import type { HeldMessage } from "./queue/held-message.ts";
 import { FAILED } from "./queue/settlement.ts";
@@ -30,7 +30,7 @@ export async function findOrRelay(
   if (isDone === true && request.action !== "hand-over") return true;
   const adopted = await queue.adopt(tokenOf(request));
   if (adopted !== undefined || isDone !== undefined) return adopted ?? false;
-  throw new JetStreamError("the gateway that may hold the lock did not answer", { code: 0, timeout: true });
+  throw silentHolder();
 }
 
 /** Answers another replica; false if this one does not hold the lock. */

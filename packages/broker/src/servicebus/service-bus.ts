@@ -30,7 +30,7 @@
 //   message.ts        the stored and the delivered form of a message
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
-//                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages
+//                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
 
 import { Lifetime } from "@amqp/jetstream/util";
 import type { ConnectionNodes, NodeConnection, Nodes } from "../amqp10/nodes.ts";

@@ -443,7 +443,7 @@ export class Replica {
         if (alive) {
           replicas.replicaAppeared(id);
         } else {
-          replicas.replicaExpired(id);
+          replicas.replicaExpired(id, isReleased);
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);

@@ -12,6 +12,8 @@ export interface Gateways {
   readonly others: readonly string[];
   /** The other gateways whose leases ended recently. They may still run, because an election in NATS can end all leases. */
   readonly lapsed: readonly string[];
+  /** The other gateways whose leases expired within this time, and that have taken no new one: crashed, paused or cut off. */
+  absent(withinMs: number): readonly string[];
   /** Receives the changes of a cache, until the returned function is called. */
   follow(cache: string, apply: (key: string | undefined) => Promise<void>): () => void;
   /** Whether that gateway follows the cache; undefined if it does not say. */

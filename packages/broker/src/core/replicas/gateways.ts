@@ -45,6 +45,10 @@ export class ReplicaGateways implements Gateways {
     return replicas.ended.filter((id) => !this.#lease.isOwn(id) && !replicas.owns(id) && !replicas.wasVisitor(id));
   }
 
+  absent(withinMs: number): readonly string[] {
+    return this.#replicas.absent(withinMs).filter((id) => !this.#lease.isOwn(id));
+  }
+
   follow(cache: string, apply: Apply): () => void {
     this.#caches.set(cache, apply);
     return () => void (this.#caches.get(cache) === apply && this.#caches.delete(cache));

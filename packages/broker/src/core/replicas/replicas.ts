@@ -18,6 +18,8 @@ const RETRY_DELAY_MS = 25;
 const RETURN_TIMEOUT_MS = 4_000;
 /** How long an expired lease is remembered. */
 const EXPIRED_LEASE_RETENTION_MS = 60_000;
+/** Only the latest absences are remembered. */
+const MAX_ABSENCES = 64;
 /** How long a count waits for a replica before the count is taken as a lower bound. */
 const COUNT_TIMEOUT_MS = 2000;
 
@@ -50,6 +52,8 @@ export class Replicas {
   #returnedAt = Number.NEGATIVE_INFINITY;
   /** Replicas whose lease expired lately, and when. */
   readonly #ended: Map<string, number> = new Map<string, number>();
+  /** When each gateway's lease expired that was neither released nor replaced, oldest first. */
+  readonly #absences: Map<string, number> = new Map<string, number>();
 
   readonly #visitors: Set<string> = new Set<string>();
 
@@ -117,6 +121,12 @@ export class Replicas {
     return [...this.#ended].flatMap(([id, at]) => (at > since ? id : []));
   }
 
+  /** See `Gateways.absent`. */
+  absent(withinMs: number): readonly string[] {
+    const since = performance.now() - withinMs;
+    return [...this.#absences].flatMap(([id, at]) => (at > since ? id : []));
+  }
+
   get lastExpiry(): number {
     return this.#lastExpiry;
   }
@@ -124,6 +134,7 @@ export class Replicas {
   /** A replica has a lease. */
   replicaAppeared(id: string): void {
     if (isVisitor(this.#topology.replicas().get(id))) this.#visitors.add(id);
+    for (const absent of this.#absences.keys()) if (this.owns(absent)) this.#absences.delete(absent);
   }
 
   /** Whether a replica whose lease has just expired was a visitor. */
@@ -131,8 +142,10 @@ export class Replicas {
     return this.#visitors.has(id);
   }
 
-  /** A replica's lease expired. */
-  replicaExpired(id: string): void {
+  /** A replica's lease expired, or was released at an orderly stop. */
+  replicaExpired(id: string, isReleased: boolean): void {
+    if (!isReleased && !this.owns(id) && !this.wasVisitor(id)) this.#absences.set(id, performance.now());
+    for (const oldest of [...this.#absences.keys()].slice(0, -MAX_ABSENCES)) this.#absences.delete(oldest);
     this.#lastExpiry = this.#topology.revision;
     this.#lostAt = performance.now();
     this.#ended.set(id, this.#lostAt);

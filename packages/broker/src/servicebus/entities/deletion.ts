@@ -4,6 +4,7 @@
 
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { Store } from "../nats/store.ts";
+import { USED } from "./last-use.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
 /**
@@ -70,7 +71,7 @@ export async function finishDeletion(
 }
 
 /**
- * Deletes the contents of entities that stay in use, except for the locks of their sessions. A settlement that has read its message
+ * Deletes the contents of entities that stay in use, except for their last use and session locks. A settlement that has read its message
  * can store a dead letter after the first pass. The second pass deletes the record that such a write expects, and the third its copy.
  */
 export async function empty(isWanted: (token: string) => boolean, store: Store, signal?: AbortSignal): Promise<void> {
@@ -79,7 +80,7 @@ export async function empty(isWanted: (token: string) => boolean, store: Store, 
     const filters = new Set<string>();
     for (const subject of (await store.subjects(`${store.root}.>`)).keys()) {
       const [token = "", part, rest] = subject.slice(store.root.length + 1).split(".", 3);
-      if (isWanted(token) && part !== "s")
+      if (isWanted(token) && part !== "s" && part !== USED)
         filters.add(rest === undefined ? subject : `${store.root}.${token}.${part}.>`);
     }
     if (pass === 0) signal?.throwIfAborted();

@@ -226,7 +226,12 @@ export class Entities {
     this.#byToken.delete(tokenOf(path));
     this.#context.store.admission.entities.delete(tokenOf(path));
     const [topic] = splitSubscription(path) ?? [];
-    if (topic !== undefined) this.#of(topic).delete(path);
+    if (topic !== undefined) {
+      this.#of(topic).delete(path);
+      // The topic keeps the use through its subscription.
+      const usedAt = entity.links.usedAt(performance.now());
+      if (usedAt !== undefined) this.#entities.get(topic)?.links.touch(usedAt);
+    }
     this.#due.delete(`${this.#context.store.root}.${tokenOf(path)}.m.due`);
     for (const name of entity.nodes.keys()) this.#nodes.delete(name);
     entity.links.end(ErrorCondition.NOT_FOUND, missing(entity.record.path));

@@ -2,12 +2,14 @@
 // it has scheduled messages; a topic by its own links and those of its subscriptions; a subscription only by links, not by sends
 // to its topic. A forwarding entity is always in use, and a change counts as use.
 //
-// Every replica checks once a minute and asks the others before it deletes, so an entity is never deleted early, and at most two
-// minutes late.
+// Once a minute, and when it stops, every replica stores which entities it has served. Before a deletion it asks the others and reads
+// the stored use. A replica that has vanished may have used any entity until its lease ended. So an entity is never deleted early.
+import { toNatsTime } from "@amqp/jetstream/util";
 import type { Log } from "../../logger.ts";
 import type { Store } from "../nats/store.ts";
 import { deleteEntity } from "./deletion.ts";
 import type { Entities } from "./entities.ts";
+import { readUse, storeUse } from "./last-use.ts";
 import type { EntityRecords } from "./records.ts";
 
 export interface IdleOptions {
@@ -27,6 +29,8 @@ export class IdleEntities {
   readonly #since: Map<string, number> = new Map<string, number>();
   /** The latest change of each entity that a sweep has seen. */
   readonly #changes: Map<string, number> = new Map<string, number>();
+  /** This replica's uses before this time are stored. */
+  #storedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: IdleOptions) {
     this.#options = options;
@@ -39,7 +43,29 @@ export class IdleEntities {
     return usedAt === undefined ? undefined : now() - usedAt;
   }
 
+  /** Stores this replica's uses since the last call. A temporary entity lives only by its links. */
+  async storeUses(): Promise<void> {
+    const { entities, records, store, now } = this.#options;
+    const start = now();
+    const used = [...entities.idleLimits()].filter(
+      ([path]) =>
+        records.get(path)?.isTemporary !== true &&
+        (entities.usedAt(path, start) ?? Number.NEGATIVE_INFINITY) > this.#storedAt,
+    );
+    await storeUse(store, used, toNatsTime(start));
+    this.#storedAt = start;
+  }
+
+  /** Also deletes if the uses cannot be stored, because that makes room on a full disk. */
   async sweep(): Promise<void> {
+    try {
+      await this.storeUses();
+    } finally {
+      await this.#deleteIdle();
+    }
+  }
+
+  async #deleteIdle(): Promise<void> {
     const { entities, records, log, now } = this.#options;
     const limits = entities.idleLimits();
     for (const known of [this.#since, this.#changes])
@@ -55,7 +81,7 @@ export class IdleEntities {
       this.#since.set(path, known);
       if (now() - known < limit || !(await this.#isIdle(path, limit))) continue;
       const isDeleted = await deleteEntity(path, records, this.#options.store, {
-        mayEnd: ({ updatedAt }) => updatedAt <= changed,
+        mayEnd: ({ updatedAt }) => updatedAt <= changed && (this.idle(path) ?? limit) >= limit,
       });
       if (isDeleted)
         log.info(
@@ -65,20 +91,23 @@ export class IdleEntities {
     }
   }
 
-  /** Whether the entity is also idle on the other replicas, and has no scheduled messages. */
+  /** Whether the entity is certainly idle on the other replicas too, including those that have stopped. */
   async #isIdle(path: string, limit: number): Promise<boolean> {
+    const { store, records, now } = this.#options;
+    // Asked first, because a replica that stops has stored its uses before it is excused.
+    let idle = await store.idle(path, limit);
+    if (idle === undefined) return false;
+    if (idle >= limit && records.get(path)?.isTemporary !== true) idle = await this.#storedIdle(path);
+    if (idle < limit) this.#since.set(path, now() - idle);
+    return idle >= limit;
+  }
+
+  /** The idle time by the stream. The newest message counts too, because NATS stores a due message without a gateway. */
+  async #storedIdle(path: string): Promise<number> {
     const { store, entities, now } = this.#options;
-    const others = await store.idle(path);
-    if (others === undefined) return false;
-    const idle = Math.min(...others);
-    if (idle < limit) {
-      this.#since.set(path, now() - idle);
-      return false;
-    }
-    if (this.#options.records.get(path)?.isTemporary === true) return true;
-    const scheduled = entities.find(path)?.target?.scheduled;
-    if (scheduled === undefined || (await store.subjects(`${scheduled}.*`)).size === 0) return true;
-    this.#since.set(path, now());
-    return false;
+    const { target, queue } = entities.find(path) ?? {};
+    if (target !== undefined && (await store.subjects(`${target.scheduled}.*`)).size > 0) return 0;
+    const newest = target && (await store.get({ last_by_subj: queue?.all ?? target.due }));
+    return toNatsTime(now()) - Math.max(newest?.time ?? 0, await readUse(store, path));
   }
 }

@@ -38,7 +38,8 @@ export class EntityLinks {
   usedAt(now: number): number | undefined {
     this.#prune();
     if (this.#links.size > 0) this.#usedAt = now;
-    else if (this.#touchedAt !== undefined) this.#usedAt = now - Math.floor(performance.now() - this.#touchedAt);
+    else if (this.#touchedAt !== undefined)
+      this.#usedAt = Math.max(this.#usedAt ?? 0, now - Math.floor(performance.now() - this.#touchedAt));
     this.#touchedAt = undefined;
     return this.#usedAt;
   }

@@ -34,6 +34,7 @@ import { deleteEntity, finishDeletion } from "../entities/deletion.ts";
 import type { Entities } from "../entities/entities.ts";
 import type { EntityRecord, EntityRecords } from "../entities/records.ts";
 import type { TopicExchanges } from "../exchanges.ts";
+import { type QuestionTerms, RETURN_GRACE_MS, UNTIL_LEASE_ENDS } from "../nats/announcements.ts";
 import type { Store } from "../nats/store.ts";
 
 const PLAIN_NAME = /^[\w.-]{0,100}$/;
@@ -137,7 +138,8 @@ export class JmsEntities {
         const record = await this.#create({ kind: "subscription", path, isTemporary: !subscription.isDurable, jms });
         if (JSON.stringify(record.jms) !== JSON.stringify(jms)) throw inUse(path);
       }
-      if (!isPrivate && !subscription.isShared && (await this.#isKept(path, link))) throw inUse(path);
+      if (!isPrivate && !subscription.isShared && (await this.#mayBeKept(path, link, UNTIL_LEASE_ENDS)))
+        throw inUse(path);
       return pathOf(path);
     });
   }
@@ -146,7 +148,7 @@ export class JmsEntities {
   async attachForUnsubscribe(link: Sender): Promise<void> {
     const { plan, present: path = "" } = this.#plan(link, link.peer?.desiredCapabilities ?? [], undefined);
     this.#require(path, "Manage");
-    if (await this.#isKept(path)) throw inUse(path);
+    if (await this.#mayBeKept(path)) throw inUse(path);
     const answer = async ({ by, closed }: DetachEvent): Promise<void> => {
       try {
         if (by === "peer" && closed) await this.#delete(path);
@@ -221,7 +223,7 @@ export class JmsEntities {
 
   async #delete(path: string, except?: Link): Promise<void> {
     this.#require(path, "Manage");
-    if (await this.#isKept(path, except)) throw inUse(path);
+    if (await this.#mayBeKept(path, except)) throw inUse(path);
     if (
       await deleteEntity(this.#stored(path), this.#shared.records, this.#shared.store, {
         signal: this.#connection.signal,
@@ -241,15 +243,17 @@ export class JmsEntities {
     const stored = this.#stored(path);
     entities.keepers.delete(stored, link);
     return entities.keepers.changes.run(key, async () => {
-      if (records.get(stored)?.isTemporary === true && (await this.#isKept(path)) === false)
+      if (records.get(stored)?.isTemporary === true && !(await this.#mayBeKept(path)))
         await deleteEntity(stored, records, store);
     });
   }
 
-  /** Undefined if a replica does not answer. */
-  async #isKept(path: string, except?: Link): Promise<boolean | undefined> {
+  /** Also true if a silent replica may keep the entity. */
+  async #mayBeKept(path: string, except?: Link, terms: QuestionTerms = { graceMs: RETURN_GRACE_MS }): Promise<boolean> {
     const { entities, store } = this.#shared;
-    return entities.keepers.has(this.#stored(path), except) || (await store.isKept(this.#stored(path)));
+    return (
+      entities.keepers.has(this.#stored(path), except) || (await store.isKept(this.#stored(path), terms)) !== false
+    );
   }
 
   #require(path: string, right: Right): void {

@@ -1,5 +1,8 @@
 // Announces changes of entities to the other gateways, through core's barrier, and asks them about idle times and locks. Core's
 // leases say whose answers to await. The questions are broadcast, because a gateway keeps its locks while it replaces its lease.
+//
+// A question has three answers: yes, no and unknown. Silence is unknown until the gateway's lease has ended, and then for the question's
+// grace period: a pause of a few seconds ends a lease, but not the locks and links of that gateway's clients.
 import { randomBytes } from "node:crypto";
 import { atMost } from "@amqp/jetstream/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
@@ -32,7 +35,20 @@ export interface HoldersQuery {
 
 export interface HeldSequences {
   readonly held: readonly number[];
-  /** Whether every replica has answered. */
+  /** False if a silent replica may hold others. */
+  readonly isComplete: boolean;
+}
+
+/** How a question treats silent gateways. */
+export interface QuestionTerms {
+  /** For how long after the end of a gateway's lease its silence leaves the answer unknown. */
+  readonly graceMs: number;
+  /** The longest wait for answers. */
+  readonly timeoutMs?: number;
+}
+
+interface Answers {
+  readonly answers: readonly Answer[];
   readonly isComplete: boolean;
 }
 
@@ -53,6 +69,8 @@ interface Announcement extends Sender {
   /** In place of `lock` for the actions that earlier releases would take for `unlock`. */
   readonly extendedLock?: LockRequest;
   readonly path?: string;
+  /** With `idle`: the sender also reads the stored use. With `gone`: it has stored its own. Earlier releases do neither. */
+  readonly storesUse?: boolean;
 }
 
 interface Answer extends Sender {
@@ -69,10 +87,9 @@ interface Answer extends Sender {
 }
 
 interface Waiting {
-  /** The leases whose holders have not answered. */
-  readonly missing: Set<string>;
   readonly answers: Answer[];
-  readonly resolve: () => void;
+  /** Ends the wait if no further answer is expected. */
+  readonly check: () => void;
 }
 
 export interface Follower {
@@ -93,14 +110,25 @@ const SUBJECT = "amqp-sb-changed";
 const REPLY_TIMEOUT_MS = 2_500;
 /** A gateway that has not answered by then is asked whether it serves this stream at all. */
 const PROBE_AFTER_MS = 50;
+/** For so long after the end of its lease, a gateway is expected to return with its links. */
+export const RETURN_GRACE_MS = 60_000;
+/** For a client that fails over from a crashed gateway: waits until each gateway has answered or lost its lease. */
+export const UNTIL_LEASE_ENDS: Required<QuestionTerms> = { graceMs: 0, timeoutMs: 20_000 };
 
 export class Announcements {
   readonly #connection: NatsConnection;
   readonly #subject: string;
   readonly #id: string = randomBytes(9).toString("hex");
   readonly #gateways: Gateways;
-  /** The leases of gateways that have left, do not serve this stream, or missed a question. Changes still wait for them. */
+  /** The leases of gateways that have said that they leave, or do not serve this stream. Changes still wait for them. */
   readonly #excused: Set<string> = new Set<string>();
+  /** The leases of gateways that missed a question. Once such a lease has ended, questions do not wait for its holder. */
+  readonly #silent: Set<string> = new Set<string>();
+  /** By the monotonic clock, as is the next. */
+  readonly #startedAt: number = performance.now();
+  /** When a gateway last left without storing the use of its entities. */
+  #useLostAt: number = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
   readonly #unfollow: () => void;
   #greetings = 0;
   readonly #inbox: string = createInbox();
@@ -130,13 +158,11 @@ export class Announcements {
 
   /** There is no other replica. */
   get isAlone(): boolean {
-    return this.#awaited().length === 0;
+    return this.#expected(RETURN_GRACE_MS).length === 0;
   }
 
-  #awaited(): readonly string[] {
-    const all = [...this.#gateways.others, ...this.#gateways.lapsed];
-    for (const lease of this.#excused) if (!all.includes(lease)) this.#excused.delete(lease);
-    return all.filter((lease) => !this.#excused.has(lease));
+  #expected(graceMs: number): readonly string[] {
+    return [...this.#gateways.others, ...this.#gateways.absent(graceMs)].filter((lease) => !this.#excused.has(lease));
   }
 
   /** Tells the others to await this gateway's answers. */
@@ -150,75 +176,95 @@ export class Announcements {
     // Gateways of earlier releases hear only the broadcast.
     const announcement = { from: this.#id, says: "changed", ...(path !== undefined && { path }) } as const;
     if (isKnownToAll) this.#say(announcement);
-    else await this.#ask(announcement);
+    else await this.#ask(announcement, { graceMs: 0 });
   }
 
-  /** Each other replica's idle time for an entity, in milliseconds; undefined if one of them does not answer. */
-  async idle(path: string): Promise<readonly number[] | undefined> {
-    const answers = await this.#ask({ from: this.#id, says: "idle", path });
-    return answers?.flatMap(({ idle }) => idle ?? []);
+  /** The shortest idle time of an entity on the other replicas; undefined if a silent one may have used it within `limitMs`. */
+  async idle(path: string, limitMs: number): Promise<number | undefined> {
+    const { answers, isComplete } = await this.#askAbout(path, { graceMs: limitMs });
+    if (!isComplete || performance.now() - this.#useLostAt < limitMs) return undefined;
+    return Math.min(...answers.flatMap(({ idle }) => idle ?? []));
   }
 
   /** The entity's latest traffic on the other replicas that answer; 0 for never. */
   async accessedAt(path: string): Promise<number> {
-    const answers: Answer[] = [];
-    await this.#ask({ from: this.#id, says: "idle", path }, answers);
+    const { answers } = await this.#askAbout(path, { graceMs: 0 });
     return Math.max(0, ...answers.map(({ accessedAt = 0 }) => accessedAt));
   }
 
   /** Whether a link of another replica keeps the entity; undefined if that is unknown. */
-  async isKept(path: string): Promise<boolean | undefined> {
-    const answers: Answer[] = [];
-    const all = await this.#ask({ from: this.#id, says: "idle", path }, answers);
-    return answers.some(({ isKept }) => isKept === true) || (all && false);
+  async isKept(path: string, terms: QuestionTerms): Promise<boolean | undefined> {
+    const { answers, isComplete } = await this.#askAbout(path, terms);
+    if (answers.some(({ isKept }) => isKept === true)) return true;
+    return isComplete ? false : undefined;
   }
 
   /** Whether another replica held the lock and carried out the request; undefined if that is unknown. */
   async relay(lock: LockRequest): Promise<boolean | undefined> {
-    const answers: Answer[] = [];
     const request = lock.action === "settle" || lock.action === "hand-over" ? { extendedLock: lock } : { lock };
-    const all = await this.#ask({ from: this.#id, says: "lock", ...request }, answers);
+    const { answers, isComplete } = await this.#ask({ from: this.#id, says: "lock", ...request }, { graceMs: 0 });
     if (answers.some(({ settled }) => settled === true)) return true;
-    return all === undefined || all.some(({ settled }) => settled === "failed") ? undefined : false;
+    return !isComplete || answers.some(({ settled }) => settled === "failed") ? undefined : false;
   }
 
-  /** The sequences that other replicas hold, as far as they answer in time. */
-  async held(holders: HoldersQuery, timeoutMs: number): Promise<HeldSequences> {
-    const answers: Answer[] = [];
-    let isComplete = false;
-    const asking = this.#ask({ from: this.#id, says: "holders", holders }, answers).then((all) => {
-      isComplete = all !== undefined;
-    });
-    await atMost(timeoutMs, asking);
+  /** The sequences that other replicas hold. */
+  async held(holders: HoldersQuery, terms: QuestionTerms): Promise<HeldSequences> {
+    const { answers, isComplete } = await this.#ask({ from: this.#id, says: "holders", holders }, terms);
     return { held: answers.flatMap(({ held }) => held ?? []), isComplete };
   }
 
-  close(): void {
+  /** @param storesUse whether every use of an entity through this gateway is stored */
+  close(storesUse: boolean): void {
+    this.#isClosed = true;
     this.#unfollow();
-    if (!this.#connection.isClosed()) this.#say({ from: this.#id, says: "gone" });
+    if (!this.#connection.isClosed()) this.#say({ from: this.#id, says: "gone", storesUse });
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
-    for (const { resolve } of this.#waiting.values()) resolve();
+    for (const { check } of this.#waiting.values()) check();
   }
 
-  /** Undefined where one of them does not answer. */
-  async #ask(announcement: Announcement, answers: Answer[] = []): Promise<readonly Answer[] | undefined> {
+  #askAbout(path: string, terms: QuestionTerms): Promise<Answers> {
+    return this.#ask({ from: this.#id, says: "idle", path, storesUse: true }, terms);
+  }
+
+  /** Repeats the question if the timeout is longer than a reply takes, because a gateway that was reconnecting has not heard it. */
+  async #ask(question: Announcement, { graceMs, timeoutMs = REPLY_TIMEOUT_MS }: QuestionTerms): Promise<Answers> {
+    for (let leftMs = timeoutMs; ; leftMs -= REPLY_TIMEOUT_MS) {
+      const asked = this.#expected(Math.max(graceMs, RETURN_GRACE_MS));
+      const answers = await this.#collect(question, Math.min(leftMs, REPLY_TIMEOUT_MS));
+      // A silent gateway may have lost its lease meanwhile, or have taken a new one.
+      const isComplete = [asked, this.#expected(graceMs)].some((all) => this.#missing(all, answers).length === 0);
+      if (isComplete || leftMs <= REPLY_TIMEOUT_MS || this.#isClosed) return { answers, isComplete };
+    }
+  }
+
+  async #collect(question: Announcement, timeoutMs: number): Promise<readonly Answer[]> {
     const number = `${++this.#latest}`;
+    const answers: Answer[] = [];
+    const { others } = this.#gateways;
+    const awaited = this.#expected(RETURN_GRACE_MS).filter((id) => others.includes(id) || !this.#silent.has(id));
+    this.#say(question, `${this.#inbox}.${number}`);
+    if (awaited.length === 0) return answers;
     const { promise: answered, resolve } = Promise.withResolvers<void>();
-    const waiting = { missing: new Set(this.#awaited()), answers, resolve };
-    this.#say(announcement, `${this.#inbox}.${number}`);
-    if (isAnswered(waiting)) return answers;
-    this.#waiting.set(number, waiting);
+    const check = (): void => {
+      if (this.#isClosed || this.#missing(awaited, answers).length === 0) resolve();
+    };
+    this.#waiting.set(number, { answers, check });
     const probe = setTimeout(() => {
-      for (const lease of waiting.missing) void this.#probe(lease);
+      for (const lease of this.#missing(awaited, answers)) void this.#probe(lease);
     }, PROBE_AFTER_MS);
-    await atMost(REPLY_TIMEOUT_MS, answered);
+    await atMost(timeoutMs, answered);
     clearTimeout(probe);
     this.#waiting.delete(number);
-    if (isAnswered(waiting)) return answers;
-    // An answer of an earlier release may be that of any live gateway.
-    const unsure = answers.some(({ leases }) => leases === undefined) ? this.#gateways.others : [];
-    for (const lease of waiting.missing) if (!unsure.includes(lease)) this.#excused.add(lease);
-    return undefined;
+    for (const lease of this.#missing(awaited, answers)) this.#remember(this.#silent, lease);
+    return answers;
+  }
+
+  /** The leases whose holders have not answered. The answers of earlier releases can only be counted. */
+  #missing(expected: readonly string[], answers: readonly Answer[]): readonly string[] {
+    const missing = expected.filter(
+      (id) => !this.#excused.has(id) && !answers.some(({ leases }) => leases?.includes(id)),
+    );
+    return missing.length > answers.filter(({ leases }) => leases === undefined).length ? missing : [];
   }
 
   async #probe(lease: string): Promise<void> {
@@ -228,13 +274,28 @@ export class Announcements {
   }
 
   #excuse(lease: string): void {
-    this.#excused.add(lease);
-    for (const waiting of this.#waiting.values())
-      if (waiting.missing.delete(lease) && isAnswered(waiting)) waiting.resolve();
+    this.#remember(this.#excused, lease);
+    for (const { check } of this.#waiting.values()) check();
+  }
+
+  /** Adds a lease to a set, and removes those that core has forgotten. */
+  #remember(leases: Set<string>, lease: string): void {
+    const gateways = this.#gateways;
+    const known = [...gateways.others, ...gateways.lapsed, ...gateways.absent(Number.POSITIVE_INFINITY)];
+    for (const each of leases) if (!known.includes(each)) leases.delete(each);
+    leases.add(lease);
   }
 
   #expect({ leases = this.#gateways.others }: Sender): void {
-    for (const lease of leases) this.#excused.delete(lease);
+    for (const lease of leases) {
+      this.#excused.delete(lease);
+      this.#silent.delete(lease);
+    }
+  }
+
+  /** For an earlier release, which does not read the stored use, this gateway's start stands for the use through its predecessor. */
+  #idleHere(path: string, { storesUse }: Announcement): number | undefined {
+    return this.#follower.idle(path) ?? (storesUse === true ? undefined : performance.now() - this.#startedAt);
   }
 
   #say(announcement: Announcement, reply?: string): void {
@@ -247,16 +308,17 @@ export class Announcements {
     const { from, leases, says, path, extendedLock, lock = extendedLock, holders } = announcement;
     if (from === this.#id) return;
     if (says === "gone") {
+      if (announcement.storesUse !== true) this.#useLostAt = performance.now();
       for (const lease of leases ?? []) this.#excuse(lease);
       return;
     }
     if (says === "here") this.#greetings++;
     this.#expect(announcement);
     if (says === "changed" && leases === undefined) await this.#follower.changed(path);
-    const idle = says === "idle" && path !== undefined ? this.#follower.idle(path) : undefined;
+    const idle = says === "idle" && path !== undefined ? this.#idleHere(path, announcement) : undefined;
     const isKept = says === "idle" && path !== undefined ? this.#follower.isKept?.(path) : undefined;
     const accessedAt = says === "idle" && path !== undefined ? this.#follower.accessedAt?.(path) : undefined;
-    // Answer in time even if JetStream is slow: a silent replica is taken for gone.
+    // Answer in time even if JetStream is slow.
     const settling = lock && this.#follower.settle?.(lock);
     let settled: Answer["settled"] = settling && "failed";
     if (settling !== undefined) {
@@ -278,16 +340,9 @@ export class Announcements {
     const answer = parse<Answer>(message);
     this.#expect(answer);
     const waiting = this.#waiting.get(message.subject.slice(this.#inbox.length + 1));
-    if (waiting === undefined) return;
-    for (const lease of answer.leases ?? []) waiting.missing.delete(lease);
-    waiting.answers.push(answer);
-    if (isAnswered(waiting)) waiting.resolve();
+    waiting?.answers.push(answer);
+    waiting?.check();
   }
-}
-
-/** The answers of earlier releases can only be counted. */
-function isAnswered({ missing, answers }: Waiting): boolean {
-  return missing.size <= answers.filter(({ leases }) => leases === undefined).length;
 }
 
 /** Any NATS client can publish on these subjects. @throws Error if the message does not name a replica */

@@ -207,6 +207,14 @@ export class EntityConsumers {
     };
   }
 
+  /** The sequences among these that the consumer may have delivered without a settlement. */
+  async mayBePending(token: string, sequences: readonly number[]): Promise<readonly number[]> {
+    const info = await this.#stream.consumers.infoOrLeaderless(consumerName(token));
+    if (info === "leaderless") return sequences;
+    if (info === undefined || info.num_ack_pending === 0) return [];
+    return sequences.filter((sequence) => sequence <= info.delivered.stream_seq);
+  }
+
   /** Stops the redelivery of a message, which stays in the stream. */
   terminate(ackSubject: string, exclusiveUntil?: number): void {
     this.#settle(ackSubject, TERM, exclusiveUntil);

@@ -1,13 +1,11 @@
 // Asks the other replicas whether they still hold a message that JetStream has redelivered. A cluster redelivers before the
 // ack wait ends: a NAK that a partition has delayed applies to whichever delivery is current, and a new consumer leader
 // counts the ack wait from when the message was stored. So can the NAKs of lost-deliveries.ts, on a single server too.
-import type { HeldSequences, HoldersQuery } from "./announcements.ts";
-
-/** How long a replica that has reconnected waits for the others' answers. */
-const RECOVERY_TIMEOUT_MS = 2_500;
+import { JetStreamError } from "@amqp/jetstream";
+import { type HeldSequences, type HoldersQuery, type QuestionTerms, UNTIL_LEASE_ENDS } from "./announcements.ts";
 
 export interface HoldersOptions {
-  ask(query: HoldersQuery, timeoutMs: number): Promise<HeldSequences>;
+  ask(query: HoldersQuery, terms: QuestionTerms): Promise<HeldSequences>;
   /** Resolves when the deliveries that NATS has sent so far have arrived. */
   flush(): Promise<void>;
 }
@@ -19,6 +17,11 @@ interface Batch {
   readonly sequences: number[];
   readonly deliveries: number[];
   readonly held: Promise<ReadonlySet<number>>;
+}
+
+/** The error of a request whose lock may be at a silent replica. Clients retry it. */
+export function silentHolder(): JetStreamError {
+  return new JetStreamError("the gateway that may hold the lock did not answer", { code: 0, timeout: true });
 }
 
 export class Holders {
@@ -49,25 +52,26 @@ export class Holders {
     return holds === undefined ? [] : sequences.filter((sequence, index) => holds(sequence, deliveries[index] ?? 0));
   }
 
-  /** Undefined if a replica does not answer in time. */
-  async heldByOthers(queue: string, sequences: readonly number[]): Promise<ReadonlySet<number> | undefined> {
+  /** Undefined if a silent replica may hold any of them. */
+  async heldByOthers(
+    queue: string,
+    sequences: readonly number[],
+    terms: QuestionTerms,
+  ): Promise<ReadonlySet<number> | undefined> {
     if (sequences.length === 0) return new Set();
     this.sawRecovery = true;
-    const { held, isComplete } = await this.#options.ask({ queue, sequences, isRecovery: true }, RECOVERY_TIMEOUT_MS);
+    const { held, isComplete } = await this.#options.ask({ queue, sequences, isRecovery: true }, terms);
     return isComplete ? new Set(held) : undefined;
   }
 
-  /** The messages that this or another replica holds. Undefined if a replica does not answer in time. */
-  async heldAnywhere(queue: string, sequences: readonly number[]): Promise<ReadonlySet<number> | undefined> {
+  /** The messages that this or another replica holds. */
+  async heldAnywhere(queue: string, sequences: readonly number[], terms: QuestionTerms): Promise<HeldSequences> {
     const query = { queue, sequences };
-    const [here, { held, isComplete }] = await Promise.all([
-      this.heldHere(query),
-      this.#options.ask(query, RECOVERY_TIMEOUT_MS),
-    ]);
-    return isComplete ? new Set([...here, ...held]) : undefined;
+    const [here, { held, isComplete }] = await Promise.all([this.heldHere(query), this.#options.ask(query, terms)]);
+    return { held: [...here, ...held], isComplete };
   }
 
-  /** A replica that does not answer in time counts as dead, and so as holding nothing. */
+  /** Also true while a silent replica has a lease. A grace period would hide every abandoned message after a crash. */
   async isHeldElsewhere(queue: string, sequence: number, delivery: number, timeoutMs: number): Promise<boolean> {
     let batch = this.#batches.get(queue);
     if (batch === undefined) {
@@ -82,6 +86,8 @@ export class Holders {
 
   async #send(query: HoldersQuery, timeoutMs: number): Promise<ReadonlySet<number>> {
     this.#batches.delete(query.queue);
-    return new Set((await this.#options.ask(query, timeoutMs)).held);
+    const terms = { graceMs: 0, timeoutMs: Math.min(timeoutMs, UNTIL_LEASE_ENDS.timeoutMs) };
+    const { held, isComplete } = await this.#options.ask(query, terms);
+    return new Set(isComplete ? held : query.sequences);
   }
 }

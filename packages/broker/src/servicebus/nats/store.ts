@@ -35,7 +35,7 @@ import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts"
 import { WatchedStream } from "../../nats/watched-stream.ts";
 import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
-import { Announcements, type Follower, type LockRequest } from "./announcements.ts";
+import { Announcements, type Follower, type LockRequest, type QuestionTerms } from "./announcements.ts";
 import { SessionArrivals } from "./arrivals.ts";
 import { Batches, isConditional, type NewMessage, type Terms } from "./batches.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
@@ -98,8 +98,7 @@ export class Store {
   readonly admission: SendAdmission;
   readonly journal: Journal = new Journal(this, (messages, terms) => this.#append(messages, terms));
   readonly holders: Holders = new Holders({
-    ask: async (query, timeoutMs) =>
-      (await this.#announcements?.held(query, timeoutMs)) ?? { held: [], isComplete: true },
+    ask: async (query, terms) => (await this.#announcements?.held(query, terms)) ?? { held: [], isComplete: true },
     flush: () => this.#options.delivering.flush().catch(() => undefined),
   });
   /** The links on which clients of this process receive. */
@@ -215,8 +214,9 @@ export class Store {
     });
   }
 
-  async close(): Promise<void> {
-    this.#announcements?.close();
+  /** @param storesUse see {@link Announcements.close} */
+  async close(storesUse: boolean = false): Promise<void> {
+    this.#announcements?.close(storesUse);
     this.#freshness?.close();
     this.#stream.close();
     this.#schedules?.close();
@@ -413,8 +413,8 @@ export class Store {
   }
 
   /** See {@link Announcements.idle}. */
-  async idle(path: string): Promise<readonly number[] | undefined> {
-    return await this.#announcements?.idle(path);
+  async idle(path: string, limitMs: number): Promise<number | undefined> {
+    return await this.#announcements?.idle(path, limitMs);
   }
 
   /** See {@link Announcements.accessedAt}. */
@@ -423,8 +423,8 @@ export class Store {
   }
 
   /** See {@link Announcements.isKept}. */
-  async isKept(path: string): Promise<boolean | undefined> {
-    return await this.#announcements?.isKept(path);
+  async isKept(path: string, terms: QuestionTerms): Promise<boolean | undefined> {
+    return await this.#announcements?.isKept(path, terms);
   }
 
   /** See {@link Announcements.relay}. */

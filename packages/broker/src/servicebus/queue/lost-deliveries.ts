@@ -10,6 +10,8 @@ export interface LosingQueue {
   readonly subject: string;
   readonly active: string;
   readonly consumer: string;
+  /** No lock of a silent replica lasts longer. */
+  readonly ackWaitMs: number;
   readonly removals: Removals;
   /** Whether this replica holds the message, or is checking a delivery of it. */
   hasHere(sequence: number): boolean;
@@ -23,7 +25,7 @@ export async function requeueLostDeliveries(store: Store, queue: LosingQueue): P
     const page = (await store.browse(queue.active, next, PAGE_MESSAGES)).map(({ sequence }) => sequence);
     next = (page.at(-1) ?? pending.last) + 1;
     const missing = page.filter((sequence) => sequence <= pending.last && !queue.hasHere(sequence));
-    const elsewhere = await store.holders.heldByOthers(queue.subject, missing);
+    const elsewhere = await store.holders.heldByOthers(queue.subject, missing, { graceMs: queue.ackWaitMs });
     // A silent replica may hold any of them.
     if (elsewhere === undefined || restarts !== store.restarts) return;
     for (const sequence of missing) {

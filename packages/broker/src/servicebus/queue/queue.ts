@@ -11,7 +11,9 @@ import type { Receiver } from "../../util/stalls.ts";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
+import { UNTIL_LEASE_ENDS } from "../nats/announcements.ts";
 import type { NewMessage } from "../nats/batches.ts";
+import { silentHolder } from "../nats/holders.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
 import { Duplicates } from "./duplicates.ts";
@@ -30,8 +32,6 @@ import { Use } from "./use.ts";
 
 /** How long a message may be in transit from NATS without shortening its lock. */
 export const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
-/** How long a redelivery waits for other replicas to say whether they hold the message. */
-const HOLDERS_TIMEOUT_MS = 1_000;
 const SHORT_SESSION_MESSAGES = 100;
 
 export interface QueueContext {
@@ -251,17 +251,30 @@ export class Queue implements Target {
   readonly #reconnected = (): void => {
     const { subject, active } = this;
     const hasHere = (sequence: number): boolean => this.#holds(sequence, 0);
-    const queue = { subject, active, consumer: this.#consumer, removals: this.#removals, hasHere };
+    const queue = {
+      subject,
+      active,
+      consumer: this.#consumer,
+      ackWaitMs: this.#ackWaitMs,
+      removals: this.#removals,
+      hasHere,
+    };
     this.runInBackground(requeueLostDeliveries(this.#store, queue));
   };
 
+  get #ackWaitMs(): number {
+    return Math.max(this.options.lockDuration, this.settings.longestLock) + ACK_WAIT_MARGIN_MS;
+  }
+
   async #openConsumer(): Promise<void> {
-    const { options, longestLock } = this.settings;
-    await this.#store.consumers.open(
-      this.#consumer,
-      this.active,
-      Math.max(options.lockDuration, longestLock) + ACK_WAIT_MARGIN_MS,
-    );
+    await this.#store.consumers.open(this.#consumer, this.active, this.#ackWaitMs);
+  }
+
+  /** The messages among these that a client of any replica may hold. A silent replica can hold only delivered ones. */
+  async mayBeHeld(sequences: readonly number[]): Promise<ReadonlySet<number>> {
+    const { holders, consumers } = this.#store;
+    const { held, isComplete } = await holders.heldAnywhere(this.subject, sequences, { graceMs: this.#ackWaitMs });
+    return new Set(isComplete ? held : [...held, ...(await consumers.mayBePending(this.#consumer, sequences))]);
   }
 
   /**
@@ -393,8 +406,7 @@ export class Queue implements Target {
   async #isHeldElsewhere({ sequence, deliverySequence }: Delivery): Promise<boolean> {
     const { holders, isClustered, isAlone } = this.#store;
     if (this.isSession || !(isClustered || (holders.sawRecovery && !isAlone))) return false;
-    const timeoutMs = Math.min(HOLDERS_TIMEOUT_MS, this.options.lockDuration / 4);
-    return await holders.isHeldElsewhere(this.subject, sequence, deliverySequence, timeoutMs);
+    return await holders.isHeldElsewhere(this.subject, sequence, deliverySequence, this.options.lockDuration / 4);
   }
 
   #lock(pulled: Delivery, record: MessageRecord | undefined, since: number, showsToken: boolean): Taken | undefined {
@@ -523,9 +535,9 @@ export class Queue implements Target {
     if (sequence < first || sequence > last || this.#holds(sequence, 0)) return false;
     held.ackSubject = ackSubjectOf(sequence);
     this.#holders.set(sequence, held);
-    return (
-      (await holders.heldByOthers(this.subject, [sequence]))?.size === 0 && (await consumers.renew(held.ackSubject))
-    );
+    const elsewhere = await holders.heldByOthers(this.subject, [sequence], UNTIL_LEASE_ENDS);
+    if (elsewhere === undefined) throw silentHolder();
+    return elsewhere.size === 0 && (await consumers.renew(held.ackSubject));
   }
 
   /** Locks a deferred message; `since` is the time of the lease request. */

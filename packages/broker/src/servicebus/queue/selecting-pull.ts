@@ -137,9 +137,11 @@ export class SelectingPull {
     const { from = 0, until = 0 } = this.#unreached ?? {};
     const end = performance.now() < until ? from : Number.POSITIVE_INFINITY;
     const others = sequences.filter((sequence) => sequence < end && settlement.holderOf(sequence) === undefined);
-    const held = others.length === 0 ? undefined : await this.#store.holders.heldAnywhere(subject, others);
+    if (others.length === 0) return [];
+    // The consumer does not deliver a message that a silent replica holds, so an incomplete answer only costs a pass.
+    const held = new Set((await this.#store.holders.heldAnywhere(subject, others, { graceMs: 0 })).held);
     const free: number[] = [];
-    const unheld = others.filter((sequence) => held?.has(sequence) !== true);
+    const unheld = others.filter((sequence) => !held.has(sequence));
     while (unheld.length > 0 && free.length < this.#wanted) {
       const some = unheld.splice(0, CONCURRENT_READS);
       await Promise.all(

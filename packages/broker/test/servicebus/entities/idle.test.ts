@@ -17,16 +17,17 @@ interface Replica {
   readonly records: EntityRecords;
   readonly entities: Entities;
   readonly idle: IdleEntities;
-  readonly close: () => Promise<void>;
+  readonly close: (storesUse?: boolean) => Promise<void>;
 }
 
 let nats: NatsServer;
-let now = 1_000_000;
+let now = Math.ceil(performance.now()) + 1_000_000;
 let replicas: [Replica, Replica];
 
 const running = new Map<string, EntityRecords>();
+/** When the leases of silent replicas ended. */
+const absences = new Map<string, number>();
 
-/** Leases that never lapse. */
 function gatewaysOf(lease: string): Gateways {
   return {
     lease,
@@ -34,7 +35,10 @@ function gatewaysOf(lease: string): Gateways {
     get others() {
       return [...running.keys()].filter((other) => other !== lease);
     },
-    lapsed: [],
+    get lapsed() {
+      return this.absent(60_000);
+    },
+    absent: (withinMs) => [...absences].flatMap(([id, at]) => (now - at < withinMs ? id : [])),
     follow: () => () => running.delete(lease),
     follows: async () => true,
     async barrier(_, path) {
@@ -56,9 +60,10 @@ async function open(): Promise<Replica> {
   running.set(lease, records);
   store.follow(gatewaysOf(lease), { changed: (path) => records.follow(path), idle: (path) => idle.idle(path) });
   await records.open();
-  const close = async (): Promise<void> => {
+  const close = async (storesUse = true): Promise<void> => {
+    if (storesUse) await idle.storeUses();
     entities.close();
-    await store.close();
+    await store.close(storesUse);
     await Promise.all([publishing.close(), delivering.close()]);
   };
   return { records, entities, idle, close };
@@ -70,6 +75,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   const both = [await open(), await open()] as const;
   replicas = [...both];
+  absences.clear();
   return async () => {
     await Promise.all(both.map(({ close }) => close()));
   };
@@ -156,4 +162,31 @@ it("a temporary queue ends when no replica has the link that created it, althoug
   expect(await pass(10)).toContain("reply");
   await owner.close();
   expect(await pass(2)).not.toContain("reply");
+});
+
+it.for(["queue", "topic"] as const)("the use of a %s outlives the replica that served it", async (kind) => {
+  const paths = kind === "queue" ? ["moved"] : ["feed", "feed/Subscriptions/s"];
+  for (const [index, path] of paths.entries()) await make(index === 0 ? kind : "subscription", path);
+  await pass(5);
+  const leaving = await open();
+  use(leaving, paths.at(-1) ?? "")();
+  await leaving.close();
+  expect(await pass(4)).toEqual(expect.arrayContaining(paths));
+  expect(await pass(2)).not.toContain(paths[0]);
+});
+
+it("no entity is deleted while a replica is silent, nor for the idle time after its lease has ended", async () => {
+  const paths = ["first", "second"];
+  for (const path of paths) await make("queue", path);
+  await pass(5);
+  absences.set("paused", now + IDLE_SWEEP_INTERVAL_MS);
+  expect(await pass(5)).toEqual(expect.arrayContaining(paths));
+  expect(await pass(1)).not.toContain("second");
+});
+
+it("a replica that leaves without storing its uses may have used any entity", async () => {
+  await make("queue", "unsure");
+  await pass(5);
+  await (await open()).close(false);
+  expect(await pass(4)).toContain("unsure");
 });
