@@ -3,7 +3,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
-import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
+import {
+  connect,
+  connectionString,
+  entityFile,
+  receiveOne,
+  startNamespace,
+} from "../../harness/servicebus/namespace.ts";
+import { NatsTap } from "../answers/nats-tap.ts";
 
 const Properties = { MaxSizeInMegabytes: 1 };
 const QUOTA_EXCEEDED = { code: "QuotaExceeded" };
@@ -45,4 +52,28 @@ it("an idle gateway refuses a send to a queue that another gateway has filled", 
   await sleep(1_100);
   for (const sender of [busy, idle]) await expect(sender?.sendMessages(message)).rejects.toMatchObject(QUOTA_EXCEEDED);
   for (const gateway of [second, first]) await gateway.stop();
+});
+
+it.for(["send", "schedule", "forward"])("a queue that another gateway has just emptied takes a %s", async (way) => {
+  const queues = [
+    { Name: "jobs", Properties },
+    { Name: "front", Properties: { ForwardTo: "jobs" } },
+  ];
+  const other = await startNamespace(queues);
+  const tap = await NatsTap.start(Number(new URL(other.natsUrl).port));
+  const gateway = await startNamespace(queues, { env: { NATS_URL: tap.url } });
+  const sdk = connect(connectionString(gateway.port));
+  const sender = sdk.createSender("jobs");
+  const receiver = connect(connectionString(other.port)).createReceiver("jobs", { receiveMode: "receiveAndDelete" });
+  const message = { body: Buffer.alloc(600_000) };
+  await sender.sendMessages(message);
+  // The slower a check is, the longer its sizes are reused.
+  tap.deafen();
+  setTimeout(() => tap.release(), 300);
+  for (const _ of [1, 2]) await expect(sender.sendMessages(message)).rejects.toMatchObject(QUOTA_EXCEEDED);
+  await receiveOne(receiver);
+  if (way === "schedule") await sender.scheduleMessages(message, new Date(Date.now() + 3_600_000));
+  else await sdk.createSender(way === "send" ? "jobs" : "front").sendMessages(message);
+  expect((await receiver.peekMessages(2)).length).toBe(1);
+  for (const each of [gateway, other]) await each.stop();
 });

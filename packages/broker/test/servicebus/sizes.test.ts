@@ -26,8 +26,16 @@ class Model implements MeasuredStore {
     return counts;
   }
 
-  async *list(_: string, { above, upTo }: { above: number; upTo: number }) {
-    const found = this.messages.filter(({ sequence }) => sequence > above && sequence <= upTo);
+  #matching(filter: string): Listed[] {
+    return this.messages.filter(({ subject }) => filter.includes("*") || subject.startsWith(filter.slice(0, -1)));
+  }
+
+  async count(filter: string) {
+    return this.#matching(filter).length;
+  }
+
+  async *list(filter: string, { above, upTo }: { above: number; upTo: number }) {
+    const found = this.#matching(filter).filter(({ sequence }) => sequence > above && sequence <= upTo);
     this.listed += found.length;
     while (found.length > 0) yield found.splice(0, PAGE_MESSAGES);
   }
@@ -61,6 +69,23 @@ it("is within 5 % for any mix of sizes and deletions", async () => {
     }
   });
   await fc.assert(property, { numRuns: 30, seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1) });
+});
+
+it.for([1, 20])("the remainder of a topic with %i subscriptions has no deleted bytes", async (width) => {
+  const message = fc.record({ bytes: fc.constantFrom(5, 1_000, 250_000), isDeleted: fc.boolean() });
+  const property = fc.asyncProperty(fc.array(message, { minLength: 20, maxLength: 60 }), async (messages) => {
+    const model = new Model();
+    const sizes = new Sizes(model);
+    for (const [at, { bytes }] of messages.entries()) model.add(`t$${at % width}`, 1, bytes);
+    model.add("other", 1, 1);
+    await sizes.measure();
+    model.messages.pop();
+    expect(await sizes.remainderOf("t")).toBe(sizes.of("t"));
+    model.messages = model.messages.filter((_, at) => !messages[at]?.isDeleted);
+    for (let at = 0; at < width; at++) model.add(`t$${at}`, 3, 1);
+    expect(await sizes.remainderOf("t")).toBeLessThanOrEqual(model.messages.reduce((sum, { bytes }) => sum + bytes, 0));
+  });
+  await fc.assert(property, { seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1) });
 });
 
 it.for([10_000, 100_000])("lists little more than the new messages of a queue that holds %i", async (backlog) => {

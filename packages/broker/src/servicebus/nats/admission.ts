@@ -4,7 +4,7 @@
 // Only a send that may exceed the limit waits, because a refusal must not rest on messages that were received since.
 
 import { RECORD_BYTES, type StreamSpace } from "@amqp/jetstream/internal";
-import { atMost, sleep } from "@amqp/jetstream/util";
+import { atMost, sleep, within } from "@amqp/jetstream/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 import type { Sizes } from "./sizes.ts";
@@ -47,6 +47,8 @@ export class SendAdmission {
   readonly #admitted: WeakMap<SizedEntity, { all: number; measured: number }> = new WeakMap();
   /** Until then, by the monotonic clock, an entity near its limit is not measured again. */
   #checkedUntil: WeakMap<SizedEntity, number> = new WeakMap();
+  /** When the latest count began that found no deletions in an entity. Sends that arrived earlier share it. */
+  readonly #recountedAt: WeakMap<SizedEntity, number> = new WeakMap();
   readonly #sizes: Sizes;
   #measuring: Promise<void> | undefined;
   #measuredAt: number = Number.NEGATIVE_INFINITY;
@@ -104,8 +106,9 @@ export class SendAdmission {
   requireRoom(subject: string, bytes: number): Promise<void> | undefined {
     const entity = this.#entityOf(subject);
     if (entity === undefined || bytes === 0 || this.#isAllowed(entity, bytes)) return undefined;
+    const arrivedAt = performance.now();
     const checking = this.#last.then(async () => {
-      const left = await this.#freeBytes(entity, bytes);
+      const left = await this.#freeBytes(entity, bytes, arrivedAt);
       if (left < bytes) throw entityFull(entity, left);
     });
     this.#waiting++;
@@ -198,7 +201,7 @@ export class SendAdmission {
     isSend: boolean,
     arrivedAt: number,
   ): Promise<readonly NewMessage[]> {
-    const messages = await this.#fit(wanted, isSend);
+    const messages = await this.#fit(wanted, isSend, arrivedAt);
     for (;;) {
       const admission = this.#space.admit(storedBytes(messages), !isSend);
       if (admission === "admitted" || !isSend) break;
@@ -211,7 +214,7 @@ export class SendAdmission {
   }
 
   /** Routes forwarded messages anew until no further entity turns out to be full. @throws QuotaError */
-  async #fit(wanted: readonly NewMessage[], isSend: boolean): Promise<readonly NewMessage[]> {
+  async #fit(wanted: readonly NewMessage[], isSend: boolean, arrivedAt: number): Promise<readonly NewMessage[]> {
     /** The free bytes of the entities that were too small for their shares. */
     const free = new Map<SizedEntity, number>();
     for (let messages = wanted; ; messages = rerouted(wanted, this.#claimFrom(new Map(free)))) {
@@ -219,7 +222,8 @@ export class SendAdmission {
       const shares = this.#sharesOf(messages, isSend);
       if ([...shares.keys()].some((entity) => this.#isNew(entity))) await this.#space.read();
       for (const [entity, bytes] of shares) {
-        const left = free.has(entity) || this.#isAllowed(entity, bytes) ? bytes : await this.#freeBytes(entity, bytes);
+        const left =
+          free.has(entity) || this.#isAllowed(entity, bytes) ? bytes : await this.#freeBytes(entity, bytes, arrivedAt);
         if (left < bytes) free.set(entity, left);
       }
       if (free.size > size) continue;
@@ -239,14 +243,19 @@ export class SendAdmission {
     };
   }
 
-  /** Measures the entity, unless that was just done. */
-  async #freeBytes(entity: SizedEntity, bytes: number): Promise<number> {
+  /** Measures the entity, unless that was just done and no deletions since then can have made room. */
+  async #freeBytes(entity: SizedEntity, bytes: number, arrivedAt: number): Promise<number> {
     const free = (): number =>
       entity.maxBytes() - this.#sizes.of(entity.token) - (this.#isOverdue ? 0 : this.#unmeasured(entity));
     // The messages that were admitted since may have been received.
     const isSure = free() >= bytes || this.#unmeasured(entity) === 0 || this.#isOverdue;
     const start = performance.now();
-    if (isSure && start < (this.#checkedUntil.get(entity) ?? 0)) return free();
+    const mostFree = async (): Promise<number> =>
+      free() + (free() >= bytes ? 0 : await this.#freedBytes(entity, arrivedAt));
+    if (isSure && start < (this.#checkedUntil.get(entity) ?? 0)) {
+      const most = await mostFree();
+      if (most < bytes || free() >= bytes || this.#isOverdue) return most;
+    }
     const measure = (): Promise<void> =>
       this.#mayTakeLong ? atMost(SEND_WAIT_MS, this.#measureOnce()) : this.#measure();
     while (this.#pendingBytes() > 0 && !this.#space.isClosed) await sleep(PENDING_POLL_MS);
@@ -257,7 +266,18 @@ export class SendAdmission {
     }
     const end = performance.now();
     this.#checkedUntil.set(entity, end + Math.min(MAX_VALID_MS, (end - start) * REMEASURE_PAUSE_FACTOR));
-    return free();
+    // The sizes may still be older than the send.
+    return this.#mayTakeLong || this.#hasFailed ? await mostFree() : free();
+  }
+
+  /** The most bytes that can have left the entity since its measurement: all of them if NATS does not answer. */
+  async #freedBytes(entity: SizedEntity, arrivedAt: number): Promise<number> {
+    if ((this.#recountedAt.get(entity) ?? 0) > arrivedAt) return 0;
+    const start = performance.now();
+    const size = this.#sizes.of(entity.token);
+    const remainder = (await within(REPORT_WAIT_MS, this.#sizes.remainderOf(entity.token)).catch(() => 0)) ?? 0;
+    if (remainder >= size) this.#recountedAt.set(entity, start);
+    return size - remainder;
   }
 
   /** This gateway has not sent to the entity yet, and another may have just filled it. */

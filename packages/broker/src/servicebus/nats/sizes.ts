@@ -9,12 +9,15 @@ import { type Listed, type ListedRange, PAGE_MESSAGES } from "./listing.ts";
 const MAX_ERROR_RATIO = 0.04;
 /** Bounds the memory for deleted messages, if all have one size. */
 const MAX_DELETED_RATIO = 0.5;
+/** An entity with messages in more queues is counted with one request for the whole stream. */
+const MAX_RECOUNTED_QUEUES = 8;
 
 /** The members of `Store` that a measurement uses. */
 export interface MeasuredStore {
   readonly root: string;
   state(): Promise<Pick<StreamState, "lastSequence" | "messages" | "bytes">>;
   subjects(filter: string): Promise<ReadonlyMap<string, number>>;
+  count(filter: string): Promise<number>;
   list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]>;
 }
 
@@ -42,6 +45,8 @@ export class Sizes {
   #pages: readonly Page[] = [];
   #listedUpTo = 0;
   #bytes: ReadonlyMap<string, number> = new Map();
+  /** The messages that the latest measurement has found. */
+  #found: Tallies = new Map();
 
   constructor(store: MeasuredStore) {
     this.#store = store;
@@ -50,6 +55,26 @@ export class Sizes {
   /** As last measured. Includes the tokens that continue this one with `$`: subscriptions and dead-letter queues. */
   of(token: string): number {
     return this.#bytes.get(token) ?? 0;
+  }
+
+  /** As {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a measurement's. */
+  async remainderOf(token: string): Promise<number> {
+    const { measured } = this;
+    const above = this.#listedUpTo;
+    const own = [...this.#found].filter(([each]) => each === token || each.startsWith(`${token}$`));
+    const { lastSequence: upTo, messages } = await this.#store.state();
+    if (measured !== undefined && upTo - messages === measured.lastSequence - measured.messages) return this.of(token);
+    const counts = own.length > MAX_RECOUNTED_QUEUES ? await this.#countAll() : undefined;
+    const newer = counts && sum(await this.#list({ above, upTo }));
+    const sizes = own.map(async ([each, { count, bytes, smallest, largest }]) => {
+      const filter = `${this.#store.root}.${each}.m.>`;
+      const present = counts === undefined ? await this.#store.count(filter) : (counts.get(each) ?? 0);
+      // Newer messages hide deletions from the count.
+      const added = (newer ?? sum(await this.#list({ above, upTo }, filter))).get(each);
+      const left = Math.max(0, Math.min(count, present - (added?.count ?? 0)));
+      return Math.min(bytes, Math.max(left * smallest, bytes - (count - left) * largest) + (added?.bytes ?? 0));
+    });
+    return (await Promise.all(sizes)).reduce((all, size) => all + size, 0);
   }
 
   /** Resolves after a measurement that began after the call. Concurrent calls share one. */
@@ -65,11 +90,16 @@ export class Sizes {
     return callers;
   };
 
-  async #measure(lastSequence: number): Promise<void> {
+  async #countAll(): Promise<ReadonlyMap<string, number>> {
     const { root } = this.#store;
     const counts = new Map<string, number>();
     for (const [subject, count] of await this.#store.subjects(`${root}.*.m.>`))
       increase(counts, tokenIn(root, subject), count);
+    return counts;
+  }
+
+  async #measure(lastSequence: number): Promise<void> {
+    const counts = await this.#countAll();
     // A stream that has lost data uses sequences again.
     if (lastSequence < this.#listedUpTo) [this.#pages, this.#listedUpTo] = [[], 0];
     const added = await this.#list({ above: this.#listedUpTo, upTo: lastSequence });
@@ -88,19 +118,22 @@ export class Sizes {
     this.#pages = joined([...pages, ...added]);
     this.#listedUpTo = added.at(-1)?.upTo ?? this.#listedUpTo;
     const bytes = new Map<string, number>();
+    this.#found = new Map();
     for (const [token, total] of totals) {
       const size =
         total.count === 0 ? 0 : Math.round(total.bytes * Math.min(1, (counts.get(token) ?? 0) / total.count));
+      if (size > 0)
+        this.#found.set(token, { ...total, count: Math.min(total.count, counts.get(token) ?? 0), bytes: size });
       for (let end = token.length; end > 0; end = token.lastIndexOf("$", end - 1))
         increase(bytes, token.slice(0, end), size);
     }
     this.#bytes = bytes;
   }
 
-  async #list(range: ListedRange): Promise<readonly Page[]> {
+  async #list(range: ListedRange, filter: string = `${this.#store.root}.*.m.>`): Promise<readonly Page[]> {
     const { root } = this.#store;
     const pages: Page[] = [];
-    for await (const listed of this.#store.list(`${root}.*.m.>`, range)) {
+    for await (const listed of this.#store.list(filter, range)) {
       const tallies: Tallies = new Map();
       for (const { subject, bytes } of listed)
         add(tallies, tokenIn(root, subject), { count: 1, bytes, smallest: bytes, largest: bytes });
