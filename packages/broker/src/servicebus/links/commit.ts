@@ -141,6 +141,6 @@ async function commit(
     if (limitIn(String(error)) !== undefined) throw error;
     return isUnanswered(error) ? "unknown" : "refused";
   }
-  await Promise.all(steps.map(([{ queue }, step]) => queue.settlement.finish(step)));
+  await Promise.all(steps.map(([held, step]) => held.queue.settlement.finish(held, step)));
   return "stored";
 }

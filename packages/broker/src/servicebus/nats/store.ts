@@ -23,7 +23,7 @@ import {
   toBootError,
   unguarded,
 } from "@amqp/jetstream/internal";
-import { Limiter } from "@amqp/jetstream/util";
+import { Lifetime, Limiter } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Gateways } from "../../core/ports/gateways.ts";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
@@ -92,6 +92,7 @@ const NO_TTL_HEADER_BLOCK = encodeHeaders(WITHOUT_TTL);
 export class Store {
   /** The prefix of every subject. */
   readonly root: string;
+  readonly lifetime: Lifetime = new Lifetime();
   readonly consumers: EntityConsumers;
   readonly arrivals: SessionArrivals;
   readonly replication: Replication;
@@ -216,6 +217,7 @@ export class Store {
 
   /** @param storesUse see {@link Announcements.close} */
   async close(storesUse: boolean = false): Promise<void> {
+    this.lifetime.end();
     this.#announcements?.close(storesUse);
     this.#freshness?.close();
     this.#stream.close();

@@ -65,32 +65,47 @@ async function deleteAll(received: readonly Received[]): Promise<readonly Receiv
   return received;
 }
 
-async function receive(
-  { queue, store, holderOf }: Entity,
-  sequence: number,
-  isLocked: boolean,
-): Promise<Received | Answer> {
-  const missing = notFound(
-    `no message with the sequence number ${sequence} is deferred here, or another client has it`,
-  );
+function notDeferred(sequence: number): Answer {
+  return notFound(`no message with the sequence number ${sequence} is deferred here, or another client has it`);
+}
+
+async function receive(entity: Entity, sequence: number, isLocked: boolean): Promise<Received | Answer> {
+  const { queue } = entity;
   const isDeferred = (await queue.records.read(sequence))?.state === "deferred";
   const since = performance.now();
   const lockToken = newToken(sequence, 0);
-  if (!isDeferred || !(await queue.leases.take(sequence, lockToken))) return missing;
+  if (!isDeferred || !(await queue.leases.take(sequence, lockToken))) return notDeferred(sequence);
+  try {
+    return await lock(entity, sequence, isLocked, since, lockToken);
+  } catch (error) {
+    // No client has the token, so the lease would only hide the message.
+    queue.runInBackground(queue.leases.end(sequence));
+    throw error;
+  }
+}
+
+/** Locks a message whose lease was requested at `since`. */
+async function lock(
+  { queue, store, holderOf }: Entity,
+  sequence: number,
+  isLocked: boolean,
+  since: number,
+  lockToken: Buffer,
+): Promise<Received | Answer> {
   // The previous holder may have settled the message before its lease ended.
   const record = await queue.records.readAndFence(sequence);
   const stored = record?.state === "deferred" ? await store.get({ seq: sequence }) : undefined;
   const holder = stored === undefined ? undefined : holderOf(stored);
   if (stored === undefined || holder === undefined) {
     await queue.leases.end(sequence);
-    return stored === undefined ? missing : LOST;
+    return stored === undefined ? notDeferred(sequence) : LOST;
   }
   const message = readMessage(stored.payload);
   const deliveryCount = queue.deliveriesOf(message, record);
   const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since, lockToken);
   if (queue.deadLetters !== undefined && natsNow() >= queue.expiryOf(message, stored.time)) {
     await holder.settlement.expire(held, record);
-    return missing;
+    return notDeferred(sequence);
   }
   holder.hold(held, since);
   const token = uuidOf(held.token);

@@ -24,7 +24,7 @@ export interface Settler {
   suspend(held: HeldMessage): boolean;
   resume(held: HeldMessage): void;
   prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined>;
-  finish(step: Step): Promise<void>;
+  finish(held: HeldMessage, step: Step): Promise<void>;
 }
 
 /** The queue that delivered a message. */

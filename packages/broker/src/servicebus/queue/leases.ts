@@ -1,7 +1,11 @@
 // Locks that no JetStream consumer tracks: on sessions, and on deferred messages, which are received by sequence number. A
 // lease is a stream message that is written only if absent, so by one replica, and that expires with the lock.
+// Its payload is a token of its holder, by which a write whose answer was lost is recognised.
 
+import { randomBytes } from "node:crypto";
 import type { StoredMessage } from "@amqp/jetstream";
+import { backoffMs, TaskStatus } from "@amqp/jetstream/util";
+import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import { type NewMessage, replacing, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
@@ -9,7 +13,13 @@ import type { Store } from "../nats/store.ts";
 /** A lease outlasts its lock by this margin, because the holder relies on the lock until its end. */
 export const LEASE_MARGIN_MS = 1_000;
 
-type Lease = Pick<StoredMessage, "sequence" | "payload">;
+const TOKEN_BYTES = 12;
+const CLEANUP_BACKOFF = { delayMs: 100, maxDelayMs: 2_000 } as const;
+
+interface Lease extends Pick<StoredMessage, "sequence" | "payload"> {
+  /** A write that expects this sequence was not answered. It may be stored, now or later. */
+  isInDoubt?: boolean;
+}
 
 /** A write that adds these headers to a message. */
 export type FencedWrite<T> = (condition: NewMessage["headers"]) => Promise<T>;
@@ -30,14 +40,21 @@ export class Leases {
   }
 
   /** False if another client holds the lease. @param token lets another replica {@link adopt} it */
-  take(key: string | number, token: Uint8Array = new Uint8Array(0)): Promise<boolean> {
-    return this.#writes.run(`${key}`, () => this.#write(`${key}`, { sequence: 0, payload: token }));
+  take(key: string | number, token: Uint8Array = randomBytes(TOKEN_BYTES)): Promise<boolean> {
+    const lease: Lease = { sequence: 0, payload: token };
+    return this.#writes.run(`${key}`, async () => {
+      try {
+        return await this.#write(`${key}`, lease);
+      } finally {
+        if (lease.isInDoubt === true) void this.#cleanUp(`${key}`, token);
+      }
+    });
   }
 
   /** Continues a lease of another replica; false if it has ended, or was taken with another token. */
   async adopt(key: number, token: Uint8Array): Promise<boolean> {
-    const lease = await this.#store.get({ last_by_subj: `${this.#subject}.${key}` });
-    return lease !== undefined && Buffer.compare(lease.payload, token) === 0 && (await this.#write(`${key}`, lease));
+    const lease = await this.#read(`${key}`, token);
+    return lease !== undefined && (await this.#write(`${key}`, lease));
   }
 
   /** False if the lease has ended. Concurrent renewals share a write. */
@@ -47,10 +64,18 @@ export class Leases {
 
   readonly #renew = async (keys: readonly string[]): Promise<readonly boolean[]> => {
     const [key = ""] = keys;
-    const lease = this.#held.get(key);
-    const isRenewed = lease !== undefined && (await this.#write(key, lease));
+    const isRenewed = await this.#extend(key);
     return keys.map(() => isRenewed);
   };
+
+  /** Writes a held lease again. Afterwards its sequence is known, and no earlier write can be stored. */
+  async #extend(key: string): Promise<boolean> {
+    const lease = this.#held.get(key);
+    if (lease === undefined) return false;
+    if (await this.#write(key, lease)) return true;
+    const stored = lease.isInDoubt === true ? await this.#read(key, lease.payload) : undefined;
+    return stored !== undefined && (await this.#write(key, stored));
+  }
 
   /**
    * Runs a write with the headers that make NATS refuse it once the lease has ended, however late it arrives. Renewals wait for
@@ -58,6 +83,7 @@ export class Leases {
    */
   fence<T>(key: string, write: FencedWrite<T>): Promise<T | undefined> {
     return this.#writes.run(key, async () => {
+      if (this.#held.get(key)?.isInDoubt === true && !(await this.#extend(key))) return undefined;
       const lease = this.#held.get(key);
       if (lease === undefined) return undefined;
       return await write({
@@ -78,14 +104,61 @@ export class Leases {
       const lease = this.#held.get(`${key}`);
       if (lease === undefined) return;
       this.#held.delete(`${key}`);
-      // Purge only up to this replica's write: the lease may have expired and been taken by another replica.
-      await this.#store.purge(`${this.#subject}.${key}`, lease.sequence + 1);
+      try {
+        // First, so that a renewal which is still under way is refused.
+        await this.#purge(`${key}`, lease);
+        if (lease.isInDoubt === true) await this.#purgeIfOwn(`${key}`, lease.payload);
+      } catch (error) {
+        void this.#cleanUp(`${key}`, lease.payload);
+        throw error;
+      }
     });
   }
 
-  async #write(key: string, { sequence, payload }: Lease): Promise<boolean> {
+  /** Removes a lease that no client holds. Its write may still arrive, so this looks for it during one lock duration. Never rejects. */
+  async #cleanUp(key: string, token: Uint8Array): Promise<void> {
+    const { lifetime, log } = this.#store;
+    const status = new TaskStatus({ name: "servicebus-lease", failure: "an unused lock could not be removed", log });
+    const deadline = performance.now() + this.#durationMs();
+    for (let attempts = 1; !lifetime.hasEnded && performance.now() < deadline; attempts++) {
+      try {
+        // In turn, so that the client's next attempt finds the lease removed.
+        if (await this.#writes.run(key, () => this.#purgeIfOwn(key, token))) return;
+      } catch (error) {
+        status.failed(error);
+      }
+      await lifetime.sleep(backoffMs(CLEANUP_BACKOFF, attempts));
+    }
+  }
+
+  async #purgeIfOwn(key: string, token: Uint8Array): Promise<boolean> {
+    const stored = await this.#read(key, token);
+    if (stored !== undefined) await this.#purge(key, stored);
+    return stored !== undefined;
+  }
+
+  /** Purges only up to this write: the lease may have expired and been taken by another replica. */
+  #purge(key: string, { sequence }: Lease): Promise<void> {
+    return this.#store.purge(`${this.#subject}.${key}`, sequence + 1);
+  }
+
+  /** The stored lease, if it has this token. */
+  async #read(key: string, token: Uint8Array): Promise<Lease | undefined> {
+    const stored = await this.#store.get({ last_by_subj: `${this.#subject}.${key}` });
+    return stored !== undefined && Buffer.compare(stored.payload, token) === 0
+      ? { sequence: stored.sequence, payload: token }
+      : undefined;
+  }
+
+  async #write(key: string, lease: Lease): Promise<boolean> {
+    const { sequence, payload } = lease;
     const headers = { ...replacing(sequence), "Nats-TTL": ttlHeader(this.#durationMs() + LEASE_MARGIN_MS) };
-    const written = await this.#store.append([{ subject: `${this.#subject}.${key}`, headers, payload }]);
+    const written = await this.#store
+      .append([{ subject: `${this.#subject}.${key}`, headers, payload }])
+      .catch((error: unknown) => {
+        if (isUnanswered(error)) lease.isInDoubt = true;
+        throw error;
+      });
     if (written === undefined) return false;
     this.#held.set(key, { sequence: written, payload });
     return true;

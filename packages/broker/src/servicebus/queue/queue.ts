@@ -435,7 +435,8 @@ export class Queue implements Target {
         return undefined;
       }
       // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
-      this.runInBackground(
+      this.settlement.removeInBackground(
+        held,
         isExpired ? this.settlement.expire(held, record) : this.settlement.deadLetterExhausted(held, record),
       );
       return undefined;

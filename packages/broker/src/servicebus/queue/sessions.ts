@@ -166,9 +166,13 @@ export class Sessions implements Target {
   async #takeAll([token, ...others]: readonly string[]): Promise<boolean> {
     if (token === undefined) return true;
     if (!(await this.#leases.take(token))) return false;
-    if (await this.#takeAll(others)) return true;
-    await this.#leases.end(token);
-    return false;
+    let hasAll = false;
+    try {
+      hasAll = await this.#takeAll(others);
+      return hasAll;
+    } finally {
+      if (!hasAll) await this.#leases.end(token);
+    }
   }
 
   /** Accepts any session with messages; undefined on timeout, or once `isWanted` returns false. */
@@ -290,7 +294,7 @@ export class Session {
   readonly queue: Queue;
   /** The client's connection. */
   readonly holder: object;
-  /** Called when the session lock expires. */
+  /** Called when the session lock expires, or its lease is gone. */
   lost: () => void = () => undefined;
   readonly #owner: SessionOwner;
   #timer: NodeJS.Timeout;
@@ -323,7 +327,14 @@ export class Session {
   /** Resolves to the lock's new expiry; undefined if the lock was lost. */
   async renew(): Promise<number | undefined> {
     const until = performance.now() + this.queue.options.lockDuration;
-    if (this.#ending !== undefined || !(await this.#owner.renew()) || this.#ending !== undefined) return undefined;
+    const isRenewed = this.#ending === undefined && (await this.#owner.renew());
+    if (this.#ending !== undefined) return undefined;
+    if (!isRenewed) {
+      // Without the lease, another client can accept the session.
+      void this.end();
+      this.lost();
+      return undefined;
+    }
     this.queue.lockedUntil = until;
     clearTimeout(this.#timer);
     this.#timer = this.#schedule();
@@ -341,7 +352,7 @@ export class Session {
     this.#ending ??= after
       .then(() => this.#owner.end(isCounted))
       .catch((error: unknown) => {
-        this.#owner.log.warn({ err: error, session: this.id }, "a session is given up when its lock expires");
+        this.#owner.log.warn({ err: error, session: this.id }, "a session is released later");
       });
     return this.#ending;
   }

@@ -29,6 +29,7 @@ const ORDERED_RETURN_TIMEOUT_MS = 2_000;
 const CLUSTER_REMOVAL_CHECK_TIMEOUT_MS = 500;
 const REMOVAL_CHECK_TIMEOUT_MS = 5_000;
 const RENEW_RETRY_DELAY_MS = 100;
+const REMOVAL_RETRY_DELAY_MS = 1_000;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
 export const FAILED: Outcome = {
@@ -85,7 +86,33 @@ export class Settlement implements Settler {
 
   #complete(held: HeldMessage): Promise<boolean> {
     this.#queue.use.completed++;
-    return this.remove(held.sequence, held);
+    return this.#orReturn(held, this.remove(held.sequence, held));
+  }
+
+  /**
+   * Returns a session's message if its settlement fails or meets a late write, because no ack wait would. Its next delivery reads
+   * from the stream whether the settlement took effect.
+   */
+  #orReturn(held: HeldMessage, settling: Promise<boolean>): Promise<boolean> {
+    if (!this.#queue.isSession) return settling;
+    return settling.then(
+      (isApplied) => {
+        if (!isApplied) this.#release(held);
+        return isApplied;
+      },
+      (error: unknown) => {
+        this.#release(held);
+        throw error;
+      },
+    );
+  }
+
+  /** Runs the removal of a message that no client waits for. After a failure a session goes on, and reads the message again later. */
+  removeInBackground(held: HeldMessage, removing: Promise<unknown>): void {
+    this.#queue.runInBackground(removing);
+    if (!this.#queue.isSession) return;
+    const retry = (): void => void this.#store.lifetime.after(REMOVAL_RETRY_DELAY_MS, () => this.#release(held));
+    removing.then(() => this.#holders.get(held.sequence) === held && retry(), retry);
   }
 
   /** Unlocks a message without counting the delivery. False if the lock was lost. */
@@ -199,9 +226,9 @@ export class Settlement implements Settler {
   }
 
   /** Runs the second phase after a commit. Never rejects, and continues in the background if NATS is slow. */
-  async finish(step: Step): Promise<void> {
+  async finish(held: HeldMessage, step: Step): Promise<void> {
     const finishing = step.finish();
-    this.#queue.runInBackground(finishing);
+    this.removeInBackground(held, finishing);
     await atMost(ORDERED_RETURN_TIMEOUT_MS, finishing);
   }
 
@@ -300,7 +327,7 @@ export class Settlement implements Settler {
   }
 
   #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
-    const applying = this.#planAndApply(held, outcome, after);
+    const applying = this.#orReturn(held, this.#planAndApply(held, outcome, after));
     if (outcome.type === "released" || (outcome.type === "modified" && outcome.undeliverableHere !== true))
       this.#queue.reader?.awaitReturn(held.sequence, applying);
     return applying;
