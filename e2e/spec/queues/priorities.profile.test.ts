@@ -124,9 +124,11 @@ it("applies the queue's policy to its levels, and names the queue in dead letter
   const channel = await open(1);
   for (const queue of ["dying", "dead"]) await channel.assertQueue(queue, { maxPriority: 9 });
   await http().ask("PUT", "policies/%2F/levels", { pattern: "^priority-", definition: { "max-length": 0 } });
-  await publish(channel, "dying", "none 3 7");
+  await publish(channel, "dying", "none 3");
+  await channel.purgeQueue("dying");
   const definition = { "message-ttl": 10, "dead-letter-exchange": "", "dead-letter-routing-key": "dead" };
   await http().ask("PUT", "policies/%2F/dying", { pattern: "^dying$", definition });
+  await publish(channel, "dying", "none 3 7");
   await expect.poll(() => channel.checkQueue("dead")).toMatchObject({ messageCount: 3 });
   expect(await channel.get("dead")).toMatchObject({
     properties: { priority: 7, headers: { "x-death": [{ queue: "dying", "routing-keys": ["dying"] }] } },

@@ -85,6 +85,13 @@ export interface QueuePolicy {
   readonly retryMaxMs?: number;
 }
 
+/** The time to live that a queue had until the stream reached the sequence `upTo`. */
+export interface FormerTtl {
+  readonly upTo: number;
+  /** In milliseconds; absent if the queue had none. */
+  readonly ttl?: number;
+}
+
 /** A queue as stored under `q.<queue>`. */
 export interface QueueRecord {
   /**
@@ -102,6 +109,8 @@ export interface QueueRecord {
   readonly policy?: QueuePolicy;
   /** Present while policies or the defaults of the RabbitMQ profile apply; `policy` then includes their effect. */
   readonly applied?: AppliedPolicies<QueuePolicy>;
+  /** Ascending, for all priority levels. `policy.ttl` applies to the messages above the last entry. */
+  readonly formerTtls?: readonly FormerTtl[] | undefined;
   /**
    * An auto-delete queue has had a consumer since the replicas started. It is deleted with its last one, even if a leader died
    * in between.

@@ -49,6 +49,7 @@ export type {
   Exchange,
   ExchangeRecord,
   Fleet,
+  FormerTtl,
   Handover,
   Interval,
   Owner,

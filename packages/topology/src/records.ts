@@ -82,6 +82,7 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...(typeof raw.reader === "string" ? { reader: raw.reader } : {}),
     ...(raw.isConverting === true ? { isConverting: true as const } : {}),
     ...policy,
+    ...toFormerTtls(raw.formerTtls),
     ...active,
     ...(raw.isYielding === true ? { isYielding: true } : {}),
     ...toLevel(raw.level),
@@ -122,6 +123,14 @@ function toApplied<T>(raw: unknown, read: (declared: unknown) => T): { readonly 
   if (!isObject(raw) || !isObject(raw.definition)) return {};
   const declared = raw.declared === undefined ? {} : { declared: read(raw.declared) };
   return { applied: { ...raw, definition: raw.definition, ...declared } };
+}
+
+function toFormerTtls(value: unknown): Pick<QueueRecord, "formerTtls"> {
+  if (!Array.isArray(value)) return {};
+  const formerTtls = value
+    .filter(isObject)
+    .flatMap(({ upTo, ttl }) => (typeof upTo === "number" ? { upTo, ...(typeof ttl === "number" && { ttl }) } : []));
+  return { formerTtls };
 }
 
 function toPurged(value: unknown): Pick<QueueRecord, "purged"> {

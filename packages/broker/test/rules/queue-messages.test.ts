@@ -161,10 +161,10 @@ describe("expiry", () => {
     expect(queue.credit(1, 2).delivered).toEqual(["1:1"]);
   });
 
-  it("applies a changed time to live to the messages in the queue", () => {
+  it("applies a changed time to live to later messages only", () => {
     const queue = new TestQueue().publish(1).pass(10);
-    queue.state.policyChanged({ ttl: 5 });
-    expect(queue.pass(0).ready).toEqual([]);
+    queue.state.policyChanged({ ttl: 5 }, [{ upTo: 1 }]);
+    expect(queue.publish(1).pass(10).get(2)).toMatchObject({ delivered: ["0:1"], ready: [] });
   });
 
   it("names expiry as the reason for a message that is also over the limit", () => {

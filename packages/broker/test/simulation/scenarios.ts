@@ -9,6 +9,7 @@ import { READER_RULES } from "./reader-rules.ts";
 import { Site } from "./site.ts";
 import { setLimit } from "./source.ts";
 import { random, sleep } from "./time.ts";
+import { TTL_RULES } from "./ttl-rules.ts";
 
 const racesWith = (
   prepare: (spec?: Partial<QueueSpec>) => ReturnType<typeof prepareSite>,
@@ -185,6 +186,7 @@ const racesWith = (
 });
 
 export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
+  ...TTL_RULES,
   ...racesWith((spec) => prepareSite(spec, { keepsClassicConsumers: true })),
   ...Object.fromEntries(
     Object.entries(racesWith(prepareSite))

@@ -102,6 +102,6 @@ export class Expiry {
 }
 
 /** An exclusive queue is always owned by its connection's replica. */
-function needsOwner({ exclusive, policy, type }: Queue): boolean {
-  return exclusive === null && type !== "stream" && needsWatching(policy);
+function needsOwner(queue: Queue): boolean {
+  return queue.exclusive === null && queue.type !== "stream" && needsWatching(queue);
 }

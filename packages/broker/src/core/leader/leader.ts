@@ -338,7 +338,7 @@ function toOperations(
       const declared = await policies.applyAfter(queues.declare(asker, spec, signal), () =>
         policies.applyToQueue(spec.name),
       );
-      if (spec.policy !== undefined || spec.type !== "classic") await routingChanged();
+      if (topology.queue(spec.name)?.policy !== undefined || spec.type !== "classic") await routingChanged();
       return declared;
     },
     declareLevel: async (level) => {

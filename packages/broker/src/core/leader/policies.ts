@@ -12,6 +12,7 @@ import { applyChange, checkSettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
 import { levelPolicy } from "../policies/priorities.ts";
+import { formerTtlsAfter } from "../policies/ttl-history.ts";
 import { serves } from "../ports/behaviours.ts";
 import { Discarded, isUnanswered } from "../ports/jetstream.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
@@ -22,6 +23,8 @@ import { provisionStream } from "./stream-queues.ts";
 const BATCH_SIZE = 64;
 /** Names that are matched under one time limit. */
 const MATCH_BATCH_SIZE = 500;
+/** An outdated first sequence of the stream only keeps a former time to live in its record for longer. */
+const STATE_MAX_AGE_MS = 1_000;
 
 type Write = () => Promise<unknown>;
 
@@ -88,6 +91,23 @@ export class Policies {
     await forEachConcurrently(queues, BATCH_SIZE, ({ name }) => this.applyToQueue(name));
     const exchanges = await select([...topology.exchanges()], ({ name }) => this.#planExchange(name) !== undefined);
     await forEachConcurrently(exchanges, BATCH_SIZE, ({ name }) => this.applyToExchange(name));
+    await this.#pruneFormerTtls();
+  }
+
+  /** Removes the histories whose messages have all left the stream, because a former time to live gives its queue an owner. */
+  async #pruneFormerTtls(): Promise<void> {
+    const { topology, jetstream } = this.#context;
+    const queues = [...topology.queues()].filter(({ formerTtls }) => formerTtls !== undefined);
+    if (queues.length === 0) return;
+    const { firstSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
+    await forEachConcurrently(queues, BATCH_SIZE, ({ name }) =>
+      this.#update(queueLock(name), () => {
+        const queue = topology.queue(name);
+        const isSpent =
+          queue?.state === "ready" && queue.formerTtls?.every(({ upTo }) => upTo < firstSequence) === true;
+        return isSpent ? () => topology.updateQueue(queue, { formerTtls: undefined }) : undefined;
+      }),
+    );
   }
 
   async applyToQueue(name: string): Promise<void> {
@@ -114,11 +134,24 @@ export class Policies {
     if (queue?.state !== "ready") return undefined;
     const { policy, applied } = this.#effective(queue);
     if (isDeepStrictEqual([policy, applied], [queue.policy, queue.applied])) return undefined;
-    const write = (): Promise<unknown> => topology.updateQueue(queue, { policy, applied } as Partial<QueueRecord>);
+    const write = async (): Promise<unknown> => {
+      const formerTtls = await this.#formerTtls(queue, policy?.ttl);
+      this.#context.election.requireLease();
+      return await topology.updateQueue(queue, { policy, applied, formerTtls } as Partial<QueueRecord>);
+    };
     // Messages over the former limit must not come back under a higher one.
     return dropHeadLimit(queue.policy) === undefined
       ? write
       : () => atMost(OWNER_TIMEOUT_MS, this.#context.localQueues.of(queue).prepare()).then(write);
+  }
+
+  /** Returns the history with which the queue's stored messages keep their expiry when its time to live becomes `next`. */
+  async #formerTtls(queue: Queue, next: number | undefined): Promise<Queue["formerTtls"]> {
+    if (queue.level !== undefined || queue.policy?.ttl === next) return queue.formerTtls;
+    const { jetstream } = this.#context;
+    const end = await jetstream.lastSequence();
+    const { firstSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
+    return formerTtlsAfter(queue, next, Math.max(0, firstSequence - 1), end);
   }
 
   applyToExchange(name: string): Promise<void> {

@@ -3,6 +3,8 @@ import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topolog
 import { implicitFilter, toName } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
+import { PatternTooSlow } from "../policies/patterns.ts";
+import { serves } from "../ports/behaviours.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
 import { endsWithBroker, type QueueSpec, usesReader } from "../ports/specs.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
@@ -104,12 +106,25 @@ export class QueueLifecycle {
     election.requireLease();
     // The caller cleans up a consumer without a record.
     signal?.throwIfAborted();
-    const made = await topology.createQueue(name, { ...record, ...placed }, id);
+    const made = await topology.createQueue(name, { ...record, ...this.#initialPolicy(name, record), ...placed }, id);
     const queue = topology.queue(name);
     if (made !== "conflict" || queue?.id === id) return queue ?? made;
     // An earlier leader's write arrived late: the consumer must belong to that queue.
     if (queue?.state === "ready" && queue.type !== "stream" && !usesReader(queue)) await this.#restorer.replace(queue);
     return made;
+  }
+
+  /** Applies the policies to a new record, because a time to live that follows would miss the queue's first messages. */
+  #initialPolicy(name: string, record: QueueRecord): Pick<QueueRecord, "policy" | "applied"> {
+    const { topology, profile } = this.#context;
+    if (record.level !== undefined || !serves(profile, "live-policies")) return {};
+    try {
+      return effectiveOfQueue({ name, ...record }, topology.settings());
+    } catch (error) {
+      // `Policies` tries again, and logs the pattern.
+      if (error instanceof PatternTooSlow) return {};
+      throw error;
+    }
   }
 
   /**

@@ -51,9 +51,10 @@ export class Repair {
   /** Moves every sequence in the records back to the stream's end. Runs before a replica accepts publishes. */
   async records(): Promise<void> {
     const { topology, jetstream, mutex, log } = this.#context;
-    const queues = [...topology.queues()].map(({ name, from, suspect = 0, purged }) => {
+    const queues = [...topology.queues()].map(({ name, from, suspect = 0, purged, formerTtls = [] }) => {
       const intervals = topology.bindingsOf(name).flatMap((binding) => binding.intervals);
-      return { name, highest: Math.max(from, suspect, ...(purged?.gaps ?? []).flat(), highestSequence(intervals)) };
+      const bounds = [...(purged?.gaps ?? []).flat(), ...formerTtls.map(({ upTo }) => upTo)];
+      return { name, highest: Math.max(from, suspect, ...bounds, highestSequence(intervals)) };
     });
     const highest = queues.reduce((max, queue) => Math.max(max, queue.highest), 0);
     if (!(await this.#isBeyondEnd(highest))) return;
@@ -214,7 +215,8 @@ export class Repair {
         ?.filter(([above]) => above < end)
         .map(([above, until]) => [above, Math.min(until, end)] as const);
       const purged = queue.purged && gaps && { purged: { ...queue.purged, gaps } };
-      return topology.updateQueue(queue, { from: Math.min(queue.from, end), suspect: end, ...purged });
+      const formerTtls = queue.formerTtls?.map((former) => ({ ...former, upTo: Math.min(former.upTo, end) }));
+      return topology.updateQueue(queue, { from: Math.min(queue.from, end), suspect: end, formerTtls, ...purged });
     });
     const rewinds = topology.bindingsOf(name).map(({ exchange, key, arguments: args }) =>
       retryConflicts(this.#context, async () => {

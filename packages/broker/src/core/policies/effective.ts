@@ -9,6 +9,7 @@ import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../ports/difference.ts";
 import { isPlacementKey } from "./changes.ts";
 import { compilePattern, firstMatch } from "./patterns.ts";
+import type { TtlHistory } from "./ttl-history.ts";
 
 /** RabbitMQ 4's default for quorum queues. */
 const DEFAULT_DELIVERY_LIMIT = 20;
@@ -139,6 +140,7 @@ export function dropHeadLimit(
 }
 
 /** Whether messages leave such a queue without a consumer. */
-export function needsWatching(policy: QueuePolicy | undefined): boolean {
+export function needsWatching({ policy, formerTtls = [] }: TtlHistory): boolean {
+  if (formerTtls.some(({ ttl }) => ttl !== undefined)) return true;
   return (policy?.ttl ?? policy?.deadLetter ?? dropHeadLimit(policy)) !== undefined;
 }

@@ -168,7 +168,7 @@ export class LocalQueues {
     this.#queues.get(name)?.claim.recordChanged(queue);
     if (queue.purged !== undefined) this.bindingChanged(name);
     const { peers } = this.#context;
-    if (queue.exclusive === null || !needsWatching(queue.policy)) return;
+    if (queue.exclusive === null || !needsWatching(queue)) return;
     if (peers.presentId(queue.exclusive.replica) !== peers.self) return;
     this.#watched.add(this.of(queue));
     this.wake(queue);

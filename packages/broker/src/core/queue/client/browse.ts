@@ -8,6 +8,7 @@
 import type { Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
 import { ownPriority } from "../../policies/priorities.ts";
+import { ttlAt } from "../../policies/ttl-history.ts";
 import { isInQueue } from "../../ports/checkpoint.ts";
 import type { PulledMessage, StreamCursor } from "../../ports/jetstream.ts";
 import { Fetch } from "../../ports/jetstream.ts";
@@ -147,12 +148,13 @@ export class QueueBrowser implements Browser {
     ]);
     this.#last = last.sequence;
     const arrived = new Map(view?.ready.map((report) => [report[0], report]));
-    const { ttl = Number.POSITIVE_INFINITY } = topology.queue(level)?.policy ?? {};
+    const queue = topology.queue(topology.queue(level)?.level?.queue ?? level) ?? {};
     return messages.flatMap((stored) => {
       const { sequence, subject, time, format, body, routed } = stored;
       const [, isRedelivered = sequence <= (view?.seenUpTo ?? 0), amended] = arrived.get(sequence) ?? [];
       const isReady = view !== undefined && (sequence > view.position || arrived.has(sequence));
       const isInside = isInQueue(topology, level, { settled: view?.settled ?? [] }, stored) !== "no";
+      const ttl = ttlAt(queue, sequence) ?? Number.POSITIVE_INFINITY;
       const lifetime = Math.min(ttl, ownLifetime(stored, codec) ?? ttl);
       const address = fromSubject(routed?.origin ?? subject, topology.root);
       if (!isReady || !isInside || lifetime === 0 || clock.now() - time > lifetime || address === undefined) return [];

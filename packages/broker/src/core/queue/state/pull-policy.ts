@@ -89,7 +89,7 @@ export class PullPolicy {
       credit += batch + refillAt;
     const isForwarding = this.#forwardedAt > now - intervalMs && this.#lastBodyBytes <= REMOTE_READ_AHEAD.bodyBytes;
     if (isForwarding && supply + outstanding <= REMOTE_READ_AHEAD.refillAt) credit += REMOTE_READ_AHEAD.batch;
-    if (queue.policy === undefined || !queue.isWatched) return credit;
+    if (!queue.isWatched) return credit;
     const holdsAll = dropHeadLimit(queue.policy) !== undefined && !queue.needsBacklog;
     return Math.max(credit, holdsAll ? supply + REMOVAL_BATCH : 1);
   }

@@ -5,8 +5,9 @@
  * of them, `advance` expires, delivers and enforces the length limit, and `startPull` tells how many messages to pull. The results
  * are calls of {@link Effects}.
  */
-import type { Handover, QueuePolicy } from "@amqp/topology";
+import type { FormerTtl, Handover, QueuePolicy } from "@amqp/topology";
 import { dropHeadLimit, needsWatching } from "../../policies/effective.ts";
+import { ttlAt } from "../../policies/ttl-history.ts";
 import { isSettled } from "../../ports/checkpoint.ts";
 import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
 import type { DeathReason } from "../../ports/message.ts";
@@ -50,6 +51,9 @@ export interface Recovered extends Pick<ConsumerState, "created" | "delivered" |
 
 export class QueueState {
   policy: QueuePolicy | undefined;
+  formerTtls: readonly FormerTtl[] | undefined;
+  /** Whether the owner has to read the queue even without a consumer. */
+  isWatched: boolean = false;
   /** The highest priority first. */
   levels: readonly Level[] = [];
   readonly consumers: Consumers;
@@ -101,8 +105,10 @@ export class QueueState {
     this.ledger.share({ bytes: 0 });
   }
 
-  policyChanged(policy: QueuePolicy | undefined): void {
+  policyChanged(policy: QueuePolicy | undefined, formerTtls?: readonly FormerTtl[]): void {
     this.policy = policy;
+    this.formerTtls = formerTtls;
+    this.isWatched = needsWatching(this);
   }
 
   /** Brings the level's checkpoint up to date, if NATS may lose its consumer. */
@@ -196,11 +202,6 @@ export class QueueState {
 
   get isCongested(): boolean {
     return this.ledger.dying >= MAX_DYING;
-  }
-
-  /** Whether the owner has to read the queue even without a consumer. */
-  get isWatched(): boolean {
-    return needsWatching(this.policy);
   }
 
   /** Whether messages beyond those in memory are left to a `drop-head` limit's {@link Level.backlog}. */
@@ -491,8 +492,8 @@ export class QueueState {
     }
   }
 
-  #lifetimeOf({ lifetimeMs = Number.POSITIVE_INFINITY }: Entry): number {
-    return Math.min(lifetimeMs, this.policy?.ttl ?? lifetimeMs);
+  #lifetimeOf({ sequence, lifetimeMs = Number.POSITIVE_INFINITY }: Entry): number {
+    return Math.min(lifetimeMs, ttlAt(this, sequence) ?? lifetimeMs);
   }
 
   /** With a time to live of 0, a message is only for consumers that were waiting when it was stored. */
