@@ -121,12 +121,14 @@ export class Consuming {
     subscriber: Subscriber,
     options: SubscribeOptions,
   ): Promise<Refusal | Subscription> {
-    return await this.#mutex.run(queueLock(toWord("queue", queue)), async () => {
+    const word = toWord("queue", queue);
+    const subscribe = async (): Promise<Refusal | Subscription> => {
       for (;;) {
         const subscription = await this.#subscribe(client, queue, subscriber, options);
         if (subscription !== "again") return subscription;
       }
-    });
+    };
+    return await this.#mutex.run(queueLock(word), () => this.#replica.context.localQueues.whileUsing(word, subscribe));
   }
 
   async #subscribe(

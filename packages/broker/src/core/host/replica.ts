@@ -51,7 +51,7 @@ import {
   wasRequeued,
 } from "../replicas/replica-lease.ts";
 import { Replicas } from "../replicas/replicas.ts";
-import { type CallStamp, type ReplicaRpc, UNKNOWN_QUESTION } from "../replicas/rpc.ts";
+import { type CallStamp, type ReplicaRpc, UNKNOWN_QUESTION, type UseQuestion } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
 import { PurgeFence } from "../retention/purge-fence.ts";
 import type { TrimOptions } from "../retention/trim.ts";
@@ -713,7 +713,9 @@ export class Replica {
       case "claiming":
         return this.context.localQueues.find(queue)?.claim.isClaiming === true;
       case "consumers":
-        return this.context.streamQueues.consumerCount(queue);
+        return (
+          this.context.streamQueues.consumerCount(queue) + this.context.localQueues.useCount(details as UseQuestion)
+        );
       case "contest":
         return this.claims.contest(name, (details as Details).id);
       case "inspect": {

@@ -13,8 +13,10 @@ export async function useQueue(replica: Replica, names: Names, client: Client, n
   if (refusal !== undefined) return refusal;
   const queue = await usableQueue(replica.context, client.id, toWord("queue", name));
   if (!isRefusal(queue) && queue.policy?.expires !== undefined)
-    // Not awaited: if the call is lost, the queue is either used again or allowed to expire.
-    void replica.leaderClient.call("used", { queue: queue.name }).catch(() => undefined);
+    // Not awaited: the leader asks for pending uses before it deletes the queue.
+    void replica.context.localQueues
+      .whileUsing(queue.name, () => replica.leaderClient.call("used", { queue: queue.name }))
+      .catch(() => undefined);
   return queue;
 }
 

@@ -31,7 +31,7 @@ export interface LeaderContext {
   readonly mutex: KeyedMutex;
   readonly localQueues: Pick<
     LocalQueues,
-    "of" | "find" | "wake" | "held" | "report" | "position" | "checkpoint" | "consumerChanged"
+    "of" | "find" | "wake" | "held" | "report" | "useCount" | "position" | "checkpoint" | "consumerChanged"
   >;
   readonly streamQueues: Pick<StreamQueues, "streamOf" | "count" | "consumerCount">;
   readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;

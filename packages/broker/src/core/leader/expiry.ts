@@ -15,9 +15,12 @@ const CHECK_INTERVAL_MS = 50;
 /** With many watched queues, each check covers this many of them. */
 const MAX_CHECKED_QUEUES = 1_000;
 
+/** See `Queues.expire`. */
+type Remove = (queue: Queue, isDue: () => boolean) => Promise<void>;
+
 interface Watched {
   readonly queue: Queue;
-  /** When it was last known to be in use, by the monotonic clock. */
+  /** When it was last known to be in use, by the clock `#now`. */
   usedAt: number;
   isBusy: boolean;
   status?: TaskStatus;
@@ -27,18 +30,13 @@ export class Expiry {
   readonly #context: LeaderContext;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #owners: OwnerRegistry;
-  readonly #remove: (queue: Queue) => Promise<void>;
+  readonly #remove: Remove;
   readonly #watched: Map<string, Watched> = new Map<string, Watched>();
   #skipped = 0;
+  #outageMs = 0;
   #stopChecks: (() => void) | undefined;
 
-  /** `remove` deletes a queue that has expired. */
-  constructor(
-    context: LeaderContext,
-    subscriptions: SubscriptionRegistry,
-    owners: OwnerRegistry,
-    remove: (queue: Queue) => Promise<void>,
-  ) {
+  constructor(context: LeaderContext, subscriptions: SubscriptionRegistry, owners: OwnerRegistry, remove: Remove) {
     this.#context = context;
     this.#subscriptions = subscriptions;
     this.#owners = owners;
@@ -57,7 +55,7 @@ export class Expiry {
     const isReady = queue?.state === "ready" && queue.level === undefined;
     if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue))) this.#watched.delete(name);
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
-      this.#watched.set(name, { queue, usedAt: performance.now(), isBusy: false });
+      this.#watched.set(name, { queue, usedAt: this.#now, isBusy: false });
       this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
     }
   }
@@ -65,7 +63,17 @@ export class Expiry {
   /** A client has declared the queue again, or got a message from it. */
   used(name: string): void {
     const watched = this.#watched.get(name);
-    if (watched !== undefined) watched.usedAt = performance.now();
+    if (watched !== undefined) watched.usedAt = this.#now;
+  }
+
+  /** Restarts all idle times, because the gateway may have served a use that it could not report. */
+  gatewayEnded(): void {
+    for (const name of this.#watched.keys()) this.used(name);
+  }
+
+  /** A monotonic clock that stops while NATS is disconnected, when no client can use a queue. */
+  get #now(): number {
+    return performance.now() - this.#outageMs;
   }
 
   #checkAll(): void {
@@ -74,10 +82,11 @@ export class Expiry {
       this.#stopChecks?.();
       this.#stopChecks = undefined;
     }
+    if (!jetstream.isConnected) this.#outageMs += CHECK_INTERVAL_MS;
     if (++this.#skipped < this.#watched.size / MAX_CHECKED_QUEUES || !election.isLeader || !jetstream.isConnected)
       return;
     this.#skipped = 0;
-    const now = performance.now();
+    const now = this.#now;
     for (const watched of this.#watched.values()) {
       const { queue } = watched;
       if (this.#subscriptions.has(queue.name)) watched.usedAt = now;
@@ -93,7 +102,10 @@ export class Expiry {
     watched.isBusy = true;
     watched.status ??= new TaskStatus({ name: "expiry", failure: "deleting an unused queue failed", fields, log });
     log.debug({ ...fields, expires: watched.queue.policy?.expires }, "deleting a queue that was not used");
-    void this.#remove(watched.queue)
+    const { queue, usedAt } = watched;
+    void this.#remove(queue, () => this.#watched.get(queue.name) === watched && watched.usedAt === usedAt)
+      // A queue that is still there was in use.
+      .then(() => this.used(queue.name))
       .catch((error: unknown) => watched.status?.failed(error))
       .finally(() => {
         watched.isBusy = false;

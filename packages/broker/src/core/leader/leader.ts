@@ -86,7 +86,9 @@ export class Leader {
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
     this.#deadReplicas = new DeadReplicas(context, this.#queues);
-    this.#expiry = new Expiry(context, this.#subscriptions, this.#owners, (queue) => this.#queues.remove(queue));
+    this.#expiry = new Expiry(context, this.#subscriptions, this.#owners, (queue, isDue) =>
+      this.#queues.expire(queue, isDue),
+    );
     this.#trim = trim && new Trim(context, trim, this.#filters);
     this.#policies = new Policies(context);
     this.operations = toOperations(
@@ -211,6 +213,7 @@ export class Leader {
 
   /** A replica's lease expired, or was released. */
   async replicaExpired(id: string, isReleased: boolean): Promise<void> {
+    if (!this.#context.replicas.wasVisitor(id)) this.#expiry.gatewayEnded();
     await this.#deadReplicas.expired(id, isReleased);
   }
 
@@ -387,6 +390,7 @@ function toOperations(
     },
     consume: ({ asker, ...subscribed }, signal) => queues.subscribe(asker, subscribed, signal),
     consumed: async ({ replica, queue, queueId }) => {
+      expiry.used(queue);
       await queues.unsubscribe(replica, queue, queueId);
       return undefined;
     },

@@ -17,7 +17,7 @@ import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
-import type { Done, Subscribed } from "../replicas/rpc.ts";
+import type { Done, Subscribed, UseQuestion } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
 import { holdsAny } from "../storage/stream-search.ts";
 import type { QueueCleanup } from "./bindings.ts";
@@ -31,6 +31,7 @@ import type { SubscriptionRegistry } from "./subscriptions.ts";
 const DEPOSED_LEADER_POLL_MS = 500;
 const REMOVAL_CONCURRENCY = 64;
 
+type Condition = (queue: Queue) => boolean | Promise<boolean>;
 type Creation = Refusal | "conflict" | { readonly made: boolean };
 
 /** The leader cannot decide yet. Callers of every version repeat a call that ends with the name of this error. */
@@ -210,11 +211,19 @@ export class Queues {
     return topology.queue(queue.name)?.id === queue.id ? (await localQueues.of(queue).count()).messages : 0;
   }
 
-  /** The leader is not told of the consumers of a stream queue. */
-  async #isInUse({ name, type }: Queue): Promise<boolean> {
-    const { streamQueues, replicas } = this.#context;
-    if (type !== "stream") return this.#subscriptions.has(name);
-    return streamQueues.consumerCount(name) + (await replicas.subscriptionsElsewhere(name)) > 0;
+  /**
+   * Resolves to false only when every replica with a lease has denied a use. The registry lacks the consumers of stream queues,
+   * and those of a replica that has just returned. `countsPending`: see {@link UseQuestion}.
+   */
+  async #isInUse({ name, exclusive }: Queue, countsPending: boolean = false): Promise<boolean> {
+    const { streamQueues, localQueues, replicas, topology } = this.#context;
+    if (this.#subscriptions.has(name)) return true;
+    // An exclusive queue ends with its replica's lease, so the registry has its consumers.
+    if (exclusive !== null && !countsPending) return false;
+    const question: UseQuestion = { queue: name, countsPending };
+    await topology.sync();
+    const elsewhere = await replicas.askAll<number>("consumers", question);
+    return [streamQueues.consumerCount(name), localQueues.useCount(question), ...elsewhere].some((count) => count > 0);
   }
 
   /** Deletes those of these queues that are exclusive to that connection. */
@@ -234,13 +243,13 @@ export class Queues {
         owned.map(({ name }) => name),
         isOrphan,
       ),
-      this.#removeAll(orphaned, ({ name, autoDelete }) => autoDelete && !this.#subscriptions.has(name)),
+      this.#removeAll(orphaned, async (queue) => queue.autoDelete && !(await this.#isInUse(queue))),
     ]);
   }
 
-  /** Deletes this queue, but not a later one of the same name, whoever uses it. */
-  async remove({ name, id }: Queue): Promise<void> {
-    await this.#removeIf(name, (queue) => queue.id === id);
+  /** Deletes this queue if no replica uses it, and it still `isDue` after their answers. */
+  async expire({ name, id }: Queue, isDue: () => boolean): Promise<void> {
+    await this.#removeIf(name, async (queue) => queue.id === id && !(await this.#isInUse(queue, true)) && isDue());
   }
 
   /** Stored in the record, since a replica that starts later must know what the others had delivered. */
@@ -305,7 +314,7 @@ export class Queues {
     const left = [...this.#context.topology.queues()].filter(({ consumed }) => consumed);
     await this.#removeAll(
       left.map(({ name }) => name),
-      ({ name }) => !this.#subscriptions.has(name),
+      async (queue) => !(await this.#isInUse(queue, true)),
     );
   }
 
@@ -329,14 +338,14 @@ export class Queues {
       const queue = this.#context.topology.queue(name);
       if (queue?.id !== queueId) return undefined;
       this.#subscriptions.remove(name, replica);
-      const isLast = queue.state === "ready" && queue.autoDelete && queue.consumed && !this.#subscriptions.has(name);
+      const isLast = queue.state === "ready" && queue.autoDelete && queue.consumed && !(await this.#isInUse(queue));
       return isLast ? await this.#remove(queue) : undefined;
     });
     await this.#finishRemoved(removed);
   }
 
   /** Thousands of deletions at once would cost the leader its lease. */
-  async #removeAll(names: readonly string[], meant: (queue: Queue) => boolean): Promise<void> {
+  async #removeAll(names: readonly string[], meant: Condition): Promise<void> {
     await forEachConcurrently(names, REMOVAL_CONCURRENCY, async (name) => {
       await this.#removeIf(name, meant);
       // The consumer is deleted in the background, under the queue's mutex.
@@ -344,10 +353,10 @@ export class Queues {
     });
   }
 
-  async #removeIf(name: string, meant: (queue: Queue) => boolean): Promise<void> {
+  async #removeIf(name: string, meant: Condition): Promise<void> {
     const removed = await this.#locked(name, async () => {
       const queue = this.#context.topology.queue(name);
-      return queue?.state === "ready" && meant(queue) ? await this.#remove(queue) : undefined;
+      return queue?.state === "ready" && (await meant(queue)) ? await this.#remove(queue) : undefined;
     });
     await this.#finishRemoved(removed);
   }

@@ -6,7 +6,7 @@ import { type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
 import type { HeldReport, QueueUse } from "../ports/reports.ts";
 import { shownName } from "../ports/shown-name.ts";
-import type { QueuePosition, QueueUses } from "../replicas/rpc.ts";
+import type { QueuePosition, QueueUses, UseQuestion } from "../replicas/rpc.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
 import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts";
@@ -29,6 +29,8 @@ export class LocalQueues {
   readonly #queues: Map<string, LocalQueue> = new Map();
   /** The exclusive queues of this replica's clients that need an owner even without a consumer. */
   readonly #watched: Set<LocalQueue> = new Set();
+  /** By queue: the number of uses that the leader may not know of yet. */
+  readonly #pendingUses: Map<string, number> = new Map();
   #restartedAt: number = Number.NEGATIVE_INFINITY;
   #reports = 0;
   #lastNumber = 0;
@@ -65,6 +67,24 @@ export class LocalQueues {
   wake(queue: Queue): void {
     const { claim } = this.of(queue);
     if (!claim.isClaiming) void claim.resolve().catch(() => undefined);
+  }
+
+  /** Counts as a pending use of the queue until `work` ends. */
+  async whileUsing<T>(name: string, work: () => Promise<T>): Promise<T> {
+    this.#pendingUses.set(name, (this.#pendingUses.get(name) ?? 0) + 1);
+    try {
+      return await work();
+    } finally {
+      const left = (this.#pendingUses.get(name) ?? 0) - 1;
+      if (left > 0) this.#pendingUses.set(name, left);
+      else this.#pendingUses.delete(name);
+    }
+  }
+
+  /** Counts this replica's consumers of the queue, for a leader that is about to delete it. */
+  useCount({ queue, countsPending }: UseQuestion): number {
+    const pending = countsPending === true ? (this.#pendingUses.get(queue) ?? 0) : 0;
+    return (this.#queues.get(queue)?.subscriptionCount ?? 0) + pending;
   }
 
   /** Counts the calls of {@link report}. A subscription or claim that was being made during one is missing from its answer. */

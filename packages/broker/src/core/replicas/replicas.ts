@@ -257,6 +257,20 @@ export class Replicas {
     return { answers, unresponsive };
   }
 
+  /** Resolves to the answers of all other replicas with a lease, also of those that take one meanwhile. Every release must know the question. */
+  async askAll<T>(question: string, details: unknown): Promise<readonly T[]> {
+    const asked = new Set<string>();
+    const all: T[] = [];
+    for (;;) {
+      await this.untilReturned();
+      const unasked = this.others.filter((id) => !asked.has(id));
+      if (unasked.length === 0) return all;
+      for (const id of unasked) asked.add(id);
+      const { answers } = await this.callAll<T>(question, details, undefined, unasked);
+      all.push(...answers.values());
+    }
+  }
+
   /** Asks one replica, once. Undefined: it did not answer, or its version does not know the question. */
   async ask<T>(replica: string, question: string, details: unknown, timeoutMs: number): Promise<T | undefined> {
     try {

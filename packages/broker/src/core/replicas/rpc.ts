@@ -200,6 +200,13 @@ export interface Subscribed {
   readonly exclusive: boolean;
 }
 
+/** The question `consumers`. Earlier releases count only those of a stream queue. */
+export interface UseQuestion {
+  readonly queue: string;
+  /** Also counts the subscriptions that are being made, and the calls of `used` that have no answer yet. */
+  readonly countsPending?: boolean;
+}
+
 /** What a new leader has to know of a replica. */
 export interface QueueUses {
   readonly subscribed: readonly Subscribed[];
