@@ -94,11 +94,17 @@ export class Allowance {
     const limit = Math.max(this.#announced, this.#taken + (this.#renewal === "never" ? 0 : wanted));
     [this.#announced, this.#takenBefore] = [limit, this.#taken];
     return {
-      ahead: this.#level.ready.length + Math.max(limit - this.#taken, doubtful),
+      ahead: this.#level.ready.length + this.#dying + Math.max(limit - this.#taken, doubtful),
       stored: () => {
         this.#limit = Math.max(this.#limit, limit);
       },
     };
+  }
+
+  /** Counts the messages whose dead letters are not stored. They are unsettled, so the next owner counts them against the allowance. */
+  get #dying(): number {
+    const { ledger } = this.#parts.state;
+    return ledger.dying === 0 ? 0 : ledger.entriesOf(this.#level).filter(({ death }) => death !== undefined).length;
   }
 
   /**
