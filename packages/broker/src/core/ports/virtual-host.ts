@@ -76,6 +76,8 @@ export interface QueueCounts {
   readonly consumers: number;
   /** NATS had no room to store the latest acknowledgements, so a restart may repeat their messages. */
   readonly hasUnstoredAcks?: true;
+  /** Acknowledgements on this gateway before this time, by `performance.now()`, may have been lost with the queue's owner. */
+  readonly acksLostAt?: number;
 }
 
 /** Where a publish goes. Valid as long as {@link VirtualHost.topologyVersion} does not change. */

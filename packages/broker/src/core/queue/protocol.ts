@@ -90,8 +90,11 @@ export type ReadyReport = readonly [sequence: number, isSeen: boolean, propertie
 
 /** The requests to an owner. Each takes effect after the events before it, and may be repeated in a new session. */
 export interface OwnerOperations {
-  /** Answered once the events before it are handled. */
-  ping(request: null): Promise<null>;
+  /**
+   * Answered once the events before it are handled. `store` also waits for their settlements, and answers whether NATS has them;
+   * an owner of an earlier release answers null, and proves that only by a `count`.
+   */
+  ping(request: null | "store"): Promise<boolean | null>;
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
   /** Also proves that JetStream has processed the acknowledgements, and waits for their checkpoint. */

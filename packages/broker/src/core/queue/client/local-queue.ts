@@ -166,10 +166,12 @@ export class LocalQueue implements OwnerListener {
   /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. */
   async count(signal?: AbortSignal): ReturnType<OwnerOperations["count"]> {
     await this.deliveries.written;
-    return await this.#unlessDeleted(this.owner.request("count", null, undefined, signal), {
+    const counts = await this.#unlessDeleted(this.owner.request("count", null, undefined, signal), {
       messages: 0,
       consumers: 0,
     });
+    const { lostAt } = this.deliveries.unacked.unstored;
+    return lostAt === undefined ? counts : { ...counts, acksLostAt: lostAt };
   }
 
   /** Removes what is ready and was in the stream at the start. Resolves to the number of messages; expired ones do not count. */
@@ -219,6 +221,7 @@ export class LocalQueue implements OwnerListener {
     for (const subscription of this.#subscriptions.values())
       if (subscription.isOutdated(mayReceive)) this.#touch(subscription);
     if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS) this.#release(false);
+    this.deliveries.unacked.unstored.tick(this.owner);
     this.owner.tick();
     this.claim.tick();
   }
@@ -264,6 +267,7 @@ export class LocalQueue implements OwnerListener {
       this.#changed.add(subscription);
       return { ...subscription.spec, wasActive: subscription.isActive };
     });
+    this.deliveries.unacked.unstored.joining();
     const report = this.deliveries.unacked.report();
     const highest = new Map(report.highest);
     // No consumer remembers what an earlier owner on this gateway has delivered to the clients of others.

@@ -5,8 +5,9 @@ import type { HeldReport } from "../../ports/reports.ts";
 import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
+import { UnstoredSettlements } from "./unstored.ts";
 
-/** Requeues and rejections that are remembered. An owner that misses an older one still redelivers its message. */
+/** The latest requeues and rejections that are remembered. An owner that misses an older requeue still redelivers its message. */
 const MAX_REMEMBERED_SETTLEMENTS = 4_096;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -112,6 +113,7 @@ export class UnackedDelivery implements Delivery {
 
 export class UnackedDeliveries {
   readonly memory: MemoryShare = new MemoryShare();
+  readonly unstored: UnstoredSettlements = new UnstoredSettlements();
   /** Those that wait for a client's acknowledgement. */
   count: number = 0;
   readonly #acks: RecentAcks;
@@ -163,6 +165,7 @@ export class UnackedDeliveries {
   acknowledge(held: UnackedDelivery): boolean {
     if (!this.#remove(held)) return false;
     this.#acks.add(held.sequence, this.size);
+    this.unstored.add(held.sequence);
     return true;
   }
 
@@ -173,14 +176,17 @@ export class UnackedDeliveries {
     const event = { type: "settle", ...toReport(held), outcome, properties } as const;
     this.#settled.set(held.sequence, event);
     if (this.#settled.size > MAX_REMEMBERED_SETTLEMENTS) this.#settled.delete(this.#settled.keys().next().value ?? 0);
+    if (outcome === "discard") this.unstored.add(event);
     return event;
   }
 
   report(): Pick<JoinEvent, "held" | "acknowledged" | "settled" | "highest"> {
+    const { acknowledged, settled } = this.unstored.report();
+    const older = settled.filter(({ sequence }) => !this.#settled.has(sequence) && !this.#bySequence.has(sequence));
     return {
       held: [...this.values()].map(toReport),
-      acknowledged: [...new Set(this.#acks.all)],
-      settled: [...this.#settled.values()],
+      acknowledged: [...new Set(acknowledged.concat(this.#acks.all))],
+      settled: [...older, ...this.#settled.values()],
       highest: [...this.#highest],
     };
   }

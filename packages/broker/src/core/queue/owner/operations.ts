@@ -50,8 +50,14 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     const proofs = parts.storages().flatMap((storage) => [storage.settled(), storage.checkpoints.secure()]);
     return !(await Promise.all(proofs)).includes(false);
   };
+  /** As `settled`, after the dead letters that are under way: a rejected message is settled only when its dead letter is stored. */
+  const stored = async (): Promise<boolean> => {
+    await parts.serving();
+    await letters.sent(DEAD_LETTER_WAIT_MS);
+    return await settled();
+  };
   return {
-    ping: async () => null,
+    ping: async (request) => (request === "store" ? await stored() : null),
     prepare: async () => {
       const end = await withinLimit();
       if (state.levels.length > 1) await reads.readHeads(end);
@@ -60,8 +66,9 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     },
     count: async () => {
       await parts.serving();
-      const [messages, isStored] = await Promise.all([withinLimit().then((end) => reads.count(end)), settled()]);
-      await letters.sent(DEAD_LETTER_WAIT_MS);
+      const counting = withinLimit().then((end) => reads.count(end));
+      const sending = counting.then(() => letters.sent(DEAD_LETTER_WAIT_MS));
+      const [messages, isStored] = await Promise.all([counting, stored(), sending]);
       return { messages, consumers: state.consumers.size, ...(!isStored && { hasUnstoredAcks: true }) };
     },
     take: async ({ consumer: id, count }, request) => {

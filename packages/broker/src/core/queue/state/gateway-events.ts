@@ -40,6 +40,10 @@ export class GatewayEvents {
       const level = this.#parts.level(name);
       if (level !== undefined) level.highestDelivered = Math.max(level.highestDelivered, sequence);
     }
+    // The takeover needs the reports of all gateways, so this one must not displace another.
+    acks.makeRoom(
+      acknowledged.concat(settled.flatMap(({ outcome, sequence }) => (outcome === "discard" ? sequence : []))),
+    );
     for (const sequence of acknowledged) {
       const entry = ledger.entries.get(sequence);
       if (entry === undefined && !acks.has(sequence)) acks.add(sequence, acknowledged.length);

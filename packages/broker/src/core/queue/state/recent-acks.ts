@@ -5,6 +5,8 @@
 
 /** Remembered beyond the most messages that were unsettled at once. Each is added twice where gateway and owner share a process. */
 const MIN_REMEMBERED = 8_192;
+/** The list grows to this multiple of its limit before it is trimmed. */
+const TRIM_RATIO = 1.5;
 
 export class RecentAcks {
   #sequences: number[] = [];
@@ -22,11 +24,18 @@ export class RecentAcks {
   add(sequence: number, unsettled: number): void {
     if (unsettled * 2 + MIN_REMEMBERED > this.#limit) this.#limit = unsettled * 2 + MIN_REMEMBERED;
     if (sequence > this.#highest) this.#highest = sequence;
-    if (this.#sequences.push(sequence) < this.#limit * 1.5) return;
+    if (this.#sequences.push(sequence) < this.#limit * TRIM_RATIO) return;
     this.#sequences = this.#sequences.slice(-this.#limit);
     this.#limit = MIN_REMEMBERED;
     this.#index.clear();
     this.#indexed = 0;
+  }
+
+  /** Ensures that adding these sequences displaces no other. */
+  makeRoom(sequences: readonly number[]): void {
+    const count = sequences.filter((sequence) => !this.has(sequence)).length;
+    const needed = this.#sequences.length + count + MIN_REMEMBERED / 2;
+    if (count > 0) this.#limit = Math.max(this.#limit, Math.ceil(needed / TRIM_RATIO));
   }
 
   has(sequence: number): boolean {
