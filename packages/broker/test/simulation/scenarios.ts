@@ -5,11 +5,13 @@ import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { prepare as prepareSite } from "./prepare.ts";
+import { PROOF_RULES } from "./proof-rules.ts";
 import { READER_RULES } from "./reader-rules.ts";
 import { Site } from "./site.ts";
 import { setLimit } from "./source.ts";
 import { random, sleep } from "./time.ts";
 import { TTL_RULES } from "./ttl-rules.ts";
+import { USE_RULES } from "./use-rules.ts";
 
 const racesWith = (
   prepare: (spec?: Partial<QueueSpec>) => ReturnType<typeof prepareSite>,
@@ -187,6 +189,8 @@ const racesWith = (
 
 export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...TTL_RULES,
+  ...PROOF_RULES,
+  ...USE_RULES,
   ...racesWith((spec) => prepareSite(spec, { keepsClassicConsumers: true })),
   ...Object.fromEntries(
     Object.entries(racesWith(prepareSite))

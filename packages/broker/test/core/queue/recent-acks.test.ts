@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { RecentAcks } from "../../../src/core/queue/state/recent-acks.ts";
+import { TestQueue } from "../../rules/queue.ts";
 
 it("remembers at least the latest 8,192 acknowledgements, no others, and a bounded number", () => {
   const property = fc.property(fc.nat(40_000), fc.integer({ min: 1, max: 5_000 }), (count, lookupEvery) => {
@@ -23,4 +24,11 @@ it("remembers a burst of acknowledgements whole, however many messages were unse
   const acks = new RecentAcks();
   for (let at = 1; at <= 50_000; at++) acks.add(at, 50_000 - at);
   expect(acks.has(1)).toBe(true);
+});
+
+it("remembers the reports of all gateways that join a new owner", () => {
+  const queue = new TestQueue();
+  for (let gateway = 0; gateway < 8; gateway++)
+    queue.join({ acknowledged: Array.from({ length: 10_000 }, (_, index) => gateway * 10_000 + index + 1) });
+  expect(queue.acks.all.length).toBe(80_000);
 });
