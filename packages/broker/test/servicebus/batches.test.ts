@@ -216,7 +216,7 @@ it("reads a few messages among thousands of subjects without a batch, also after
   expect(await read(1)).toBe("wide.0 wide.1");
   await store.remove(2);
   expect(await read(1)).toBe("wide.1 wide.2");
-  await store.purge(`${ROOT}.wide.*`);
+  await store.purge(`${ROOT}.wide.>`);
   await append("wide.new");
   expect(await read(1)).toBe("wide.new");
   await connections[0]?.flush();

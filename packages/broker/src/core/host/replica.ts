@@ -248,6 +248,7 @@ export class Replica {
           {},
           `clients cannot use the name of queue '${hidden}': set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped`,
         );
+      const hasLostRecords = await mayHaveLostRecords(options, topology);
       // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
         starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
@@ -264,7 +265,7 @@ export class Replica {
           ...(flaggedUpTo > 0 && { suspect: flaggedUpTo, unbounded: flaggedUpTo }),
         });
       replica.#checkOlder();
-      if ((options.flaggedUpTo ?? 0) > 0) replica.leader.rolledBack();
+      if (hasLostRecords) replica.leader.rolledBack();
       if (!visits) {
         await logWait(log, "the election of the topology leader", replica.#election.campaign());
         await logWait(log, "the topology leader to check the queues", replica.leaderClient.call("ready", null));
@@ -740,4 +741,11 @@ export class Replica {
         throw new Error(`${UNKNOWN_QUESTION} ${question}`);
     }
   }
+}
+
+/** Whether NATS has rolled back, or has messages beside a bucket that no gateway has used: one that was purged, or created again. */
+async function mayHaveLostRecords({ flaggedUpTo = 0, trim, visits }: ReplicaOptions, topology: Topology): Promise<boolean> {
+  if (flaggedUpTo > 0) return true;
+  if (trim === undefined || visits === true || topology.fleet().revision > 0) return false;
+  return (await trim.stream.streamState()).messages > 0;
 }

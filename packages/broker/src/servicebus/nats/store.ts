@@ -23,7 +23,7 @@ import {
   toBootError,
   unguarded,
 } from "@amqp/jetstream/internal";
-import { Lifetime, Limiter } from "@amqp/jetstream/util";
+import { isLiteralSubject, Lifetime, Limiter, reportRefusedPurge } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Gateways } from "../../core/ports/gateways.ts";
 import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
@@ -464,12 +464,22 @@ export class Store {
    * timed out.
    */
   removeUpTo(subject: string, last: number, timeoutMs: number): Promise<Deleted> {
+    this.#guardPurge(subject);
     return this.#deletions.removeUpTo(subject, last, timeoutMs);
   }
 
   /** Deletes the messages on a subject below a sequence, by default the present ones. A request that arrives late spares newer ones. */
   async purge(subject: string, before?: number): Promise<void> {
+    this.#guardPurge(subject);
     await this.#stream.purge({ filter: subject, below: before });
+  }
+
+  /** Every stored message is wanted by its entity, so a purge may name only one subject, or one branch within an entity. */
+  #guardPurge(filter: string): void {
+    const branch = filter.replace(/\.>$/, "");
+    if (branch.startsWith(`${this.root}.`) && isLiteralSubject(branch)) return;
+    reportRefusedPurge(this.log, { filter });
+    throw new RangeError(`a purge of ${filter} could delete the messages of other entities`);
   }
 
   async state(): Promise<StreamState> {
@@ -520,9 +530,12 @@ export class Store {
     return this.#browses.run(() => this.browse(filter, from, count));
   }
 
-  /** How many messages there are on each subject of a filter. */
+  /** How many messages there are on each subject of a filter. Callers use them as filters, so foreign ones with a wildcard are left out. */
   async subjects(filter: string): Promise<ReadonlyMap<string, number>> {
-    return await this.#stream.subjects(filter);
+    const all = await this.#stream.subjects(filter);
+    return all.keys().every(isLiteralSubject)
+      ? all
+      : new Map([...all].filter(([subject]) => isLiteralSubject(subject)));
   }
 
   /** The number of messages on a filter. */

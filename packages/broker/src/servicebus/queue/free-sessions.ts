@@ -2,7 +2,7 @@
 // so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
 // Arrivals wake the waiting clients. Nothing reports the end of another replica's lease, so leases are polled while candidates are held.
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost, isLiteralSubject } from "@amqp/jetstream/util";
 import type { Store } from "../nats/store.ts";
 import type { Records } from "./records.ts";
 
@@ -120,7 +120,8 @@ export class FreeSessions {
     const wasKnown = [this.#likely.delete(subject), this.#doubtful.delete(subject)].includes(true);
     let isReceivable = true;
     try {
-      isReceivable = wasKnown && (await this.#hasReceivable(subject));
+      // A foreign subject with a wildcard would find the messages of other sessions.
+      isReceivable = wasKnown && isLiteralSubject(subject) && (await this.#hasReceivable(subject));
       return isReceivable;
     } finally {
       if (isReceivable) this.#likely.add(subject);
