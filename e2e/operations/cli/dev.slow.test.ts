@@ -29,7 +29,7 @@ test("dev serves everything without a warning, and the data folder remembers the
   const data = `--data-dir=${temporaryFolder("dev")}`;
   const dev = await serve("dev", data, "--management-port=0", "--servicebus-config", entityFile([{ Name: "jobs" }]));
   // Debian's nats-server has a known fault, of which the gateway warns.
-  const banner = dev.text.replace(/^.*nats-server 2\.15\.[1-3] can bring back .*\n/m, "");
+  const banner = dev.text.replace(/^.*nats-server 2\.15\.[1-3] can (bring back|lose) .*\n/gm, "");
   expect(banner).toMatch(/^amqp-gateway \S+ is ready\. Ctrl-C stops it\.\n\n( {2}.*\n){7}\n?$/);
   const address = (start: string): string => dev.text.split(/\s/).find((word) => word.startsWith(start)) ?? "";
   expect(address("amqp://")).not.toMatch(/:5672$/);

@@ -14,11 +14,11 @@ it.for([
 });
 
 it.for([
-  ["2.12.5", [/strands its queues/, /strand delayed/, /session lock/, /cannot compact/, /bring back/]],
-  ["2.12.8", [/strand delayed/, /session lock/, /cannot compact/, /bring back/]],
-  ["2.14.5", [/session lock/, /cannot compact/, /bring back/]],
-  ["2.14.11", [/session lock/, /cannot compact/]],
-  ["2.15.1", [/bring back completed Service Bus messages/]],
+  ["2.12.5", [/strands its queues/, /strand delayed/, /session lock/, /cannot compact/, /bring back/, /if you purge/]],
+  ["2.12.8", [/strand delayed/, /session lock/, /cannot compact/, /bring back/, /if you purge/]],
+  ["2.14.5", [/session lock/, /cannot compact/, /bring back/, /if you purge/]],
+  ["2.14.11", [/session lock/, /cannot compact/, /if you purge/]],
+  ["2.15.1", [/bring back completed Service Bus messages/, /if you purge/]],
   ["2.15.4", []],
 ] as const)("names the risks of nats-server %s at boot", async ([version, risks]) => {
   const warn = vi.fn();
