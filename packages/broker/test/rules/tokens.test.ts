@@ -38,6 +38,10 @@ it.each<[object, string, Partial<OAuthOptions>?]>([
   [{ mail: "a@b", nick: "" }, "a@b", { usernameClaims: ["nick", "mail"] }],
   [{ sub: undefined, client_id: "app" }, "app"],
   [{ sub: undefined }, "unknown"],
+  [{ sub: "admin" }, "unknown", { usernameClaims: ["mail"] }],
+  [{ sub: undefined, client_id: "admin", mail: 1 }, "unknown", { usernameClaims: ["mail"] }],
+  [{}, "ada", { usernameClaims: ["mail", "sub"] }],
+  [{}, "ada", { usernameClaims: [] }],
 ])("a token with %j gives %s", async (claims, outcome, options) => {
   expect(await outcomeOf(claims, options)).toBe(outcome);
 });
@@ -48,6 +52,19 @@ it.each([
   ["exp", -1, "refused"],
 ])("a token with %s in %i seconds gives %s", async (claim, seconds, outcome) => {
   expect(await outcomeOf({ [claim]: now() + seconds })).toBe(outcome);
+});
+
+const readScopes = (count: number): string[] => Array.from({ length: count }, (_, at) => `mq.read:*/q${at || ""}`);
+const ROLES = [..."abcdefghijk"];
+
+it.each<[string, readonly string[], number, string]>([
+  ["roles with the same scopes", ROLES, 200, "ada reads"],
+  ["a repeated role", Array(5_000).fill("a"), 200, "ada reads"],
+  ["a role at the limit", ["a", "mq.read:*/q"], 2_048, "ada reads"],
+  ["a role above the limit", ["a"], 2_049, "refused"],
+])("the limit counts each scope once: %s", async (_, roles, count, outcome) => {
+  const scopeAliases = Object.fromEntries(ROLES.map((role) => [role, readScopes(count)]));
+  expect(await outcomeOf({ scope: roles.join(" ") }, { scopeAliases })).toBe(outcome);
 });
 
 const TYPED = { resourceServerType: "broker" };

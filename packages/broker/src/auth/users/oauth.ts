@@ -42,7 +42,7 @@ export interface OAuthOptions {
   /** Further claims with scopes, as paths such as `realm_access.roles`. */
   readonly scopeClaims?: readonly string[] | undefined;
   readonly scopeAliases?: Readonly<Record<string, readonly string[]>> | undefined;
-  /** The first of these claims names the user; then `sub` and `client_id` do. */
+  /** The first of these claims that a token has names its user. By default `sub` and `client_id`. */
   readonly usernameClaims?: readonly string[] | undefined;
 }
 
@@ -110,21 +110,33 @@ export function tokenReader(keys: JWTVerifyGetKey, options: OAuthOptions): ReadT
     supported: [...ALGORITHMS, ...(Object.values(signingKeys).some(isSharedSecret) ? SHARED_SECRET_ALGORITHMS : [])],
     requiredClaims: ["exp"],
   };
+  // As in RabbitMQ 4.2, chosen claims have no fallback: a client's id in `sub` could equal a stored user's name.
+  const usernameClaims = options.usernameClaims?.length ? options.usernameClaims : ["sub", "client_id"];
   return async (token) => {
     const verified = await verify(token, keys, rules);
     if ("refused" in verified) return verified;
     const { claims, expiresAt } = verified;
-    const names = [...(options.usernameClaims ?? []), "sub", "client_id"].map((claim) => claims[claim]);
+    const names = usernameClaims.map((claim) => claims[claim]);
     const name = names.find((each): each is string => typeof each === "string" && each !== "") ?? NAMELESS;
-    const scopes = [...SCOPE_CLAIMS, ...scopeClaims]
-      .flatMap((path) => scopesAt(claims, path.split("."), id))
-      .flatMap((scope) => [scope, ...((Object.hasOwn(scopeAliases, scope) && scopeAliases[scope]) || [])])
-      .concat(type ? scopesOfDetails(claims.authorization_details, type, id) : [])
-      .flatMap((scope) => (scope.startsWith(scopePrefix) ? scope.slice(scopePrefix.length) : []));
-    if (scopes.length > MAX_SCOPES) return { refused: `the token has more than ${MAX_SCOPES} scopes` };
-    const tags = [...new Set(scopes.flatMap((scope) => /^tag:(.+)$/.exec(scope)?.[1] ?? []))].sort();
+    const claimed = new Set([...SCOPE_CLAIMS, ...scopeClaims].flatMap((path) => scopesAt(claims, path.split("."), id)));
+    const aliased = [...claimed].map((scope) => (Object.hasOwn(scopeAliases, scope) && scopeAliases[scope]) || []);
+    const detailed = type ? scopesOfDetails(claims.authorization_details, type, id) : [];
+    const scopes = distinctScopes([claimed, ...aliased, detailed], scopePrefix);
+    if (scopes === undefined) return { refused: `the token has more than ${MAX_SCOPES} scopes` };
+    const tags = scopes.flatMap((scope) => /^tag:(.+)$/.exec(scope)?.[1] ?? []).sort();
     return { record: { name, passwordHash: "", tags, permissions: [], scopes: toScopes(scopes, claims) }, expiresAt };
   };
+}
+
+/** Returns each scope with the prefix once, without the prefix. Returns undefined as soon as they exceed the limit. */
+function distinctScopes(lists: readonly Iterable<string>[], prefix: string): readonly string[] | undefined {
+  const scopes: Set<string> = new Set();
+  for (const list of lists)
+    for (const scope of list) {
+      if (scope.startsWith(prefix)) scopes.add(scope.slice(prefix.length));
+      if (scopes.size > MAX_SCOPES) return undefined;
+    }
+  return [...scopes];
 }
 
 /** At the end of the path is a list, a text with blanks, or a table of these by resource server. */
