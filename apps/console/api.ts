@@ -1,71 +1,27 @@
 /**
- * The page's client of the management API. The login is stored for this tab and sent only by the page: the browser never adds
- * it itself, so no other site can use it. A new tab asks the open ones for it, so it is not kept after the last one closes.
+ * The page's client of the management API. The login is sent only by the page: the browser never adds it itself, so no other
+ * site can use it.
  */
+import { currentLogin, dropLogin, startLogin } from "./login.ts";
+import type { ProviderSession } from "./sign-on.ts";
 
 export type * from "../gateway/src/http/management/responses.ts";
 
-const LOGIN_STORAGE_KEY = "login";
-
-let login = sessionStorage.getItem(LOGIN_STORAGE_KEY) ?? undefined;
-
 /** The login is missing, wrong or expired. */
-export class NotLoggedIn extends Error {}
+class NotLoggedIn extends Error {}
 
 /** The gateway cannot answer now, as a rule because NATS is unavailable. */
 export class Unavailable extends Error {}
 
-export function isLoggedIn(): boolean {
-  return login !== undefined;
-}
-
-/** Only pages of this origin can join the channel. */
-const tabs = new BroadcastChannel(LOGIN_STORAGE_KEY);
-/** A tab takes another one's login only when it opens. */
-let isAsking = false;
-
-function setLogin(next: string | undefined): void {
-  [login, isAsking] = [next, false];
-  if (next === undefined) sessionStorage.removeItem(LOGIN_STORAGE_KEY);
-  else sessionStorage.setItem(LOGIN_STORAGE_KEY, next);
-}
-
-/** Calls `onChange` when another tab has logged this one in or out. */
-export function shareLogin(onChange: () => void): void {
-  tabs.onmessage = ({ data }: MessageEvent<{ asks?: true; offers?: string; ends?: string; renews?: string }>) => {
-    const stored = sessionStorage.getItem(LOGIN_STORAGE_KEY);
-    if (data.asks && stored !== null) tabs.postMessage({ offers: stored });
-    if (!(isAsking && data.offers !== undefined) && (data.ends ?? data.renews) !== stored) return;
-    setLogin(data.offers);
-    onChange();
-  };
-  isAsking = login === undefined;
-  if (isAsking) tabs.postMessage({ asks: true });
-}
-
-/** Also logs out the other tabs that have this login. */
-export function logOut(): void {
-  tabs.postMessage({ ends: login });
-  setLogin(undefined);
-}
-
-/** Replaces a token, also in the other tabs that have it. */
-export function renewLogin(token: string): void {
-  if (login === undefined) return;
-  tabs.postMessage({ renews: login, offers: token });
-  setLogin(token);
-}
-
 /** Without a user, the password may be a token. @throws Error that says why not */
-export async function logIn(user: string, password: string): Promise<void> {
+export async function logIn(user: string, password: string, session?: ProviderSession): Promise<void> {
   const octets = new TextEncoder().encode(`${user}:${password}`);
   const isToken = user === "" && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
-  login = isToken ? password : btoa(String.fromCharCode(...octets));
+  const credential = isToken ? password : btoa(String.fromCharCode(...octets));
   try {
-    await get("whoami");
-    setLogin(login);
+    await request("whoami", {}, undefined, credential);
+    startLogin({ credential, ...(session && { session }) });
   } catch (error) {
-    setLogin(undefined);
     const text = isToken
       ? "This token is not accepted, or has no management tag."
       : "This user and password are not accepted.";
@@ -74,7 +30,12 @@ export async function logIn(user: string, password: string): Promise<void> {
 }
 
 /** @throws NotLoggedIn, or an Error with the reason */
-async function request(path: string, init: RequestInit, accept: string = "application/json"): Promise<Response> {
+async function request(
+  path: string,
+  init: RequestInit,
+  accept: string = "application/json",
+  credential: string | undefined = currentLogin()?.credential,
+): Promise<Response> {
   // A browser would resolve these parts, and so send the request to another queue or virtual host.
   if (/\/\.\.?(\/|$)/.test(path.replace(/\?.*/s, "")))
     throw new Error("A browser cannot address the names . and ..: use the command line.");
@@ -83,11 +44,14 @@ async function request(path: string, init: RequestInit, accept: string = "applic
     // Else the browser would ask for a password itself.
     credentials: "omit",
     // A token has dots, which base64 has not.
-    headers: { authorization: `${login?.includes(".") ? "Bearer" : "Basic"} ${login}`, accept },
+    headers: { authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`, accept },
   }).catch((error: unknown) => {
     throw init.signal?.aborted === true ? error : new Error("The gateway does not answer.");
   });
-  if (response.status === 401) throw new NotLoggedIn("Log in again.");
+  if (response.status === 401) {
+    dropLogin(credential);
+    throw new NotLoggedIn("Log in again.");
+  }
   if (response.ok) return response;
   const { reason } = (await response.json().catch(() => ({}))) as { readonly reason?: string };
   throw new (response.status === 503 ? Unavailable : Error)(reason ?? `The gateway answered ${response.status}.`);

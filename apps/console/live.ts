@@ -1,6 +1,6 @@
 /** Polls the management API while the page is visible. */
 import { useEffect, useState } from "preact/hooks";
-import { get, NotLoggedIn, Unavailable } from "./api.ts";
+import { get, Unavailable } from "./api.ts";
 
 export interface Live<T> {
   /** The latest response. It is cleared when the path changes, but kept until the next one arrives when only the query changes. */
@@ -11,16 +11,8 @@ export interface Live<T> {
   readonly error: string | undefined;
 }
 
-/** Called when the login is not accepted any more. */
-let leave: () => void = () => undefined;
-
-export function onLeave(callback: () => void): void {
-  leave = callback;
-}
-
-/** The text of a failed request. A login that is not accepted any more also leaves the page. */
+/** The text of a failed request. */
 export function failureOf(error: unknown): string {
-  if (error instanceof NotLoggedIn) leave();
   return error instanceof Error ? error.message : String(error);
 }
 
@@ -60,8 +52,7 @@ export function useLive<T>(path: string | undefined, intervalMs: number): Live<T
         if (!signal.aborted) setKnown({ path, data });
       } catch (error) {
         if (signal.aborted) return;
-        if (error instanceof NotLoggedIn) return leave();
-        const text = error instanceof Error ? error.message : String(error);
+        const text = failureOf(error);
         setKnown((last) => ({ ...(stem(last.path) === stem(path) ? last : {}), path, error: text }));
         if (intervalMs === 0 && error instanceof Unavailable) timer = setTimeout(() => void ask(), RETRY_DELAY_MS);
       }

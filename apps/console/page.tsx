@@ -4,20 +4,21 @@ import { type JSX, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Dialogs } from "./action.tsx";
 import { Admin } from "./admin.tsx";
-import { type Capabilities, isLoggedIn, logIn, logOut, shareLogin } from "./api.ts";
+import { type Capabilities, logIn } from "./api.ts";
 import { CapabilitiesContext, NO_CAPABILITIES } from "./capabilities.ts";
 import { Check } from "./check.tsx";
 import { isOfAll } from "./columns.tsx";
 import { Channels, ConnectionPage, Connections } from "./connections.tsx";
 import { ExchangePage, Exchanges } from "./exchanges.tsx";
 import { Health, HealthCount, TroublesContext, useHealth } from "./health.tsx";
-import { onLeave, useLive } from "./live.ts";
+import { useLive } from "./live.ts";
+import { currentLogin, onLoginChange } from "./login.ts";
 import { Overview } from "./overview.tsx";
 import { Policies } from "./policies.tsx";
 import { QueuePage, Queues } from "./queues.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { Entities, EntityPage } from "./servicebus.tsx";
-import { endSession, resumeSession, signOn } from "./session.ts";
+import { logOut, resumeSession, signOn } from "./session.ts";
 import { Shovels } from "./shovels.tsx";
 import type { SignOnClient } from "./sign-on.ts";
 import { Storage } from "./storage.tsx";
@@ -31,20 +32,13 @@ interface Auth {
 const failedSignOn = (failure: Error): string => `The single sign-on has failed. ${failure.message}`;
 let signOnError = await resumeSession().then(() => undefined, failedSignOn);
 
-function App(): JSX.Element {
-  const [isIn, setIn] = useState(isLoggedIn());
-  const leave = (isAsked: boolean): void => {
-    signOnError = undefined;
-    void endSession(isAsked);
-    logOut();
-    setIn(false);
-  };
-  onLeave(() => leave(false));
-  useEffect(() => shareLogin(() => setIn(isLoggedIn())), []);
-  return isIn ? <Shell leave={() => leave(true)} /> : <Login enter={() => setIn(true)} />;
+function renderPage(): void {
+  const isLoggedIn = currentLogin() !== undefined;
+  if (isLoggedIn) signOnError = undefined;
+  render(isLoggedIn ? <Shell /> : <Login />, document.body);
 }
 
-function Login({ enter }: { readonly enter: () => void }): JSX.Element {
+function Login(): JSX.Element {
   const [error, setError] = useState(signOnError);
   const [isBusy, setBusy] = useState(false);
   const { data: auth } = useLive<Auth>("auth", 0);
@@ -55,7 +49,6 @@ function Login({ enter }: { readonly enter: () => void }): JSX.Element {
     setBusy(true);
     try {
       await logIn(String(fields.get("user")), String(fields.get("password")));
-      enter();
     } catch (failure) {
       setError(failure instanceof Error ? failure.message : String(failure));
       setBusy(false);
@@ -131,7 +124,7 @@ const VIEWS: readonly ViewEntry[] = [
   { path: "admin", title: "Admin", isOffered: ({ tags }) => tags.includes("administrator") },
 ];
 
-function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
+function Shell(): JSX.Element {
   const route = useRoute();
   const [view = "", ...rest] = route.parts;
   const { title: all = "Nothing is here", one, hasVhost = false } = VIEWS.find(({ path }) => path === view) ?? {};
@@ -188,7 +181,7 @@ function Shell({ leave }: { readonly leave: () => void }): JSX.Element {
           <span class="hidden">Logged in as </span>
           {me?.name}
         </span>
-        <button type="button" onClick={leave}>
+        <button type="button" onClick={() => void logOut()}>
           Log out
         </button>
       </header>
@@ -292,4 +285,5 @@ function View({ route, vhost, vhosts, name }: ViewProps): JSX.Element {
   }
 }
 
-render(<App />, document.body);
+onLoginChange(renderPage);
+renderPage();

@@ -1,49 +1,65 @@
-/** This tab's session at an OpenID provider: its start, the return from the provider, the renewal of its token, and its end. */
-import type { UserManager } from "oidc-client-ts";
-import { logIn, renewLogin } from "./api.ts";
+/** The session at an OpenID provider: its start, the return from the provider, the renewal of its token, and its end. */
+import { logIn } from "./api.ts";
+import { currentLogin, endLogins, onLoginChange, renewLogin, shareLogin } from "./login.ts";
 import type { SignOnClient } from "./sign-on.ts";
 
-const CLIENT_STORAGE_KEY = "sign-on";
+/** Holds the chosen client while the tab is at the provider. */
+const CLIENT_STORAGE_KEY: string = `sign-on ${location.pathname}`;
+/** Lets a tab that has just loaded learn of a renewal by another tab. */
+const MIN_RENEWAL_DELAY_MS = 1_000;
+const MAX_TIMER_MS: number = 2 ** 31 - 1;
+const RETRY_DELAY_MS = 5_000;
 
-let current: UserManager | undefined;
-
-async function open(client: SignOnClient): Promise<UserManager> {
-  return (await import("./sign-on.js")).managerOf(client);
-}
+const loadFlow = (): Promise<typeof import("./sign-on.ts")> => import("./sign-on.js");
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, Math.min(ms, MAX_TIMER_MS)));
 
 /** Leaves the page for the provider's. */
 export async function signOn(client: SignOnClient): Promise<void> {
   sessionStorage.setItem(CLIENT_STORAGE_KEY, JSON.stringify(client));
-  await (await open(client)).signinRedirect({ state: location.hash });
+  location.assign(await (await loadFlow()).signOnUrl(client, location.hash));
 }
 
 /** Called when the page loads. @throws Error if the provider or the gateway has refused the user */
 export async function resumeSession(): Promise<void> {
+  shareLogin();
+  onLoginChange(() => void renewWhenDue());
+  void renewWhenDue();
   const stored = sessionStorage.getItem(CLIENT_STORAGE_KEY);
-  if (stored === null) return;
-  const manager = await open(JSON.parse(stored));
   const { href, search, pathname } = location;
-  if (new URLSearchParams(search).has("state")) {
-    history.replaceState(null, "", pathname);
-    const { access_token: token, state } = await manager.signinRedirectCallback(href);
-    history.replaceState(null, "", `${pathname}${state}`);
-    await logIn("", token);
-  }
-  const user = await manager.getUser();
-  if (user === null) return;
-  current = manager;
-  if (user.refresh_token === undefined) return;
-  manager.events.addUserLoaded(({ access_token: token }) => void (current && renewLogin(token)));
-  manager.startSilentRenew();
+  if (stored === null || !new URLSearchParams(search).has("state")) return;
+  history.replaceState(null, "", pathname);
+  const { login, view } = await (await loadFlow()).redeemCode(JSON.parse(stored), href);
+  sessionStorage.removeItem(CLIENT_STORAGE_KEY);
+  history.replaceState(null, "", `${pathname}${view}`);
+  await logIn("", login.credential, login.session);
 }
 
-/** `atProvider`: the user has asked for it, so the provider's session ends too. */
-export async function endSession(atProvider: boolean): Promise<void> {
-  const manager = current;
-  current = undefined;
-  sessionStorage.removeItem(CLIENT_STORAGE_KEY);
-  manager?.stopSilentRenew();
+/** Logs all tabs out, and ends the provider's session. */
+export async function logOut(): Promise<void> {
+  const session = currentLogin()?.session;
+  endLogins();
   // Not every provider has an endpoint for that.
-  if (atProvider) await manager?.signoutRedirect().catch(() => undefined);
-  await manager?.removeUser();
+  const url = session && (await (await loadFlow()).signOffUrl(session).catch(() => undefined));
+  if (url !== undefined) location.assign(url);
+}
+
+/** Renews the current login once. A lock selects one of the tabs, because a provider may revoke a refresh token that is used twice. */
+async function renewWhenDue(): Promise<void> {
+  const login = currentLogin();
+  const session = login?.session;
+  const renewal = session?.renewal;
+  if (login === undefined || session === undefined || renewal === undefined) return;
+  await sleep(Math.max(renewal.dueAt - Date.now(), MIN_RENEWAL_DELAY_MS));
+  await navigator.locks.request(`renewal ${location.pathname} ${renewal.dueAt}`, async () => {
+    while (currentLogin() === login) {
+      try {
+        const next = await (await loadFlow()).refresh(session, renewal.refreshToken);
+        renewLogin(login, next ?? { ...login, session: { ...session, renewal: undefined } });
+      } catch {
+        if (Date.now() > renewal.expiresAt) return;
+      }
+      // After a success, this keeps the lock until the other tabs have the new token.
+      await sleep(RETRY_DELAY_MS);
+    }
+  });
 }

@@ -13,6 +13,9 @@ export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/sign-on.js", "/
 /** Exists only with the development identity, and needs its secret: development-identity.slow.test.ts tries it. */
 export const IDENTITY_ROUTE = "/msi/token";
 
+/** Exists only with single sign-on, and needs a provider's code or refresh token: token-requests.test.ts tries it. */
+export const TOKEN_ROUTE = "/api/auth/token";
+
 const LOCK = "/orders/messages/1/00000000-0000-0000-0000-000000000000";
 
 /** Need a token. */

@@ -18,7 +18,7 @@ export {
   isLoginRefused,
   type LoginRefused,
 } from "./auth/authenticator.ts";
-export { requestJson, requestText } from "./auth/issuer-request.ts";
+export { postForm, requestJson, requestText } from "./auth/issuer-request.ts";
 export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
 export { isSharedSecret, SHARED_SECRET_ALGORITHMS } from "./auth/signing-keys.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";

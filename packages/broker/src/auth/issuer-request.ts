@@ -1,4 +1,4 @@
-/** Reads a document of a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no redirect. */
+/** Sends requests to a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no redirect. */
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
@@ -19,23 +19,47 @@ export interface RequestTrust extends IssuerTrust {
     | undefined;
 }
 
+interface Reply {
+  readonly status: number;
+  readonly text: string;
+}
+
 export async function requestJson(url: URL, trust: RequestTrust, signal: AbortSignal): Promise<unknown> {
   return JSON.parse(await requestText(url, trust, signal, "application/json, application/jwk-set+json"));
 }
 
 export async function requestText(
   url: URL,
-  { caFile, depth, client: own }: RequestTrust,
+  trust: RequestTrust,
   signal: AbortSignal,
   accept: string = "*/*",
 ): Promise<string> {
+  const { status, text } = await send(url, trust, signal, accept);
+  if (status !== 200) throw new Error(`status ${status}`);
+  return text;
+}
+
+/** Resolves to the answer, whatever its status. */
+export function postForm(url: URL, trust: RequestTrust, signal: AbortSignal, form: URLSearchParams): Promise<Reply> {
+  return send(url, trust, signal, "application/json", form);
+}
+
+async function send(
+  url: URL,
+  { caFile, depth, client: own }: RequestTrust,
+  signal: AbortSignal,
+  accept: string,
+  form?: URLSearchParams,
+): Promise<Reply> {
   const ca = caFile && (await readFile(caFile, "utf8"));
   const options: RequestOptions = {
+    method: form ? "POST" : "GET",
     signal,
     ca,
     ...(own && { cert: await readFile(own.certFile), key: await readFile(own.keyFile), passphrase: own.passphrase }),
     headers: {
       accept,
+      ...(form && { "content-type": "application/x-www-form-urlencoded" }),
       connection: "close",
       "user-agent": "amqp-gateway",
     },
@@ -51,7 +75,7 @@ export async function requestText(
   const client =
     url.protocol === "https:" ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
   const response = await new Promise<IncomingMessage>((resolve, reject) =>
-    client.get(url, options, resolve).on("error", reject),
+    client.request(url, options, resolve).on("error", reject).end(form?.toString()),
   );
   const chunks: Buffer[] = [];
   let size = 0;
@@ -60,6 +84,5 @@ export async function requestText(
     if (size > MAX_DOCUMENT_BYTES) throw new Error(`the answer has more than ${MAX_DOCUMENT_BYTES} bytes`);
     chunks.push(chunk);
   }
-  if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
-  return new TextDecoder().decode(Buffer.concat(chunks));
+  return { status: response.statusCode ?? 0, text: new TextDecoder().decode(Buffer.concat(chunks)) };
 }

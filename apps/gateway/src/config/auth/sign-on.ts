@@ -6,7 +6,7 @@ import { type Conf, fromJson, take, takeAll, takeGroups } from "../rabbitmq/conf
 import { isLoopback, toggle } from "../values.ts";
 import type { ResourceServer } from "./oauth.ts";
 
-/** What the page needs to log a user in at an OpenID provider. Every browser can read it. */
+/** How the page logs a user in at an OpenID provider. Every browser can read it, except for `clientSecret` and `tokenParams`. */
 export interface SignOn {
   /** The page also asks for a user and a password. */
   readonly hasPasswords: boolean;

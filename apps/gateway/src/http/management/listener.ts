@@ -40,6 +40,7 @@ import { Sampler } from "./reports/sampler.ts";
 import type { Api } from "./request.ts";
 import { findRoute, isHealthRoute } from "./routes/routes.ts";
 import { type Session, Sessions } from "./sessions.ts";
+import { SignOnProxy, TOKEN_PATH } from "./sign-on.ts";
 
 const LIMITS = { connections: 1_000, requestTimeout: 30_000 };
 const READ_ONLY = "the management API is read-only: unset AMQP_MANAGEMENT_READ_ONLY, or use the command line";
@@ -65,7 +66,7 @@ export class ManagementListener {
   readonly #publicUrl: URL | undefined;
   readonly #pathPrefix: string;
   readonly #isTokensOnly: boolean;
-  #signOn: ConfigOnNats["signOn"];
+  #signOn: SignOnProxy | undefined;
   readonly #log: Logger;
   readonly #sessions: Sessions;
   readonly #api: Api;
@@ -110,7 +111,7 @@ export class ManagementListener {
       health,
       hasPolicies: serves(gateway.profile, "live-policies"),
     });
-    listener.#signOn = gateway.signOn;
+    listener.#signOn = gateway.signOn && new SignOnProxy(gateway.signOn, gateway.oauth, log);
     // rabbitmqctl shows no history.
     if (config === undefined) listener.#api.sampler.close();
     const tls = config?.tls;
@@ -186,7 +187,7 @@ export class ManagementListener {
         return;
       }
       if (!pathname.startsWith("/api/")) {
-        const { status, headers, body } = findFile(method, pathname, request.headers, this.#signOn);
+        const { status, headers, body } = findFile(method, pathname, request.headers, this.#signOn?.published);
         response.writeHead(status, headers).end(method === "HEAD" ? undefined : body);
         return;
       }
@@ -234,8 +235,9 @@ export class ManagementListener {
     isControl: boolean,
   ): Promise<Answer> {
     const { method = "GET", headers, socket } = request;
-    // These two need no login. The page uses the first to tell users which credentials to enter.
-    if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth, sign_on: this.#signOn });
+    // These three need no login. The page uses the first to tell users which credentials to enter.
+    if (method === "GET" && path === "auth") return ok({ mode: this.#api.auth, sign_on: this.#signOn?.published });
+    if (method === "POST" && path === TOKEN_PATH && this.#signOn) return await this.#signOn.forward(request, query);
     if (method === "GET" && path === "openapi.json") return ok((await import("./openapi.ts")).OPENAPI);
     if (this.#isTokensOnly && !isControl && !/^bearer /i.test(headers.authorization ?? ""))
       throw new Failure(401, "not_authorized", "only a Bearer token is accepted");

@@ -1,0 +1,108 @@
+/**
+ * Stores this tab's login, and shares it with the other tabs of the same page. A new tab asks the open ones for it, so it is not
+ * kept after the last one closes. A login counts only while `localStorage` holds its marker, which is no secret. A logout removes
+ * the marker, and so also reaches a tab that is suspended or shows another site.
+ */
+import type { ProviderSession } from "./sign-on.ts";
+
+export interface Login {
+  /** A token, or `user:password` in base64. */
+  readonly credential: string;
+  /** Present after a single sign-on. */
+  readonly session?: ProviderSession;
+}
+
+interface SharedLogin extends Login {
+  /** Stays the same through renewals. */
+  readonly id: string;
+  readonly renewals: number;
+  readonly marker: string;
+}
+
+interface TabMessage {
+  readonly asks?: true;
+  readonly offers?: SharedLogin;
+  /** A credential that the gateway has refused. */
+  readonly drops?: string;
+}
+
+/** Brokers below different paths of one origin have separate logins. */
+const STORAGE_KEY: string = `login ${location.pathname}`;
+
+const tabs: BroadcastChannel = new BroadcastChannel(STORAGE_KEY);
+const listeners: Set<() => void> = new Set();
+let login: SharedLogin | undefined = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null") ?? undefined;
+/** A tab takes another one's login only until it has had one. */
+let acceptsOffers = false;
+
+export function currentLogin(): Login | undefined {
+  return login;
+}
+
+export function onLoginChange(listener: () => void): void {
+  listeners.add(listener);
+}
+
+/** Called once, when the page loads. */
+export function shareLogin(): void {
+  tabs.onmessage = ({ data: { asks, offers, drops } }: MessageEvent<TabMessage>) => {
+    if (asks && login !== undefined) tell({ offers: login });
+    if (drops !== undefined && drops === login?.credential) store(undefined);
+    if (offers === undefined || isLoggedOut(offers)) return;
+    if (acceptsOffers || (offers.id === login?.id && offers.renewals > login.renewals)) store(offers);
+  };
+  addEventListener("storage", dropIfLoggedOut);
+  addEventListener("pageshow", dropIfLoggedOut);
+  dropIfLoggedOut();
+  acceptsOffers = login === undefined;
+  // A tab with a login asks too, because it may have missed a renewal.
+  tell({ asks: true });
+}
+
+export function startLogin(next: Login): void {
+  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const marker = localStorage.getItem(STORAGE_KEY) ?? id;
+  localStorage.setItem(STORAGE_KEY, marker);
+  store({ ...next, id, renewals: 0, marker });
+}
+
+/** Replaces `previous` in the tabs that have it. Does nothing if that login has ended meanwhile. */
+export function renewLogin(previous: Login, next: Login): void {
+  if (login !== previous) return;
+  const renewed = { ...login, ...next, renewals: login.renewals + 1 };
+  tell({ offers: renewed });
+  store(renewed);
+}
+
+/** Removes a login that the gateway has refused from the tabs that still have it. */
+export function dropLogin(credential: string | undefined): void {
+  if (login === undefined || login.credential !== credential) return;
+  tell({ drops: credential });
+  store(undefined);
+}
+
+/** Ends the logins of all tabs. */
+export function endLogins(): void {
+  localStorage.removeItem(STORAGE_KEY);
+  store(undefined);
+}
+
+function isLoggedOut({ marker }: SharedLogin): boolean {
+  return marker !== localStorage.getItem(STORAGE_KEY);
+}
+
+function dropIfLoggedOut(): void {
+  if (login !== undefined && isLoggedOut(login)) store(undefined);
+}
+
+function tell(message: TabMessage): void {
+  tabs.postMessage(message);
+}
+
+function store(next: SharedLogin | undefined): void {
+  login = next;
+  acceptsOffers = false;
+  if (next === undefined) sessionStorage.removeItem(STORAGE_KEY);
+  else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(next));
+  for (const listener of listeners) listener();
+}
