@@ -339,10 +339,10 @@ it.each<[string, RegExp]>([
   ["{ssl_options, [{ciphers, [{rsa, aes_256_cbc, sha}]}]}", /ciphers in .*cannot be enforced/],
   ["{ssl_options, [{versions, []}]}", /versions in .*cannot be enforced/],
   ["{ssl_options, [{verify, verify_peer}, {verify, verify_none}]}", /verify in .*twice/],
-  ["{ssl_options, []}, {ssl_options, [{depth, 0}]}", /restricts access/],
+  ["{ssl_options, []}, {ssl_options, [{depth, 0}]}", /twice/],
   ["{ssl_options, [inet6]}", /not a list of pairs/],
-  ["{ssl_listeners, [{{127, 0, 0, 1}, 5671}]}", /unknown form/],
-  ["{ssl_listeners, 5671}", /is not a list/],
+  ["{ssl_listeners, [{{127, 0, 1}, 5671}]}", /unknown form/],
+  ["{ssl_listeners, 5671}", /unknown form/],
 ])("advanced.config with %s stops the start", (terms, reason) => {
   expect(error([], withRabbit(terms))).toMatch(reason);
 });

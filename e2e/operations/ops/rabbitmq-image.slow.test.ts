@@ -41,6 +41,17 @@ test("the default user and virtual host, the management port and the log line", 
   await gateway.stop();
 });
 
+test("definitions that an Erlang term names admit their user, and no guest", async () => {
+  const folder = temporaryFolder("terms");
+  const definitions = join(folder, "definitions.json");
+  writeFileSync(definitions, JSON.stringify({ users: [{ name: "ada", password: "pw", tags: ["administrator"] }] }));
+  writeFileSync(join(folder, "advanced.config"), `[{rabbit, [{load_definitions, "${definitions}"}]}].`);
+  const gateway = await start({ RABBITMQ_ADVANCED_CONFIG_FILE: join(folder, "advanced.config") });
+  expect(await new Http(managementUrl(gateway), "ada:pw").get("users")).toMatchObject([{ name: "ada" }]);
+  await expect(connect(gateway.url)).rejects.toThrow("403");
+  await gateway.stop();
+});
+
 test("guest gives way to a default user, and does not return without the variables", async () => {
   const first = await start({});
   await first.stop();
@@ -91,7 +102,7 @@ test.each([
   ["rabbitmq.conf", "auth_backends.1 = oauth2", "is incomplete"],
   ["rabbitmq.conf", "auth_backends.1 = ldap", "restricts access"],
   ["advanced.config", "[{rabbit, [{auth_backends, [rabbit_auth_backend_ldap]}]}].", "restricts access"],
-  ["rabbitmq.config", '[{rabbit, [{loopback_users, [<<"guest">>]}]}].', "restricts access"],
+  ["rabbitmq.config", "[{rabbit, [{proxy_protocol, true}]}].", "restricts access"],
 ])("%s with %s stops the start", async (name, text, cause) => {
   const etc = temporaryFolder("etc-rabbitmq");
   writeFileSync(join(etc, name), text);

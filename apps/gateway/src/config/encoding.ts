@@ -26,7 +26,9 @@ export function decodeText(bytes: Uint8Array, content: Content): string {
 
 function isIntact(text: string, content: Content): boolean {
   try {
-    return !JSON.stringify(content(text)).includes(REPLACEMENT);
+    return !JSON.stringify(content(text), (_, value) => (value instanceof Map ? [...value] : value)).includes(
+      REPLACEMENT,
+    );
   } catch {
     return false;
   }

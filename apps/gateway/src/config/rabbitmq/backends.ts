@@ -1,11 +1,9 @@
 /** Maps RabbitMQ's logins by certificate and by OAuth 2 token onto settings. */
 import type { Gathered, Given } from "../gather.ts";
 import { type Conf, take, takeAll, takeJson, takeList } from "./conf.ts";
-import { unenforced } from "./restrictions.ts";
+import { isInternal, isOAuth, unenforced } from "./restrictions.ts";
 
 const PARTS: Readonly<Record<string, string>> = { distinguished_name: "subject", common_name: "common-name" };
-const OAUTH = /^(rabbit_auth_backend_)?oauth2?$/;
-const INTERNAL = /^(rabbit_auth_backend_)?internal$/;
 
 /** One of `auth_backends`: the backend that checks a login, and the one that gives the rights. */
 interface Backend {
@@ -33,12 +31,12 @@ export function applyBackends(given: Gathered, conf: Conf): void {
 /** Applies the first backend that accepts tokens. Any further one stays in `conf`, and is judged as a restriction. */
 function applyOAuth(given: Gathered, conf: Conf): void {
   const backends = backendsOf(conf);
-  const tokens = backends.find(({ authn }) => OAUTH.test(authn.text));
+  const tokens = backends.find(({ authn }) => isOAuth(authn.text));
   if (tokens === undefined) return;
   const { keys, authn, authz } = tokens;
-  if (INTERNAL.test(authz.text)) given.oauthStoredRights ??= { ...authz, text: "1" };
-  else if (!OAUTH.test(authz.text)) throw unenforced(authz, "use the backend internal or oauth2");
-  if (!backends.some((each) => INTERNAL.test(each.authn.text))) given.oauthOnly ??= { ...authn, text: "1" };
+  if (isInternal(authz.text)) given.oauthStoredRights ??= { ...authz, text: "1" };
+  else if (!isOAuth(authz.text)) throw unenforced(authz, "use the backend internal or oauth2");
+  if (!backends.some((each) => isInternal(each.authn.text))) given.oauthOnly ??= { ...authn, text: "1" };
   for (const key of keys) conf.delete(key);
   given.oauth ??= { ...authn, text: takeJson(conf, "auth_oauth2.")?.text ?? "{}" };
 }

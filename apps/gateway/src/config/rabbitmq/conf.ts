@@ -1,8 +1,7 @@
 /** Reads the `key = value` files that RABBITMQ_CONFIG_FILE and RABBITMQ_CONFIG_FILES name, with the files that they include. */
 import { existsSync, globSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { decodeText } from "../encoding.ts";
-import type { Machine } from "../folders.ts";
 import { BadSetting, type Given } from "../gather.ts";
 import { isObject, toFile, unreadable } from "../named-file.ts";
 
@@ -11,6 +10,8 @@ export type Conf = Map<string, Given>;
 
 /** `isFinal`: the value is a file's content, in which nothing is replaced. */
 type Entry = readonly [key: string, value: Given & { readonly isFinal?: true }];
+
+const MAX_FILE_BYTES: number = 1024 * 1024;
 
 /** No key contains a blank. */
 const INCLUDE = " include";
@@ -68,36 +69,29 @@ export function fromJson(source: Given, prefix: string): Conf {
   return new Map(Object.entries(table).map(([key, value]) => [key, { text: String(value), from: prefix + key }]));
 }
 
-export const FILE_VARIABLES: readonly string[] = ["RABBITMQ_CONFIG_FILE", "RABBITMQ_CONFIG_FILES"];
-
-/** @throws BadSetting */
-export function readConfFiles(env: Machine["env"]): readonly Entry[] {
-  return FILE_VARIABLES.flatMap((from) =>
-    (env[from] ?? "").split(delimiter).flatMap((text) => (text === "" ? [] : readRabbitMqConf({ text, from }))),
-  );
-}
-
 /**
  * Reads a file, whose `.conf` may be omitted, or in alphabetical order a directory's `.conf` files or those that match a pattern.
  * @throws BadSetting
  */
-function readRabbitMqConf({ text, from }: Given, including: readonly string[] = []): readonly Entry[] {
+export function readRabbitMqConf({ text, from }: Given, including: readonly string[] = []): readonly Entry[] {
   const path = !existsSync(text) && existsSync(`${text}.conf`) ? `${text}.conf` : text;
   const readAll = (paths: string[]): readonly Entry[] =>
     paths.sort().flatMap((each) => readRabbitMqConf({ text: each, from }, including));
   try {
-    if (!existsSync(path) && /[*?[{]/.test(path)) return readAll(globSync(path).filter(isFile));
+    if (!existsSync(path) && /[*?[{]/.test(path))
+      return readAll(globSync(path).filter((each) => !statSync(each).isDirectory()));
     if (statSync(path).isDirectory())
       return readAll(readdirSync(path).flatMap((name) => (name.endsWith(".conf") ? join(path, name) : [])));
     const real = realpathSync(path);
     if (including.includes(real)) throw new BadSetting(`${from} makes ${path} include itself: remove it`);
-    const parse = (content: string): readonly Entry[] => parseConf(content, path);
-    return parse(decodeText(readFileSync(path), parse)).flatMap(([key, value]): readonly Entry[] => {
-      const beside = (name: string): Given => ({ ...value, text: resolve(dirname(path), name) });
-      if (key === INCLUDE) return readRabbitMqConf(beside(value.text), [...including, real]);
-      const [, file] = /^\$\(<\s*(.+?)\s*\)$/.exec(value.text) ?? [];
-      return [[key, file === undefined ? value : { ...readValue(beside(file)), isFinal: true }]];
-    });
+    return parseFile({ text: path, from }, (content) => parseConf(content, path)).flatMap(
+      ([key, value]): readonly Entry[] => {
+        const beside = (name: string): Given => ({ ...value, text: resolve(dirname(path), name) });
+        if (key === INCLUDE) return readRabbitMqConf(beside(value.text), [...including, real]);
+        const [, file] = /^\$\(<\s*(.+?)\s*\)$/.exec(value.text) ?? [];
+        return [[key, file === undefined ? value : { ...readValue(beside(file)), isFinal: true }]];
+      },
+    );
   } catch (error) {
     throw error instanceof BadSetting ? error : new BadSetting(unreadable(toFile({ text: path, from }), error));
   }
@@ -105,15 +99,22 @@ function readRabbitMqConf({ text, from }: Given, including: readonly string[] = 
 
 /** The content of the named file without its last line break, as RabbitMQ reads it. @throws BadSetting */
 export function readValue(file: Given): Given {
+  return { from: file.from, text: parseFile(file, (text) => text.replace(/\r?\n$/, "")) };
+}
+
+/** `parse` throws a SyntaxError that names the line. @throws BadSetting */
+export function parseFile<T>(file: Given, parse: (text: string) => T): T {
   try {
-    return { from: file.from, text: decodeText(readFileSync(file.text), (text) => text).replace(/\r?\n$/, "") };
+    if (statSync(file.text).size > MAX_FILE_BYTES)
+      throw new SyntaxError(`the file has more than ${MAX_FILE_BYTES} bytes: shorten it`);
+    return parse(decodeText(readFileSync(file.text), parse));
   } catch (error) {
     throw new BadSetting(unreadable(toFile(file), error));
   }
 }
 
-function isFile(path: string): boolean {
-  return !statSync(path).isDirectory();
+export function isFile(path: string): boolean {
+  return existsSync(path) && statSync(path).isFile();
 }
 
 function parseConf(text: string, path: string): readonly Entry[] {

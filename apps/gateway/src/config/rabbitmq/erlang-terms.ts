@@ -1,101 +1,210 @@
-/** Reads the Erlang terms in RabbitMQ's configuration files. They can hold secrets, so an error names only the line. */
+/** Parses the Erlang terms in RabbitMQ's configuration. They can hold secrets, so an error names only the line. */
+import { BadSetting } from "../gather.ts";
 
-/** Atoms, numbers, strings and binaries are all texts. `fun module:name/1` is a tuple. */
+/** Atoms, numbers, strings and binaries are all texts. */
 export type Term = string | readonly Term[] | { readonly tuple: readonly Term[] } | ReadonlyMap<Term, Term>;
 
-export interface Token {
-  readonly text: string;
-  readonly line: number;
+/** Stands for a term that no setting can use, such as a binary of bytes, a function, or an expression that RabbitMQ would evaluate. */
+export const OPAQUE: Term = { tuple: [] };
+
+const MAX_DEPTH = 32;
+const MAX_TERMS = 20_000;
+const BLANKS = /(?:\s|%[^\r\n]*)*/y;
+const STRING = /"(?:[^"\\]|\\[\s\S])*"/y;
+const QUOTED_ATOM = /'(?:[^'\\]|\\[\s\S])*'/y;
+const ATOM = /[a-z][\w@]*/iy;
+const NUMBER = /[-+]?\d[\d_]*(?:#\w+|\.\d+(?:e[-+]?\d+)?)?/iy;
+const CHARACTER = /\$\\?./y;
+const FUNCTION_NAME = /fun\s+[\w']+\s*:\s*[\w']+\s*\/\s*\d+/y;
+const BLOCK_START = /(?:fun(?=\s*\()|case|if|begin|try|receive)\b/y;
+const CALL_START = /(?:\w+:)?\w*\(/y;
+const OPERATOR = /\+\+|[-+*/]|div\b/y;
+const ESCAPES: Readonly<Record<string, string>> = {
+  b: "\b",
+  d: "\x7f",
+  e: "\x1b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  s: " ",
+  t: "\t",
+  v: "\v",
+};
+
+/** Parses one term, whose full stop may be absent. A text without a term is an empty list. @throws SyntaxError */
+export function parseTerm(source: string): Term {
+  return new Parser(source).parse();
 }
 
-const TOKEN = /\s+|%.*|"(?:[^"\\]|\\[\s\S])*"|'(?:[^'\\]|\\[\s\S])*'|\$\\?.|<<|>>|=>|#\{|[\w@]+|./g;
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", s: " ", '"': '"', "'": "'", "\\": "\\" };
-
-/** Without blanks and comments. Any text can be split. */
-export function tokenize(source: string): Token[] {
-  let line = 1;
-  return (source.match(TOKEN) ?? []).flatMap((text) => {
-    const token = { text, line };
-    line += text.split("\n").length - 1;
-    return /^[\s%]/.test(text) ? [] : token;
-  });
-}
-
-/** Where the pair `{name, …}` of an application's section begins, or -1. */
-export function findSetting(tokens: readonly Token[], application: string, name: string): number {
-  const open: (string | undefined)[] = [];
-  return tokens.findIndex(({ text }, at) => {
-    if (text === "{") open.push(tokens[at + 1]?.text.replaceAll("'", ""));
-    else if (text === "#{") open.push(undefined);
-    else if (text === "}") open.pop();
-    return open.length === 2 && open[0] === application && open[1] === name;
-  });
+export function tupleOf(term: Term): readonly Term[] | undefined {
+  return typeof term === "object" && "tuple" in term ? term.tuple : undefined;
 }
 
 export function pairOf(term: Term): readonly [string, Term] | undefined {
-  const [name, value, third] = typeof term === "object" && "tuple" in term ? term.tuple : [];
+  const [name, value, third] = tupleOf(term) ?? [];
   return typeof name === "string" && value !== undefined && third === undefined ? [name, value] : undefined;
+}
+
+/** Returns the `{name, value}` pairs of a list or a map. `what` names it in the error. @throws BadSetting */
+export function pairsOf(list: Term, what: string): readonly (readonly [name: string, value: Term])[] {
+  const pairs = itemsOf(list)?.map(pairOf);
+  if (pairs?.every((pair) => pair !== undefined)) return pairs;
+  throw new BadSetting(`${what} is not a list of pairs: write [{name, value}]`);
+}
+
+/** Returns the items of a list, or the entries of a map as pairs. */
+export function itemsOf(term: Term): readonly Term[] | undefined {
+  if (term instanceof Map) return [...term].map((tuple) => ({ tuple }));
+  return Array.isArray(term) ? term : undefined;
 }
 
 export function isTexts(term: Term): term is readonly string[] {
   return Array.isArray(term) && term.every((each) => typeof each === "string");
 }
 
-/** Removes the term that begins at `start` from `tokens`, and returns it. @throws SyntaxError */
-export function takeTerm(tokens: Token[], start: number): Term {
-  let at = start;
-  const invalid = (): Error => new SyntaxError(`invalid term at line ${(tokens[at] ?? tokens.at(-1))?.line}`);
-  const skip = (text: string): boolean => {
-    const isNext = tokens[at]?.text === text;
-    if (isNext) at++;
-    return isNext;
-  };
-  const expect = (text: string): void => {
-    if (!skip(text)) throw invalid();
-  };
-  const items = <T>(end: string, item: () => T): T[] => {
+class Parser {
+  readonly #source: string;
+  #at = 0;
+  #terms = 0;
+
+  constructor(source: string) {
+    this.#source = source;
+  }
+
+  parse(): Term {
+    if (this.#isAtEnd()) return [];
+    const term = this.#term(0);
+    this.#skip(".");
+    if (!this.#isAtEnd()) throw this.#error("text after the final term");
+    return term;
+  }
+
+  #term(depth: number): Term {
+    let term = this.#operand(depth);
+    while (this.#match(OPERATOR)) {
+      this.#operand(depth);
+      term = OPAQUE;
+    }
+    return term;
+  }
+
+  #operand(depth: number): Term {
+    if (depth > MAX_DEPTH) throw this.#error(`more than ${MAX_DEPTH} nested terms`);
+    if (++this.#terms > MAX_TERMS) throw this.#error(`more than ${MAX_TERMS} terms`);
+    const inner = (): Term => this.#term(depth + 1);
+    if (this.#skip("[")) return this.#items("]", inner);
+    if (this.#skip("{")) return { tuple: this.#items("}", inner) };
+    if (this.#skip("#{")) return new Map(this.#items("}", () => this.#association(inner)));
+    if (this.#skip("<<")) return joined(this.#items(">>", () => this.#segment()));
+    if (this.#match(CHARACTER) || this.#match(FUNCTION_NAME) || this.#skipBlock()) return OPAQUE;
+    if (this.#match(CALL_START)) {
+      this.#items(")", inner);
+      return OPAQUE;
+    }
+    const term = this.#string() ?? this.#quoted(QUOTED_ATOM) ?? this.#number() ?? this.#match(ATOM);
+    if (term === undefined) throw this.#missingTerm();
+    return term;
+  }
+
+  /** Skips code such as `fun(X) -> X end`, if that comes next. */
+  #skipBlock(): boolean {
+    if (!this.#match(BLOCK_START)) return false;
+    for (let open = 1; open > 0; ) {
+      if (this.#match(BLOCK_START)) open++;
+      else if (this.#match(/end\b/y)) open--;
+      else if (![STRING, QUOTED_ATOM, CHARACTER, /\w+|[^"']/y].some((token) => this.#match(token)))
+        throw this.#missingTerm();
+    }
+    return true;
+  }
+
+  #items<T>(end: string, item: () => T): T[] {
     const found: T[] = [];
-    while (!skip(end)) {
+    // Erlang refuses a comma before the end, but RabbitMQ's TLS guide has one.
+    while (!this.#skip(end)) {
       found.push(item());
-      // Erlang refuses a comma before the end, but RabbitMQ's TLS guide has one.
-      if (tokens[at]?.text !== end) expect(",");
+      if (this.#skip(end)) break;
+      this.#expect(",");
     }
     return found;
-  };
-  const word = (): string => {
-    const text = tokens[at]?.text ?? "";
-    if (!/^(\w|["'].)/s.test(text)) throw invalid();
-    const content = (/^\w/.test(text) ? text : text.slice(1, -1)).replace(/\\(.)/gs, (_, escaped: string) => {
-      const character = ESCAPES[escaped];
-      if (character === undefined) throw invalid();
-      return character;
-    });
-    at++;
-    // Adjacent strings are one string.
-    return text.startsWith('"') && tokens[at]?.text.startsWith('"') ? content + word() : content;
-  };
-  const segment = (): string => {
-    if (!tokens[at]?.text.startsWith('"')) throw invalid();
-    const text = word();
-    if (skip("/")) expect("utf8");
-    return text;
-  };
-  const pair = (): [Term, Term] => {
+  }
+
+  #association(term: () => Term): [Term, Term] {
     const key = term();
-    expect("=>");
+    this.#expect("=>");
     return [key, term()];
-  };
-  const term = (): Term => {
-    if (skip("[")) return items("]", term);
-    if (skip("{")) return { tuple: items("}", term) };
-    if (skip("#{")) return new Map(items("}", pair));
-    if (tokens[at]?.text === "fun") {
-      const parts = [word(), word(), expect(":"), word(), expect("/"), word()];
-      return { tuple: parts.filter((part) => typeof part === "string") };
-    }
-    return skip("<<") ? items(">>", segment).join("") : word();
-  };
-  const result = term();
-  tokens.splice(start, at - start);
-  return result;
+  }
+
+  #segment(): Term {
+    const text = this.#string();
+    if (text === undefined && this.#number() === undefined) throw this.#missingTerm();
+    const size = this.#skip(":") ? this.#number() : undefined;
+    const type = this.#skip("/") ? this.#match(/[\w-]+/y) : "utf8";
+    return text !== undefined && size === undefined && type === "utf8" ? text : OPAQUE;
+  }
+
+  /** Adjacent strings are one string. */
+  #string(): Term | undefined {
+    const parts: Term[] = [];
+    for (let part = this.#quoted(STRING); part !== undefined; part = this.#quoted(STRING)) parts.push(part);
+    return parts.length === 0 ? undefined : joined(parts);
+  }
+
+  #quoted(pattern: RegExp): Term | undefined {
+    let hasCharacterCode = false;
+    const text = this.#match(pattern)
+      ?.slice(1, -1)
+      .replace(/\\(.)/gs, (_, escaped: string) => {
+        hasCharacterCode ||= /[0-7x^]/.test(escaped);
+        return ESCAPES[escaped] ?? escaped;
+      });
+    return hasCharacterCode ? OPAQUE : text;
+  }
+
+  #number(): string | undefined {
+    const [first, digits] = this.#match(NUMBER)?.replaceAll("_", "").split("#") ?? [];
+    return digits === undefined ? first : String(Number.parseInt(digits, Number(first)));
+  }
+
+  #match(pattern: RegExp): string | undefined {
+    this.#skipBlanks();
+    pattern.lastIndex = this.#at;
+    const text = pattern.exec(this.#source)?.[0];
+    this.#at += text?.length ?? 0;
+    return text;
+  }
+
+  #skip(text: string): boolean {
+    this.#skipBlanks();
+    const isNext = this.#source.startsWith(text, this.#at);
+    if (isNext) this.#at += text.length;
+    return isNext;
+  }
+
+  #expect(text: string): void {
+    if (!this.#skip(text)) throw this.#error("invalid term");
+  }
+
+  #skipBlanks(): void {
+    BLANKS.lastIndex = this.#at;
+    BLANKS.test(this.#source);
+    this.#at = BLANKS.lastIndex;
+  }
+
+  #isAtEnd(): boolean {
+    this.#skipBlanks();
+    return this.#at === this.#source.length;
+  }
+
+  #missingTerm(): SyntaxError {
+    return this.#error(/["']/.test(this.#source.charAt(this.#at)) ? "unclosed string" : "invalid term");
+  }
+
+  #error(fault: string): SyntaxError {
+    return new SyntaxError(`${fault} at line ${this.#source.slice(0, this.#at).split(/\r\n?|\n/).length}`);
+  }
+}
+
+function joined(parts: readonly Term[]): Term {
+  return isTexts(parts) ? parts.join("") : OPAQUE;
 }

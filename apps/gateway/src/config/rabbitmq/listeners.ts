@@ -19,7 +19,10 @@ export function applyListeners(given: Gathered, conf: Conf, warnings: string[]):
   listeners.options("ssl_options.", "tlsOptions", given.tlsCert ?? given.tlsPort);
   for (const prefix of ["management.ssl.", "management.listener.ssl_opts."])
     listeners.options(prefix, "managementTlsOptions", given.managementTlsPort ?? given.managementTlsCert);
-  listeners.narrow("opsHost", [take(conf, "prometheus.tcp.ip")]);
+  const metrics = conf.get("prometheus.tcp.listener");
+  listeners.narrow("opsHost", [take(conf, "prometheus.tcp.ip"), metrics && toListener(metrics).address]);
+  // The key stays for the warning about its port.
+  if (metrics) conf.set("prometheus.tcp.listener", { ...metrics, from: `the port of ${metrics.from}` });
 }
 
 interface Listener {
@@ -61,7 +64,12 @@ class Listeners {
     const [port, address] = [take(conf, "management.listener.port"), take(conf, "management.listener.ip")];
     const legacyTls = take(conf, "management.listener.ssl");
     const isLegacyTls = legacyTls !== undefined && toggle(legacyTls);
-    const secure = take(conf, "management.ssl.port") ?? (isLegacyTls ? port : undefined);
+    const certificate = this.#given.managementTlsPort ? undefined : conf.get("management.ssl.certfile");
+    // As in RabbitMQ, a listener with TLS and without a port has its default port.
+    const implied = isLegacyTls
+      ? (port ?? { ...legacyTls, text: "15672" })
+      : certificate && { ...certificate, text: "15671" };
+    const secure = take(conf, "management.ssl.port") ?? implied;
     const [tcpPort, tcpAddress] = [take(conf, "management.tcp.port"), take(conf, "management.tcp.ip")];
     // As in RabbitMQ, the default plain port is closed once there is one with TLS.
     const chosen = isImageDefault(tcpPort) && (secure ?? port) ? undefined : tcpPort;

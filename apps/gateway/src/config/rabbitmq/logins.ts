@@ -7,7 +7,7 @@ import { bad, required, toggle } from "../values.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { isImageDefault } from "./listeners.ts";
 
-const RIGHTS = ["configure", "write", "read"] as const;
+export const RIGHTS: readonly string[] = ["configure", "write", "read"];
 
 interface Context {
   /** The definitions are named by RabbitMQ's settings, not by the gateway's. */

@@ -8,31 +8,13 @@ import type { Gathered, Given } from "../gather.ts";
 import { storesQueueType } from "../profile-settings.ts";
 import { integer } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
-import { bad, parseAs, profileHas } from "../values.ts";
-import { ADVANCED_FILE, applyAdvanced } from "./advanced.ts";
+import { parseAs, profileHas } from "../values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
-import { type Conf, FILE_VARIABLES, readConfFiles, readValue, take, takeAll } from "./conf.ts";
+import { type Conf, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
 import { applyLogins } from "./logins.ts";
-import { checkRestrictions, restrictAnonymous, unenforced } from "./restrictions.ts";
-
-/** Variables, and the keys of rabbitmq.conf that they override. */
-const VARIABLES: Readonly<Record<string, string>> = {
-  RABBITMQ_DEFAULT_USER: "default_user",
-  RABBITMQ_DEFAULT_PASS: "default_pass",
-  RABBITMQ_DEFAULT_USER_FILE: "default_user",
-  RABBITMQ_DEFAULT_PASS_FILE: "default_pass",
-  RABBITMQ_DEFAULT_VHOST: "default_vhost",
-  RABBITMQ_NODE_PORT: "listeners.tcp.default",
-};
-const ERLANG_ARGUMENTS = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS";
-/** Variables that stand for no single key. */
-const SOURCES: readonly string[] = [...FILE_VARIABLES, ADVANCED_FILE, ERLANG_ARGUMENTS];
-const SUPPORTED: readonly string[] = [...Object.keys(VARIABLES), ...SOURCES];
-const LOAD_DEFINITIONS = /-rabbit(?:mq_management)?\s+load_definitions\s+['"\\]*([^'"\\\s]+)['"\\]*/;
-/** advanced.ts looks for the same terms in Erlang's configuration files. */
-const RESTRICTING_TERMS =
-  /\b(auth_backends|auth_mechanisms|default_user|default_pass|default_permissions|default_user_tags|tcp_listeners|ssl_listeners)\b/;
+import { checkRestrictions, restrictAnonymous, TRUST_STORE_PLUGIN } from "./restrictions.ts";
+import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
 /** They are always served. */
 const OLD_ADDRESSES = "deprecated_features.permit.amqp_address_v1";
@@ -52,6 +34,7 @@ const LIMITS: Readonly<Record<string, readonly [SettingName, (value: number) => 
 /** Keys without an effect, and the remedy for each. The image's health checks find the ops port only in its variable. */
 const REPLACED: Readonly<Record<string, string>> = {
   "prometheus.tcp.port": "set AMQP_OPS_PORT",
+  "prometheus.tcp.listener": "set AMQP_OPS_PORT",
   "disk_free_limit.": "the reserve is not adjustable; set AMQP_STREAM_MAX_BYTES to limit the storage",
 };
 
@@ -62,18 +45,13 @@ export function withRabbitMqSettings(
   hasImageDefaults: boolean = false,
 ): { given: Gathered; warnings: string[] } {
   if (!profileHas(own, "rabbitmq-configuration")) {
-    const ignored = SUPPORTED.filter((name) => env[name]);
+    const ignored = SUPPORTED_VARIABLES.filter((name) => env[name]);
     return { given: own, warnings: ignored.map((name) => `${name} is ignored without AMQP_PROFILE=rabbitmq`) };
   }
   const warnings: string[] = [];
-  const conf = collect(env, warnings, hasImageDefaults);
+  const conf = readSources(env, warnings, { defaults: hasImageDefaults ? IMAGE_DEFAULTS : undefined });
   const given = { ...own };
-  for (const key of DEFINITIONS_KEYS) {
-    const file = take(conf, key);
-    if (file !== undefined) given.definitions ??= file;
-  }
-  if (conf.get("definitions.import_backend")?.text.endsWith("local_filesystem"))
-    conf.delete("definitions.import_backend");
+  applyDefinitions(given, conf);
   for (const [key, [name, convert]] of Object.entries(LIMITS)) {
     const value = take(conf, key);
     if (value !== undefined && key === "max_message_size" && toNumber(value) > 2 ** 24)
@@ -98,10 +76,13 @@ export function withRabbitMqSettings(
   restrictAnonymous(given, conf);
   // These keys had to stay for the check above.
   if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
+  if (take(conf, TRUST_STORE_PLUGIN) && (given.tlsTrustStore ?? given.tlsTrustProvider) === undefined)
+    warnings.push(`the plugin ${TRUST_STORE_PLUGIN} has no effect without trust_store.directory or trust_store.url`);
   warnings.push(...takeInactive(given, conf));
   for (const [prefix, remedy] of Object.entries(REPLACED))
     for (const [, { from }] of takeAll(conf, prefix)) warnings.push(`${from} has no effect: ${remedy}`);
-  for (const { from } of conf.values()) warnings.push(`${from} is not supported and has no effect`);
+  for (const from of new Set([...conf.values()].map((value) => value.from)))
+    warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };
 }
 
@@ -110,34 +91,14 @@ function toNumber(value: Given): number {
   return value.text === "infinity" ? most : parseAs(integer(0, most), value);
 }
 
-function collect(env: Machine["env"], warnings: string[], hasImageDefaults: boolean): Conf {
-  const conf: Conf = new Map(hasImageDefaults ? IMAGE_DEFAULTS : []);
-  for (const [key, { isFinal, ...value }] of readConfFiles(env))
-    conf.set(key, isFinal ? value : interpolate(value, env));
-  const advanced = env[ADVANCED_FILE];
-  if (advanced) applyAdvanced(conf, { text: advanced, from: ADVANCED_FILE }, warnings);
-  for (const [from, text] of Object.entries(env)) {
-    // Kubernetes sets RABBITMQ_PORT and RABBITMQ_SERVICE_HOST for a service of that name.
-    if (!text || !/^RABBITMQ_(?!PORT|SERVICE_)/.test(from) || SOURCES.includes(from)) continue;
-    const key = VARIABLES[from];
-    conf.set(key ?? from, key !== undefined && from.endsWith("_FILE") ? readValue({ text, from }) : { text, from });
+/** Imports one path. A key with a second path stays in `conf`, and is judged as a restriction. */
+function applyDefinitions(given: Gathered, conf: Conf): void {
+  const hasOwn = given.definitions !== undefined;
+  for (const key of DEFINITIONS_KEYS) {
+    const file = conf.get(key);
+    if (file !== undefined) given.definitions ??= file;
+    if (hasOwn || file?.text === given.definitions?.text) conf.delete(key);
   }
-  const erlang = env[ERLANG_ARGUMENTS] ?? "";
-  const [, text] = LOAD_DEFINITIONS.exec(erlang) ?? [];
-  if (text !== undefined) conf.set("load_definitions", { text, from: ERLANG_ARGUMENTS });
-  const others = erlang.replace(LOAD_DEFINITIONS, "").trim();
-  const [term] = RESTRICTING_TERMS.exec(others) ?? [];
-  if (term !== undefined)
-    throw unenforced({ text: others, from: `${term} in ${ERLANG_ARGUMENTS}` }, "move it to rabbitmq.conf");
-  if (others !== "") warnings.push(`${ERLANG_ARGUMENTS} has no effect except for load_definitions`);
-  return conf;
-}
-
-function interpolate(value: Given, env: Machine["env"]): Given {
-  const text = value.text.replace(/\$\((\w+)\)/g, (_, name: string) => {
-    const found = env[name];
-    if (found === undefined) throw bad(value, `uses the variable ${name}`, { instead: "set it" });
-    return found;
-  });
-  return { ...value, text };
+  if (conf.get("definitions.import_backend")?.text.endsWith("local_filesystem"))
+    conf.delete("definitions.import_backend");
 }
