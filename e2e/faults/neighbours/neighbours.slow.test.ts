@@ -56,18 +56,6 @@ it.concurrent.for(cases)("a neighbour of each stream %s: %s", async ([, profile,
   const neighbour = await openNats(server.url);
   const { lines } = gateway;
   onTestFinished(async () => {
-    if (process.env.DBG)
-      console.log(
-        row.title,
-        profile,
-        [
-          ...new Set(
-            [...lines, ...gateway.lines]
-              .filter((l) => /warn|error/.test(l.level) && !/^nats-server 2|capacity/.test(l.msg))
-              .map((l) => l.msg.slice(0, 170)),
-          ),
-        ].slice(0, 8),
-      );
     await Promise.all([clients.close(), neighbour.close()]);
     await gateway.stop();
   });
