@@ -12,7 +12,7 @@ import {
 } from "@amqp/jetstream";
 import { Limiter } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { type Bucket, type BucketListener, BucketSilent, type Entry, type Watch, type Written } from "./bucket.ts";
+import type { Bucket, BucketListener, Entry, Watch, Written } from "./bucket.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./bucket-spec.ts";
 import { isGone, isGoneBlock, streamApi, withBucketErrors } from "./nats/api.ts";
 import { encodeManifest, MANIFEST_KEY, Manifest } from "./nats/manifest.ts";
@@ -206,7 +206,7 @@ class KvBucket implements Bucket {
     const { state } = await this.#stream.info();
     const { revision } = whole.#manifest;
     if (revision > 0 && revision < state.first_seq && (await whole.#readStored(MANIFEST_KEY)).revision === 0)
-      throw new BucketSilent(
+      throw new Error(
         `the bucket ${this.#options.name} was purged, which removed the records of all queues: ` +
           "copy their messages out of the stream, then restore a backup or restart the gateways",
       );
