@@ -118,7 +118,7 @@ describe("queues", () => {
     ];
     await broker.closeClient(session);
     await declaring;
-    expect(await broker.checkQueue(other, "e1")).toMatchObject({ code: 404 });
+    await expect.poll(() => broker.checkQueue(other, "e1")).toMatchObject({ code: 404 });
   });
 
   test("an auto-delete queue goes with its LAST consumer, never before one came", async () => {
