@@ -14,7 +14,7 @@ const WITHOUT_CONNECTION = /^the command/;
 /** A message that was not confirmed may be stored or not. */
 const PUBLISHES = /^(basic\.publish|a Service Bus (send|batch))/;
 /** A completion removes only the message that its client has processed, and only while the lock lasts. */
-const COMPLETION = "complete";
+const COMPLETION = /^complete/;
 
 const rows = Object.entries(OPERATIONS).filter(([name]) => !WITHOUT_CONNECTION.test(name));
 let site: Site;
@@ -62,7 +62,7 @@ it.for([
     runs.push({
       name,
       read: () => operation.read(other),
-      allowed: PUBLISHES.test(name) || name === COMPLETION ? [before, operation.done] : [before],
+      allowed: PUBLISHES.test(name) || COMPLETION.test(name) ? [before, operation.done] : [before],
     });
   }
 

@@ -1,5 +1,6 @@
 // Records the writes of each operation, and runs it again for each of them: its answer is lost, it arrives after a later change, or
-// its gateway dies right after it. CI runs a seeded sample. AMQP_OPERATIONS is a pattern of the operations to run whole, on
+// its gateway dies right after it. Then the next change must work, and the next client must get every message and session.
+// CI runs a seeded sample. AMQP_OPERATIONS is a pattern of the operations to run whole, on
 // AMQP_OPERATIONS_SERVERS servers.
 import { globSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,7 +10,7 @@ import { isFullRun, SAMPLE } from "../../harness/full-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { FAULTS, type Fault, type Request, Site } from "./site.ts";
-import { Clients, OPERATIONS, type Operation, SureFailure } from "./table.ts";
+import { Clients, OPERATIONS, type Operation, SureFailure, Violation } from "./table.ts";
 
 const {
   AMQP_OPERATIONS: pattern,
@@ -21,6 +22,8 @@ const rows = Object.entries(OPERATIONS).filter(([name]) => new RegExp(pattern ??
 const STRIDE = pattern !== undefined ? 1 : isFullRun ? 11 : 47;
 /** Work that follows an answer has begun by then. */
 const AFTERMATH_MS = 200;
+/** For locks that the next client has to wait for. It outlasts the timeout of a request. */
+const SHORT_LOCK = "PT10S";
 const HUNG = new Error("nothing");
 
 let site: Site;
@@ -41,7 +44,7 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
-      if (performance.now() > end) throw error;
+      if (error instanceof Violation || performance.now() > end) throw error;
     }
   }
 }
@@ -50,6 +53,10 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
 async function run(operation: Operation, armed?: Request & { readonly fault: Fault }) {
   const name = `run${++runs}`;
   const [first, second] = [new Clients(site, 0, name), new Clients(site, 1, name)];
+  for (const clients of armed === undefined ? [] : [first, second]) {
+    clients.messageLock = SHORT_LOCK;
+    if (armed?.fault === "dies") clients.sessionLock = SHORT_LOCK;
+  }
   const read = () => patiently(() => operation.read(second));
   await operation.create?.(first);
   const before = await read();
@@ -80,19 +87,23 @@ async function run(operation: Operation, armed?: Request & { readonly fault: Fau
   )
     await sleep(500);
   let broken = allowed.includes(found) && error !== HUNG ? undefined : `told "${told}", and found "${found}"`;
+  if (error instanceof Violation) broken ??= told;
   if (/^\s+at /m.test(told)) broken ??= `told a stack trace: ${told}`;
   if (error !== undefined && operation.isRepeated) {
     await patiently(() => operation.run(second));
     found = await read();
     if (found !== operation.done) broken ??= `told "${told}", and found "${found}" after a repetition`;
   }
-  if (armed?.fault === "late") {
-    await patiently(() => operation.later(second));
-    site.release();
-    await sleep(3 * AFTERMATH_MS);
-    found = await read();
-    if (!operation.kept.test(found)) broken ??= `told "${told}", and found "${found}" after a later change`;
-  }
+  if (armed === undefined) return { requests, broken };
+  // A late request may hold up the changes of its own gateway.
+  await patiently(() => operation.later(armed.fault === "late" ? second : first));
+  site.release();
+  await sleep(3 * AFTERMATH_MS);
+  found = await read();
+  if (!operation.kept.test(found)) broken ??= `told "${told}", and found "${found}" after a later change`;
+  await patiently(async () => await operation.consume?.(second)).catch(({ message }: Error) => {
+    broken ??= `told "${told}", and the next client: ${message}`;
+  });
   return { requests, broken };
 }
 

@@ -2,7 +2,12 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
+import {
+  ServiceBusClient,
+  type ServiceBusReceivedMessage,
+  type ServiceBusReceiver,
+  type ServiceBusSessionReceiver,
+} from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { connect } from "amqplib";
 import rhea from "rhea";
@@ -11,11 +16,15 @@ import { publish } from "../../harness/amqplib/logins.ts";
 import { BIN, type Gateway } from "../../harness/gateway.ts";
 import { Http } from "../../harness/http.ts";
 import { connectionString, putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";
+import { receiveOne } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import type { Site } from "./site.ts";
 
 /** The broker has told the client that the operation had no effect. Any other error leaves the outcome open. */
 export class SureFailure extends Error {}
+
+/** The client has seen what no fault may cause. */
+export class Violation extends Error {}
 
 /** The libraries never finish closing a connection whose socket has broken meanwhile. */
 const closed = (client: { close(): Promise<void> }) =>
@@ -34,6 +43,9 @@ export interface Detour {
 /** The clients of one gateway. Each call has a connection of its own. `name` is unique to one run of an operation. */
 export class Clients {
   readonly name: string;
+  /** Longer than any wait of a test, unless the lock has to expire because its gateway dies. */
+  sessionLock: string = "PT5M";
+  messageLock: string = "PT1M";
   readonly #site: Site;
   readonly #slot: number;
   readonly #detour: Detour | undefined;
@@ -180,6 +192,8 @@ interface Thing {
   readonly create?: Step;
   /** Must leave it as it is. */
   read(clients: Clients): Promise<string>;
+  /** Receives all its messages as the next client would. Rejects while one is hidden or locked. */
+  readonly consume?: Step;
 }
 
 export interface Operation extends Thing {
@@ -190,7 +204,7 @@ export interface Operation extends Thing {
   readonly between?: string;
   /** After a failure the client repeats it, and must then find `done`. */
   readonly isRepeated?: true;
-  /** A change through the other gateway. */
+  /** The next change of the same thing. */
   readonly later: Step;
   /** What must be found after it, whenever the operation's requests arrive. */
   readonly kept: RegExp;
@@ -211,6 +225,10 @@ const ignoreMissing = (error: unknown): void => {
 /** Has `later`, and no word twice. */
 const LATER_ONCE = /^(?!.*\b(\w+)\b.*\b\1\b).*\blater\b/;
 
+function requireSame(received: readonly unknown[], expected: readonly unknown[]): void {
+  if (`${received}` !== `${expected}`) throw new Violation(`received "${received}" in place of "${expected}"`);
+}
+
 // --- queues ---
 
 /** A queue with these messages, whose dead letters go to a second queue. */
@@ -225,7 +243,11 @@ function queue(texts: string, args: object = {}) {
   const read = async (each: Clients) =>
     `${await each.texts(`queues/%2F/${each.name}`)}|${await each.texts(`queues/%2F/${each.name}-other`)}`;
   const later = inChannel((channel, name) => declare(channel, name).then(() => publish(channel, "", name, "later")));
-  return { create, read, later, kept: LATER_ONCE, declare: inChannel(declare) };
+  const consume: Step = async (each) => {
+    const stored = await each.texts(`queues/%2F/${each.name}`);
+    requireSame(await each.channel((channel) => drain(channel, each.name)), stored.match(/\w+/g) ?? []);
+  };
+  return { create, read, consume, later, kept: LATER_ONCE, declare: inChannel(declare) };
 }
 
 /** The answer to a passive declare proves that the settlement was processed. */
@@ -237,16 +259,12 @@ const settling = (how: "ack" | "reject"): Step =>
     await channel.checkQueue(name);
   });
 
-const countedQueue = (args: object) => ({
-  ...queue("", args),
-  read: (each: Clients) =>
-    each.channel(async (channel) => `${(await channel.checkQueue(each.name)).messageCount}`).catch(missing),
-});
 const missing = (error: unknown): string => ignoreMissing(error) ?? "missing";
 const STREAM = { "x-queue-type": "stream" };
 const declareStream = inChannel((channel, name) => channel.assertQueue(name, { arguments: STREAM }));
 const stream = (exists: boolean) => ({
-  ...countedQueue({}),
+  read: (each: Clients) =>
+    each.channel(async (channel) => `${(await channel.checkQueue(each.name)).messageCount}`).catch(missing),
   create: exists ? declareStream : async () => undefined,
   later: (each: Clients) =>
     declareStream(each).then(() => inChannel((to, name) => publish(to, "", name, "later"))(each)),
@@ -346,12 +364,36 @@ const rule = definition(
 
 // --- Service Bus ---
 
-const withIds = (words: string) => words.split(" ").map((body) => ({ body, messageId: body }));
+const withIds = (words: string) => words.split(" ").map((body) => ({ body, messageId: body, sessionId: "s" }));
 const DETECTING = { RequiresDuplicateDetection: true };
 
+const NO_RENEWAL = { maxAutoLockRenewalDurationInMs: 0 };
+
+/** Completes every message that is not scheduled. In a session they must come in order, elsewhere by the end of their locks. */
+async function completeAll(receiver: ServiceBusReceiver, isOrdered: boolean): Promise<void> {
+  const stored = await receiver.peekMessages(20);
+  const active = stored.filter(({ state }) => state === "active").map(({ body }) => `${body}`);
+  const received: string[] = [];
+  while (received.length < active.length) {
+    const message = await receiveOne(receiver);
+    received.push(`${message.body}`);
+    await receiver.completeMessage(message);
+  }
+  requireSame(isOrdered ? received : received.sort(), isOrdered ? active : active.sort());
+  for (const number of numbersOf(stored.filter(({ state }) => state === "deferred")))
+    for (const message of await receiver.receiveDeferredMessages(number)) await receiver.completeMessage(message);
+}
+
 /** A Service Bus queue with these messages. `read` adds its dead letters. */
-function entity(texts: string, properties: object = {}) {
-  const put: Step = (each) => each.http("PUT", `servicebus/${each.name}`, { kind: "queue", properties });
+function entity(texts: string, own: object = {}) {
+  const isSession = "RequiresSession" in own;
+  const put: Step = (each) => {
+    const properties = { LockDuration: isSession ? each.sessionLock : each.messageLock, ...own };
+    return each.http("PUT", `servicebus/${each.name}`, { kind: "queue", properties });
+  };
+  const consume = inSdk(async (client, name) =>
+    completeAll(isSession ? await client.acceptSession(name, "s") : client.createReceiver(name), isSession),
+  );
   const send = (words: string) =>
     inSdk(async (client, name, connected) => {
       const sender = client.createSender(name);
@@ -368,21 +410,45 @@ function entity(texts: string, properties: object = {}) {
     put(each)
       .catch(ignoreMissing)
       .then(() => send("later")(each));
-  return { create, read, later, kept: LATER_ONCE, put, send };
+  return { create, read, consume, later, kept: LATER_ONCE, put, send };
 }
 
 const locked = (settle: (receiver: ServiceBusReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>) =>
   inSdk(async (client, name, connected) => {
-    const receiver = client.createReceiver(name, { maxAutoLockRenewalDurationInMs: 0 });
+    const receiver = client.createReceiver(name, NO_RENEWAL);
     const [message] = await receiver.receiveMessages(1, { maxWaitTimeInMs: 20_000 });
     if (message === undefined) throw new Error("no message has arrived");
     await connected();
     await settle(receiver, message);
   });
 
+/** A call by the holder of a session and of its first message. Whatever the outcome, the holder then gets the first active message. */
+function sessionCall(
+  done: string,
+  call: (session: ServiceBusSessionReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>,
+): Operation {
+  const run = inSdk(async (client, name, connected) => {
+    const session = await client.acceptSession(name, "s", NO_RENEWAL);
+    const message = await receiveOne(session);
+    await connected();
+    const calling = call(session, message);
+    await Promise.allSettled([calling]);
+    try {
+      const [next] = await session.receiveMessages(1, { maxWaitTimeInMs: 20_000 });
+      const first = (await session.peekMessages(2)).find(({ state }) => state === "active");
+      requireSame([next?.body], [first?.body]);
+    } catch (error) {
+      // The session may have ended with its gateway.
+      if (error instanceof Violation) throw error;
+    }
+    await calling;
+  });
+  return { ...entity("a b", { RequiresSession: true }), run, done };
+}
+
 const inSession = <T>(each: Clients, work: (state: (text?: string) => Promise<string>) => Promise<T>) =>
   each.sdk(async (client) => {
-    const session = await client.acceptSession(each.name, "s", { maxAutoLockRenewalDurationInMs: 0 });
+    const session = await client.acceptSession(each.name, "s", NO_RENEWAL);
     await session.getSessionState();
     await each.connected();
     return await work(async (text) => `${await (text ? session.setSessionState(text) : session.getSessionState())}`);
@@ -665,8 +731,16 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       }),
     done: "b c|",
   },
+  "complete in a session": sessionCall("b|", (session, message) => session.completeMessage(message)),
+  "dead-letter in a session": sessionCall("b|a", (session, message) => session.deadLetterMessage(message)),
+  "abandon in a session": sessionCall("a b|", (session, message) => session.abandonMessage(message)),
+  "defer in a session": sessionCall("a b|", (session, message) => session.deferMessage(message)),
+  "the renewal of a session": sessionCall("a b|", async (session, message) => {
+    await session.renewSessionLock().catch(() => session.renewSessionLock());
+    await session.abandonMessage(message);
+  }),
   "a session's state": {
-    create: entity("", { RequiresSession: true, LockDuration: "PT10S" }).put,
+    create: entity("", { RequiresSession: true }).put,
     read: (each) => inSession(each, (state) => state()),
     run: (each) => inSession(each, (state) => state("first")),
     done: "first",

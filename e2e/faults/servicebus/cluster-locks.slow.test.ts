@@ -1,6 +1,7 @@
 // A NATS cluster redelivers messages before their ack wait ends. No other gateway may pass those on while they are locked.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
+import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";
@@ -70,6 +71,16 @@ it("keeps the lock on an old message when the consumer's leader changes", async 
   expect(await receivedAfter(() => cluster.stepDown(STREAM, "old"))).toBe("second");
   await direct.receiver.abandonMessage(held);
   expect(await take(direct.receiver)).toMatchObject({ body: Buffer.from("first"), deliveryCount: 1 });
+});
+
+it("keeps a lock whose gateway does not answer the question about a redelivery", async () => {
+  const { tap, direct, receivedAfter } = await start("silent");
+  const { sequenceNumber } = await take(direct.receiver);
+  tap.intercept = ({ command }) => command.includes('"says":"holders"');
+  const nats = await connectNats({ servers: cluster.urls.split(",") });
+  onTestFinished(() => nats.close());
+  const nak = () => nats.publish(`$JS.ACK.${STREAM}.silent.1.${sequenceNumber}.1.0.0`, "-NAK");
+  expect(await receivedAfter(nak)).toBe("second");
 });
 
 interface ConsumerInfo {
