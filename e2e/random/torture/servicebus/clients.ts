@@ -138,14 +138,14 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
   while (!stop.aborted) {
     const receiver = await client.acceptNextSession(SESSIONS, NO_RENEWAL);
     const { sessionId, sessionLockedUntilUtc } = receiver;
-    ledger.accepted(sessionId, sessionLockedUntilUtc, gateway);
+    const leave = ledger.accepted(sessionId, sessionLockedUntilUtc, gateway);
     try {
       for (let left = randomInt(1, 20); left > 0; left--) {
         // The SDK closes the link, and so gives the session up, when its drain after the wait is not answered in time.
         let isGivenUp = false;
         const closing = setTimeout(() => {
           isGivenUp = true;
-          ledger.left(sessionId);
+          leave();
         }, SESSION_WAIT_MS + SDK_DRAIN_TIMEOUT_MS);
         const [message] = await receiver
           .receiveMessages(1, { maxWaitTimeInMs: SESSION_WAIT_MS })
@@ -158,7 +158,7 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
       // Its lock expires.
       if (randomInt(10) === 0) await sleep(Math.max(0, Number(sessionLockedUntilUtc) - Date.now()));
     } finally {
-      ledger.left(sessionId);
+      leave();
     }
     // Not waited for: where the connection is lost meanwhile, rhea-promise 3.1.0 never says that it is closed.
     void receiver.close().catch(() => undefined);

@@ -78,13 +78,22 @@ it("the messages of a session come in order, to one client", () => {
   first.isAsked = true;
   ledger.received(message(second), 0);
   expect(ledger.violations.length).toBe(1);
-  ledger.accepted("a", new Date(Date.now() + LOCK), 0);
+  const leave = ledger.accepted("a", new Date(Date.now() + LOCK), 0);
   ledger.accepted("b", new Date(Date.now() + LOCK), 0);
-  ledger.left("a");
+  leave();
   ledger.accepted("a", new Date(Date.now() + LOCK), 0);
   expect(ledger.violations.length).toBe(1);
   ledger.accepted("b", new Date(), 0);
   expect(ledger.violations.length).toBe(2);
+});
+
+it("a client that leaves an expired session does not hide an overlap of the next holders", () => {
+  const ledger = new Ledger(never);
+  const leave = ledger.accepted("a", new Date(Date.now() - 1), 0);
+  ledger.accepted("a", new Date(Date.now() + LOCK), 1);
+  leave();
+  ledger.accepted("a", new Date(Date.now() + LOCK), 0);
+  expect(ledger.violations).toEqual([expect.stringMatching(/before its lock ended/)]);
 });
 
 it.each([true, false])("a storage fault excuses only earlier messages (may lose them: %s)", (mayLose) => {

@@ -170,19 +170,17 @@ export class Ledger {
     return this.#isLocked(Number(lockedUntilUtc), gateway, Date.now());
   }
 
-  /** A client has accepted a session at a gateway: may it? */
-  accepted(session: string, until: Date, gateway: number): void {
+  /** A client has accepted a session at a gateway: may it? It calls the result before it gives the session up, or when it has lost it. */
+  accepted(session: string, until: Date, gateway: number): () => void {
     const [now, held] = [Date.now(), this.#held.get(session)];
     if (held !== undefined && this.#isLocked(held.until, held.gateway, now, true)) {
       const what = `session ${session} (at ${now - this.#begun} ms, for ${Number(until) - now} ms)`;
       this.violations.push(`${what} was accepted ${held.until - now} ms before its lock ended`);
     }
-    this.#held.set(session, { until: Number(until), gateway });
-  }
-
-  /** Its client is about to give it up, or has lost it. */
-  left(session: string): void {
-    this.#held.delete(session);
+    const own = { until: Number(until), gateway };
+    // Neither the late answer to an earlier holder nor its leaving ends the lock of a later one.
+    if (held === undefined || held.until <= own.until) this.#held.set(session, own);
+    return () => void (this.#held.get(session) === own && this.#held.delete(session));
   }
 
   /** A client is about to complete a message outside a transaction. NATS cannot make that deletion conditional. */
