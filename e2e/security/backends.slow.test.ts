@@ -138,12 +138,21 @@ describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (
     ["absent", "vhost absent not found"],
   ])("tells a token without scopes why it cannot enter %s", async (vhost, text) => {
     const socket = AmqpSocket.connect({ host: "127.0.0.1", port });
-    // With a preferred claim configured, RabbitMQ 4.2.5 does not fall back to `sub`, and calls the user 'unknown'.
-    await socket.login({ response: `\0\0${token(broker === "RabbitMQ" ? { user_name: "ada" } : {})}` });
+    await socket.login({ response: `\0\0${token({ user_name: "ada" })}` });
     socket.tune();
     socket.send(0, "connection.open", { virtualHost: vhost });
     const { replyCode, replyText } = await socket.expect("connection.close").finally(() => socket.destroy());
     expect(`${replyCode} ${replyText}`).toContain(`530 NOT_ALLOWED - ${text}`);
+  });
+
+  it.each([
+    [{ user_name: "app" }, true],
+    [{ sub: "app" }, false],
+  ])("only the chosen claim permits a user-id: %j", async (claims, isPermitted) => {
+    const connection = await login(port, { password: token({ ...claims, scope: "mq.write:*/*" }) });
+    expect(await may(connection, (channel) => publish(channel, "amq.direct", "k", "m", { userId: "app" }))).toBe(
+      isPermitted,
+    );
   });
 
   it("gives a token's tags and rights over HTTP", async () => {
@@ -171,7 +180,9 @@ describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (
       true,
     ]);
     const closed = closing(connection);
-    connection.updateSecret(Buffer.from(token({ sub: "bob", scope: "mq.configure:*/*" })), "").catch(() => undefined);
+    connection
+      .updateSecret(Buffer.from(token({ user_name: "bob", scope: "mq.configure:*/*" })), "")
+      .catch(() => undefined);
     expect(await closed).toMatchObject({ code: 530 });
   });
 
