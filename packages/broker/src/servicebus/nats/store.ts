@@ -533,7 +533,7 @@ export class Store {
   /** How many messages there are on each subject of a filter. Callers use them as filters, so foreign ones with a wildcard are left out. */
   async subjects(filter: string): Promise<ReadonlyMap<string, number>> {
     const all = await this.#stream.subjects(filter);
-    return all.keys().every(isLiteralSubject)
+    return [...all.keys()].every(isLiteralSubject)
       ? all
       : new Map([...all].filter(([subject]) => isLiteralSubject(subject)));
   }
