@@ -419,43 +419,24 @@ importers:
 
   packages/broker:
     dependencies:
-      '@amqp/codec':
-        specifier: workspace:^
-        version: link:../codec
-      '@amqp/codec10':
-        specifier: workspace:^
-        version: link:../codec10
-      '@amqp/engine10':
-        specifier: workspace:^
-        version: link:../engine10
+      '@amqp/core':
+        specifier: workspace:*
+        version: link:../core
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../jetstream
-      '@amqp/selector':
-        specifier: workspace:^
-        version: link:../selector
+      '@amqp/protocols':
+        specifier: workspace:*
+        version: link:../protocols
+      '@amqp/servicebus':
+        specifier: workspace:*
+        version: link:../servicebus
       '@amqp/topology':
         specifier: workspace:^
         version: link:../topology
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
-      '@nats-io/nats-core':
-        specifier: 3.4.0
-        version: 3.4.0
-      jose:
-        specifier: 6.2.18
-        version: 6.2.18
-      jsonc-parser:
-        specifier: 3.3.1
-        version: 3.3.1
-    devDependencies:
-      '@nats-io/jetstream':
-        specifier: 3.4.0
-        version: 3.4.0
-      '@nats-io/transport-node':
-        specifier: 3.4.0
-        version: 3.4.0
 
   packages/codec:
     devDependencies:
@@ -470,6 +451,34 @@ importers:
         version: 5.0.8
 
   packages/codec10: {}
+
+  packages/core:
+    dependencies:
+      '@amqp/codec':
+        specifier: workspace:^
+        version: link:../codec
+      '@amqp/jetstream':
+        specifier: workspace:*
+        version: link:../jetstream
+      '@amqp/topology':
+        specifier: workspace:^
+        version: link:../topology
+      '@amqp/translator':
+        specifier: workspace:^
+        version: link:../translator
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+      jsonc-parser:
+        specifier: 3.3.1
+        version: 3.3.1
+    devDependencies:
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
 
   packages/engine10:
     dependencies:
@@ -494,7 +503,75 @@ importers:
         specifier: 3.4.0
         version: 3.4.0
 
+  packages/protocols:
+    dependencies:
+      '@amqp/codec':
+        specifier: workspace:^
+        version: link:../codec
+      '@amqp/codec10':
+        specifier: workspace:^
+        version: link:../codec10
+      '@amqp/core':
+        specifier: workspace:*
+        version: link:../core
+      '@amqp/engine10':
+        specifier: workspace:^
+        version: link:../engine10
+      '@amqp/jetstream':
+        specifier: workspace:*
+        version: link:../jetstream
+      '@amqp/selector':
+        specifier: workspace:^
+        version: link:../selector
+      '@amqp/topology':
+        specifier: workspace:^
+        version: link:../topology
+      '@amqp/translator':
+        specifier: workspace:^
+        version: link:../translator
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+      jose:
+        specifier: 6.2.18
+        version: 6.2.18
+    devDependencies:
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+
   packages/selector: {}
+
+  packages/servicebus:
+    dependencies:
+      '@amqp/codec10':
+        specifier: workspace:^
+        version: link:../codec10
+      '@amqp/core':
+        specifier: workspace:*
+        version: link:../core
+      '@amqp/engine10':
+        specifier: workspace:^
+        version: link:../engine10
+      '@amqp/jetstream':
+        specifier: workspace:*
+        version: link:../jetstream
+      '@amqp/protocols':
+        specifier: workspace:*
+        version: link:../protocols
+      '@amqp/selector':
+        specifier: workspace:^
+        version: link:../selector
+      '@amqp/topology':
+        specifier: workspace:^
+        version: link:../topology
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+    devDependencies:
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
 
   packages/topology:
     dependencies:

@@ -5,6 +5,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript-5.9";
+import { LAYERS } from "./workspace.mjs";
 
 /** The most steps in a recorded path. */
 const MAX_PATH_LENGTH = 6;
@@ -22,7 +23,7 @@ export class ApiNames {
 
   constructor(checkout: string) {
     for (const group of ["apps", "packages"])
-      for (const name of readdirSync(join(checkout, group)))
+      for (const name of readdirSync(join(checkout, group)).filter((each) => !LAYERS.includes(each)))
         this.#entries.set(name, join(checkout, group, name, "src/index.ts"));
     this.#program = ts.createProgram([...this.#entries.values()], {
       module: ts.ModuleKind.NodeNext,

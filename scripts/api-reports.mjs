@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from "@microsoft/api-extractor";
-import { packageFolders } from "./workspace.mjs";
+import { LAYERS, packageFolders } from "./workspace.mjs";
 
 const reports = fileURLToPath(new URL("../api", import.meta.url));
 const isCheck = process.argv.includes("--check");
@@ -29,6 +29,7 @@ function faultsOf(folder, temporary) {
     configObject: {
       projectFolder: folder,
       mainEntryPointFilePath: join(folder, "dist/index.d.ts"),
+      bundledPackages: LAYERS.map((layer) => `@amqp/${layer}`),
       compiler: {
         overrideTsconfig: {
           compilerOptions: {
@@ -76,6 +77,7 @@ mkdirSync(reports, { recursive: true });
 const temporary = mkdtempSync(join(tmpdir(), "amqp-api-"));
 try {
   for (const folder of packageFolders().map((url) => fileURLToPath(url).replace(/\/$/, ""))) {
+    if (LAYERS.includes(basename(folder))) continue;
     for (const fault of faultsOf(folder, temporary)) {
       console.error(`${basename(folder)}: ${fault}`);
       process.exitCode = 1;

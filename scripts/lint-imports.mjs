@@ -1,9 +1,9 @@
 /**
- * The import rules of ARCHITECTURE.md, each stated once. Biome does not merge the options of
+ * The import rules within each package; its manifest says which other packages it may import. Biome does not merge the options of
  * overlapping overrides, so this script expands the rules into a temporary configuration. The arguments, paths and flags, go to Biome.
  */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,23 +17,15 @@ const forbid = (message, ...group) => ({ message, group: group.flat() });
 const folders = (...names) => names.map((name) => `**/${name}/**`);
 /** @type {(folder: string, ...names: string[]) => string[]} */
 const folderExcept = (folder, ...names) => [`**/${folder}/**`, ...names.map((name) => `!**/${folder}/${name}.ts`)];
-/** @param {...string} names */
-const packagesExcept = (...names) => ["@amqp/**", ...names.map((name) => `!@amqp/${name}`)];
 
 const NOT_RELATIVE = ["**", "!./**", "!../**"];
-const JETSTREAM = ["jetstream", "jetstream/internal", "jetstream/util"];
 const JETSTREAM_CLIENT = ["@amqp/jetstream", "@amqp/jetstream/internal"];
-const CORE_PORTS = ["ports/*"];
-const FRONT_ENDS = ["amqp091", "amqp10", "management", "servicebus"];
-const ABOVE_CORE = [...FRONT_ENDS, "message", "arguments", "server", "auth"];
+const FRONT_ENDS = ["amqp091", "amqp10", "management"];
 
 const deepImport = forbid(
-  "No package reaches into another: import what its index.ts exports.",
-  "@amqp/*/**",
-  "!@amqp/broker/internal",
-  "!@amqp/jetstream/util",
-  "!@amqp/jetstream/internal",
-  "**/{codec,codec10,engine10,jetstream,selector,translator,topology,broker,gateway}/{src,dist}/**",
+  "No package reaches into another: import one of its entry points.",
+  "@amqp/*/{src,dist}/**",
+  `**/{gateway,${readdirSync(new URL("../packages", import.meta.url))}}/{src,dist}/**`,
 );
 const natsClient = forbid("Only files named nats.ts, or inside a folder nats/, know the NATS client.", "@nats-io/**");
 const jetStreamClient = forbid(
@@ -42,30 +34,27 @@ const jetStreamClient = forbid(
   "@nats-io/kv",
 );
 const sockets = forbid(
-  "Only broker/src/server/ opens sockets: use the transport port.",
+  "Only protocols/src/server/ opens sockets: use the transport port.",
   "node:net",
   "net",
   "node:tls",
   "tls",
 );
 const timers = forbid("Wait with a Lifetime, or with the functions of @amqp/jetstream/util.", "node:timers/promises");
-const boot = forbid("boot/ composes the broker: only the package's entry points import it.", folders("boot"));
-const corePackages = forbid(
-  "core/ and nats/ import codec, jetstream, topology and translator, and no other package.",
-  packagesExcept("codec", ...JETSTREAM, "topology", "translator"),
+const BROKER_RULES = [natsClient, jetStreamClient, sockets, timers];
+const corePorts = forbid(
+  "This folder knows only the ports of core: import @amqp/core/ports.",
+  "@amqp/core",
+  "@amqp/core/nats",
+  JETSTREAM_CLIENT,
 );
-/** @type {(own: string, ...morePorts: string[]) => Rule[]} */
-const frontEnd = (own, ...morePorts) => [
+/** @type {(own: string) => Rule[]} */
+const frontEnd = (own) => [
   forbid(
     "No front end imports another: move shared code to message/, arguments/ or server/.",
     folders(...FRONT_ENDS.filter((name) => name !== own)),
   ),
-  forbid(
-    "A front end knows the ports of core/ only, and not nats/.",
-    folderExcept("core", ...CORE_PORTS, ...morePorts),
-    folders("nats"),
-    JETSTREAM_CLIENT,
-  ),
+  corePorts,
 ];
 
 /**
@@ -103,25 +92,34 @@ const CORE_RULES = {
   queue: [[forbid("core/queue/ knows the other replicas by its context.", folderExcept("replicas", "rpc"))]],
 };
 
+const independent = forbid(
+  "core/ speaks no protocol's terms, and knows JetStream by its port.",
+  folders("nats"),
+  "@amqp/codec",
+);
+
 const core = zone(
-  "core",
-  [
-    forbid(
-      "core/ speaks no protocol's terms, and knows JetStream by its port.",
-      folders(...ABOVE_CORE, "nats"),
-      "@amqp/codec",
-    ),
-    corePackages,
-    jetStreamByPort,
-  ],
+  "packages/core/src",
+  BROKER_RULES,
   ...layered(
     "core's",
     CORE_LAYERS.map((name) => [name]),
     (name, rules) => {
       const [more = [], ...zones] = CORE_RULES[name] ?? [];
-      return zone(name, [...rules, ...more], ...zones);
+      return zone(name, [...rules, ...more, independent, jetStreamByPort], ...zones);
     },
   ),
+  {
+    ...exempt("nats", natsClient),
+    rules: [
+      forbid(
+        "nats/ implements the ports of core/, and knows nothing else of it.",
+        folders(...CORE_LAYERS),
+        ["ports/jetstream", "ports/message", "ports/sink-wrapper", "replicas/rpc"].map((name) => `!**/${name}.ts`),
+      ),
+    ],
+  },
+  zone("util", [forbid("util/ knows nothing of the broker but its logger.", "../**", "!../logger.ts")]),
 );
 
 /** From top to bottom. */
@@ -143,20 +141,18 @@ const serviceBusFolders = SERVICE_BUS_LAYERS.slice(1).map((name, depth) => {
   return name === "nats" ? { ...exempt(name, natsClient), rules } : zone(name, rules);
 });
 
-const broker = zone(
-  "packages/broker/src",
+const serviceBus = zone(
+  "packages/servicebus/src",
   [
-    forbid(
-      "broker imports the codecs, engine10, jetstream, selector, topology and translator, and no other package.",
-      packagesExcept("codec", "codec10", "engine10", ...JETSTREAM, "selector", "topology", "translator"),
-    ),
-    natsClient,
-    jetStreamClient,
-    sockets,
-    timers,
-    boot,
+    ...BROKER_RULES,
+    forbid("Service Bus imports @amqp/core/ports and @amqp/protocols/shared instead.", "@amqp/{core,protocols}"),
   ],
-  exempt("{index,internal,deprecated}.ts", boot, natsClient),
+  ...serviceBusFolders,
+);
+
+const protocols = zone(
+  "packages/protocols/src",
+  BROKER_RULES,
   zone(
     "amqp091",
     frontEnd("amqp091"),
@@ -168,45 +164,14 @@ const broker = zone(
     ]),
   ),
   zone("amqp10", frontEnd("amqp10")),
-  zone("management", frontEnd("management", "monitoring/*")),
-  zone(
-    "servicebus",
-    [
-      forbid(
-        "servicebus/ knows a connection by the ports of amqp10/, and core/ by its ports.",
-        folderExcept("core", ...CORE_PORTS),
-        folderExcept(
-          "amqp10",
-          "nodes",
-          "link-connection",
-          "management-node/answers",
-          "links/confirms",
-          "transactions/*",
-          "errors",
-          "links/filters",
-          "links/delivered",
-        ),
-        folders("amqp091", "management", "server"),
-      ),
-    ],
-    ...serviceBusFolders,
-  ),
+  zone("management", frontEnd("management")),
   zone("{message,arguments}", [
-    forbid(
-      "message/ and arguments/ are below all front ends, and know only the ports of core/.",
-      folders(...FRONT_ENDS, "server", "auth", "nats"),
-      folderExcept("core", ...CORE_PORTS),
-    ),
+    forbid("message/ and arguments/ are below all front ends.", folders(...FRONT_ENDS, "server", "auth")),
+    corePorts,
   ]),
   {
     ...exempt("server", sockets),
-    rules: [
-      forbid(
-        "server/ knows a protocol by protocol.ts, and only the ports of core/.",
-        folderExcept("core", ...CORE_PORTS),
-        folders(...FRONT_ENDS, "nats"),
-      ),
-    ],
+    rules: [forbid("server/ knows a protocol by protocol.ts.", folders(...FRONT_ENDS)), corePorts],
   },
   zone(
     "auth",
@@ -215,19 +180,6 @@ const broker = zone(
     // An HTTPS client of token issuers, which checks their certificates.
     exempt("issuer-request.ts", sockets),
   ),
-  {
-    ...exempt("nats", natsClient),
-    rules: [
-      forbid(
-        "nats/ implements the ports of core/, and knows nothing else of the broker.",
-        folderExcept("core", "ports/jetstream", "ports/message", "ports/sink-wrapper", "replicas/rpc"),
-        folders(...ABOVE_CORE),
-      ),
-      corePackages,
-    ],
-  },
-  core,
-  zone("util", [forbid("util/ knows nothing of the broker but its logger.", "../**", "!../logger.ts")]),
 );
 
 const GATEWAY_LAYERS = [
@@ -261,19 +213,13 @@ const repository = zone(
   zone("packages/engine10/src", [
     forbid("engine10 imports codec10 and nothing else: no I/O, no clock, no timer.", NOT_RELATIVE, "!@amqp/codec10"),
   ]),
-  zone("packages/jetstream/src", [
-    forbid(
-      "jetstream knows no exchange, queue or entity: it imports only the codec's buffers.",
-      packagesExcept("codec"),
-    ),
-    sockets,
-  ]),
+  zone("packages/jetstream/src", [sockets]),
   zone(
     "packages/topology/src",
     [
       forbid(
-        "topology imports the translator, jetstream and no other package.",
-        packagesExcept("translator", "jetstream", "jetstream/util"),
+        "topology accepts other versions of its dependencies, so it uses no internal entry point.",
+        "@amqp/*/internal",
       ),
       natsClient,
       jetStreamClient,
@@ -281,7 +227,12 @@ const repository = zone(
     ],
     ...natsAdapters,
   ),
-  broker,
+  core,
+  protocols,
+  serviceBus,
+  zone("packages/broker/src", BROKER_RULES, exempt("{index,internal,deprecated}.ts", natsClient)),
+  // These tests use the rigs and the internals of the layers below them.
+  exempt("packages/{protocols,servicebus,broker}/test", deepImport),
   exempt("apps/console/{api,keys}.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
   exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),

@@ -22,6 +22,9 @@ export function packageFolders() {
     .filter((folder) => existsSync(new URL("package.json", folder)));
 }
 
+/** The packages that promise no API of their own. The types that the broker and the gateway export from them are public. */
+export const LAYERS = ["core", "protocols", "servicebus"];
+
 /**
  * `pnpm install` from the lockfile. Skipped while the lockfile, the manifests and the Node are those of the last
  * successful install and every node_modules folder still stands: a second of each warm start.

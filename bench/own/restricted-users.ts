@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
 import { Http, managementUrl } from "../../e2e/harness/http.ts";
-import { KeyServer, now, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { KeyServer, now, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { cpuSeconds, residentKib } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs } from "../targets.ts";

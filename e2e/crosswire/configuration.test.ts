@@ -2,7 +2,7 @@
 // §2, §2.1. A second program, or a second replica, relies on exactly this.
 import { AckPolicy, DeliverPolicy, DiscardPolicy, RetentionPolicy, StorageType } from "@nats-io/jetstream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { drain } from "../../harness/amqplib/drain.ts";
+import { drain } from "../harness/amqplib/drain.ts";
 import {
   exchangeName,
   newExchange,
@@ -12,9 +12,9 @@ import {
   publish,
   queueName,
   until,
-} from "../../harness/amqplib/session.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { target } from "../../harness/target.ts";
+} from "../harness/amqplib/session.ts";
+import { type NatsClient, openNats } from "../harness/nats-client.ts";
+import { target } from "../harness/target.ts";
 
 let natsClient: NatsClient;
 

@@ -12,9 +12,9 @@ import {
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
-import { releaseAll } from "../../harness/owned.ts";
-import { PATIENCE } from "../../harness/patience.ts";
+import { startNats } from "../harness/nats-server.ts";
+import { releaseAll } from "../harness/owned.ts";
+import { PATIENCE } from "../harness/patience.ts";
 
 const KEYS = ["", "a", "b", "a.a", "a.b", "b.a", "é.b", "a.b.c", "$JS.a.b", "a.a.a.a"];
 const EXCHANGES = ["", "t", "u"];

@@ -7,11 +7,11 @@ import { headers, type Msg } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { message as amqp10 } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { drain } from "../../harness/amqplib/drain.ts";
-import { exchangeName, get, newExchange, newQueue, openConfirmChannel, until } from "../../harness/amqplib/session.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { connect10, openSender, send } from "../../harness/rhea/session.ts";
-import { target } from "../../harness/target.ts";
+import { drain } from "../harness/amqplib/drain.ts";
+import { exchangeName, get, newExchange, newQueue, openConfirmChannel, until } from "../harness/amqplib/session.ts";
+import { type NatsClient, openNats } from "../harness/nats-client.ts";
+import { connect10, openSender, send } from "../harness/rhea/session.ts";
+import { target } from "../harness/target.ts";
 
 let natsClient: NatsClient;
 let endings: (() => Promise<void>)[] = [];

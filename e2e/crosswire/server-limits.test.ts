@@ -1,8 +1,8 @@
 import { afterAll, expect, it } from "vitest";
-import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { releaseAll } from "../../harness/owned.ts";
+import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
+import { bootGateway } from "../harness/booted.ts";
+import { startNats } from "../harness/nats-server.ts";
+import { releaseAll } from "../harness/owned.ts";
 
 afterAll(releaseAll);
 

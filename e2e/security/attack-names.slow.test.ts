@@ -15,7 +15,7 @@ import {
   type Signing,
   signing,
   token,
-} from "../../packages/broker/test/auth/issuer.ts";
+} from "../../packages/protocols/test/auth/issuer.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { type NatsServer, startNats } from "../harness/nats-server.ts";
 import { releaseAll } from "../harness/owned.ts";

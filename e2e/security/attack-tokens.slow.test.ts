@@ -10,7 +10,7 @@ import {
   type Signing,
   signing,
   token,
-} from "../../packages/broker/test/auth/issuer.ts";
+} from "../../packages/protocols/test/auth/issuer.ts";
 import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { needs } from "../harness/platform.ts";

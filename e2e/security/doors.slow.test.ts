@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { AUDIENCE, ISSUER, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { app, DocumentedNats } from "../harness/documented-nats.ts";
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { Http } from "../harness/http.ts";

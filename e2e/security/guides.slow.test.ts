@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { connect, credentials } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { KeyServer, type Signing, signing, token } from "../../packages/broker/test/auth/issuer.ts";
+import { KeyServer, type Signing, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { channelOf, closing, login } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../harness/http.ts";

@@ -14,7 +14,7 @@ import {
   type Signing,
   signing,
   token,
-} from "../../packages/broker/test/auth/issuer.ts";
+} from "../../packages/protocols/test/auth/issuer.ts";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RefusalName } from "@amqp/broker";
 import type { ChannelModel } from "amqplib";
 import { expect } from "vitest";
-import { now, type Signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { now, type Signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
 import type { Http } from "../../harness/http.ts";
 import { until } from "../../harness/patience.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { REFUSALS, type RefusalName } from "@amqp/broker";
 import { FrameType, fromPlain } from "@amqp/codec";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { signing } from "../../../packages/broker/test/auth/issuer.ts";
+import { signing } from "../../../packages/protocols/test/auth/issuer.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";

@@ -9,10 +9,6 @@ test("the ways of a publish, a delivery, a bind and a Service Bus message name f
   const text = readFileSync(`${root}/ARCHITECTURE.md`, "utf8");
   const files = [...text.matchAll(/^\| \d+ +\| `([^`]+)`/gmu)].map(([, file = ""]) => file);
   expect(files.length).toBe(34);
-  const missing = files.filter(
-    (file) =>
-      !existsSync(`${root}/packages/broker/src/${file}`) &&
-      !existsSync(root + file.replace(/^jetstream/, "packages/jetstream/src")),
-  );
+  const missing = files.filter((file) => !existsSync(`${root}/packages/${file.replace("/", "/src/")}`));
   expect(missing).toEqual([]);
 });

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import type { Connection } from "rhea";
 import { beforeAll, describe, expect, it } from "vitest";
-import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { channelOf, type Login, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";

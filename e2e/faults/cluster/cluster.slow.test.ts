@@ -1,6 +1,6 @@
 import amqplib from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { AUDIENCE, ISSUER, KeyServer, now, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, KeyServer, now, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";

@@ -1,7 +1,7 @@
 // Who may manage what: the same users as over AMQP, by passwords of NATS and by tokens.
 import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
 import { Http, managementUrl } from "../../harness/http.ts";

@@ -2,7 +2,7 @@
 // NATS permissions are read from the documentation, so a gateway that needs more than it documents fails the run.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { AUDIENCE, ISSUER, now, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, now, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { app } from "../../harness/documented-nats.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { documented } from "../../security/documented.ts";

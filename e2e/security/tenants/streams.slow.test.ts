@@ -5,7 +5,7 @@ import { ServiceBusAdministrationClient, type ServiceBusReceivedMessage } from "
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { account, burst, consume, gateway, logOf, MIB, server } from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";

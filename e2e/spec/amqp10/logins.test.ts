@@ -10,7 +10,7 @@ import {
   type Signing,
   signing,
   token,
-} from "../../../packages/broker/test/auth/issuer.ts";
+} from "../../../packages/protocols/test/auth/issuer.ts";
 import { login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";

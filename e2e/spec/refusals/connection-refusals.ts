@@ -283,7 +283,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "subscription-limit": "e2e/faults/environments/limited.slow.test.ts",
   "name-clash": "a file system that ignores case: e2e/faults/durability/case.slow.test.ts",
   "too-much-unacked": "e2e/faults/environments/overload.slow.test.ts",
-  "native-consumer": "a NATS client beside it: packages/broker/test/core/leader/native-consumers.test.ts",
+  "native-consumer": "a NATS client beside it: packages/core/test/leader/native-consumers.test.ts",
   "not-permitted": "a login whose rights NATS decides: e2e/security/modes-nats.test.ts",
   "rights-unenforced": "stored users on an external server: e2e/security/users-cluster.slow.test.ts",
   "vhost-refused": "the RabbitMQ profile: e2e/security/backends.slow.test.ts",
@@ -299,7 +299,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   forced: "the gateway's own stop: e2e/faults/durability/restart.slow.test.ts",
   bug: "a bug; that one is answered so is tried in packages/broker",
   "stood-still":
-    "a process that stands still in the middle of a turn: packages/broker/test/amqp091/write-guard.test.ts",
+    "a process that stands still in the middle of a turn: packages/protocols/test/amqp091/write-guard.test.ts",
   "jetstream-limit": "needs a limited account: e2e/faults/environments/limited.slow.test.ts",
   "queue-nats-limit": "needs a limited account: e2e/faults/environments/limited.slow.test.ts",
   "queue-limit": "the RabbitMQ profile: e2e/spec/policies/surroundings.profile.test.ts",

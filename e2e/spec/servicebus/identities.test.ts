@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { encodeMessage } from "@amqp/codec10";
 import type { Sender } from "@amqp/engine10";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { AUDIENCE, ISSUER, now, type Signing, signing, token } from "../../../packages/broker/test/auth/issuer.ts";
+import { AUDIENCE, ISSUER, now, type Signing, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { refusalToBoot } from "../../harness/booted.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";

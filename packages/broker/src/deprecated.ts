@@ -4,10 +4,10 @@
  * Deprecated keys of constants are not enumerable. Listings omit them, and a copy such as `{ ...DEFAULT_LIMITS }` has one
  * only if the caller set it, so a deprecated key can take precedence.
  */
-import type { NatsLogin, NatsPair } from "./auth/nats.ts";
-import { REFUSALS as ACTIVE_REFUSALS, type RefusalName } from "./refusals.ts";
-import type { ConnectionStatistics } from "./server/connection-registry.ts";
-import { DEFAULT_LIMITS as CURRENT_LIMITS, type Limits } from "./server/limits.ts";
+
+import { REFUSALS as ACTIVE_REFUSALS, type RefusalName } from "@amqp/core/ports";
+import type { NatsLogin, NatsPair } from "@amqp/protocols";
+import { type ConnectionStatistics, DEFAULT_LIMITS as CURRENT_LIMITS, type Limits } from "@amqp/protocols";
 
 /**
  * A client's login to NATS.

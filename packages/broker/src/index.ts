@@ -5,11 +5,80 @@
 
 import type { BrokerOptions, RunningBroker } from "./boot/open.ts";
 
+export type { Keep, TracedMessage, Tracer } from "@amqp/core";
+export type { StoredStream, StreamLimits, StreamReplica, TenantStreams } from "@amqp/core/nats";
+export {
+  type Alarm,
+  type BlockedPublisher,
+  type Delivery,
+  type FlowReport,
+  type FullTarget,
+  type HeldReport,
+  type Log,
+  type LogLine,
+  type MessageFormat,
+  type Metered,
+  type NotImplemented,
+  notImplemented,
+  type Outcome,
+  type Profile,
+  type Properties as EncodedProperties,
+  type PublishOutcome,
+  type QueueCounters,
+  type QueueLength,
+  type QueueReport,
+  type QueueSize,
+  type QueueSpec,
+  REFUSALS as ACTIVE_REFUSALS,
+  type RefusalName,
+  type RefusalRow,
+  type Scope as RefusalScope,
+  type StorageUse,
+  type Traffic,
+  type TrafficCounts,
+} from "@amqp/core/ports";
 export type { LatencyCounts, NatsConnections } from "@amqp/jetstream/internal";
 export { StorageRolledBack } from "@amqp/jetstream/internal";
+export {
+  CertificateError,
+  type CertificateLogin,
+  type ConnectionStatistics,
+  InvalidUser,
+  type Limits,
+  type Listening,
+  type ListenOptions,
+  type OAuthOptions,
+  type ProtocolName,
+  readUser,
+  type Scopes,
+  type SigningKey,
+  type TlsOptions,
+  type TokenRules,
+  type TopicPermission,
+  type User,
+  type UserPermission,
+} from "@amqp/protocols";
+export {
+  type CorrelationFilter,
+  type EntityDescription,
+  type EntityFile,
+  EntityFileError,
+  type EntityKind,
+  type EntityStatus,
+  type EntityUse,
+  type Identity,
+  type MessageCounts,
+  type Parameters,
+  type Properties,
+  type PropertyValue,
+  parseEntityFile,
+  RIGHTS as SERVICE_BUS_RIGHTS,
+  type Right,
+  type RuleDescription,
+  type SharedAccessKey,
+  type TypedText,
+} from "@amqp/servicebus";
 export type { NameRule } from "@amqp/translator";
-export type { TokenRules } from "./auth/jwt.ts";
-export { InvalidUser, readUser, type TopicPermission, type User, type UserPermission } from "./auth/users/user.ts";
 export type { BrokerStatistics, StreamStatus, StreamStorage, VirtualHostStatus } from "./boot/monitor.ts";
 export {
   type AuthOptions,
@@ -23,22 +92,6 @@ export {
 export { type AccountsOptions, type NatsLogin, type NatsPair, openAccounts } from "./boot/open-accounts.ts";
 export type { CalloutOptions } from "./boot/options.ts";
 export { LoginsRequired } from "./boot/stored-users.ts";
-export type { TracedMessage, Tracer } from "./core/monitoring/tracer.ts";
-export type { PublishOutcome } from "./core/ports/jetstream.ts";
-export type { Delivery, MessageFormat, Outcome, Properties as EncodedProperties } from "./core/ports/message.ts";
-export type { Profile } from "./core/ports/profile.ts";
-export type {
-  BlockedPublisher,
-  FullTarget,
-  HeldReport,
-  QueueCounters,
-  QueueLength,
-  QueueReport,
-  QueueSize,
-  StorageUse,
-} from "./core/ports/reports.ts";
-export type { QueueSpec } from "./core/ports/specs.ts";
-export type { Keep } from "./core/retention/trim-pace.ts";
 export {
   type BusLogin,
   type BusPair,
@@ -48,32 +101,6 @@ export {
   RETIRED_REFUSALS,
 } from "./deprecated.ts";
 export * from "./deprecated-exports.ts";
-export type { Log, LogLine } from "./logger.ts";
-export type { StreamLimits, TenantStreams } from "./nats/provision/placement.ts";
-export type { StoredStream, StreamReplica } from "./nats/provision/storage-report.ts";
-export {
-  type NotImplemented,
-  notImplemented,
-  REFUSALS as ACTIVE_REFUSALS,
-  type RefusalName,
-  type RefusalRow,
-  type Scope as RefusalScope,
-} from "./refusals.ts";
-export type { ConnectionStatistics, ProtocolName } from "./server/connection-registry.ts";
-export type { Limits } from "./server/limits.ts";
-export type { Listening, ListenOptions } from "./server/server.ts";
-export { CertificateError, type TlsOptions } from "./server/tls.ts";
-export type { Identity } from "./servicebus/auth/identities.ts";
-export type { SharedAccessKey } from "./servicebus/auth/sas.ts";
-export { RIGHTS as SERVICE_BUS_RIGHTS, type Right } from "./servicebus/descriptions/authorization-rules.ts";
-export type { EntityDescription, EntityKind, Properties } from "./servicebus/descriptions/description.ts";
-export type { CorrelationFilter, RuleDescription } from "./servicebus/descriptions/rule.ts";
-export type { Parameters, PropertyValue, TypedText } from "./servicebus/descriptions/rule-values.ts";
-export type { EntityStatus, MessageCounts } from "./servicebus/entities/counts.ts";
-export { type EntityFile, EntityFileError, parseEntityFile } from "./servicebus/entities/file.ts";
-export type { EntityUse } from "./servicebus/queue/use.ts";
-export type { Traffic, TrafficCounts } from "./traffic.ts";
-export type { Alarm } from "./util/alarms.ts";
 
 // These two aliases would be an import cycle in deprecated.ts, which boot/open.ts imports.
 
@@ -88,8 +115,3 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
-export type { SigningKey } from "./auth/signing-keys.ts";
-export type { OAuthOptions } from "./auth/users/oauth.ts";
-export type { Scopes } from "./auth/users/scopes.ts";
-export type { CertificateLogin } from "./server/certificate-name.ts";
-export type { FlowReport, Metered } from "./util/meter.ts";

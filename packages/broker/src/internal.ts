@@ -4,176 +4,198 @@
  */
 
 export {
+  allMatches,
+  checkSettingsChange,
+  isCheckpointSubject,
+  isPlacementKey,
+  overruledSettings,
+  PROFILE_NAMES,
+  processResources,
+} from "@amqp/core";
+export {
+  deploymentStreams,
+  type InspectOptions,
+  inspectStorage,
+  listDeploymentStreams,
+  requiredSizeOf,
+  type StorageReport,
+  serviceBusStream,
+} from "@amqp/core/nats";
+export {
+  type Behaviour,
+  type BindingSpec,
+  type Browser,
+  type ChannelReport,
+  type Client,
+  type CommitOutcome,
+  type ConnectionDescription,
+  type ConnectionReport,
+  type ConsumerActivity,
+  type ConsumerReport,
+  type Credit,
+  type CreditWaiter,
+  type DelayedQuery,
+  type DelayedReport,
+  type DescribedConnection,
+  type ExchangeBindingSpec,
+  type ExchangeReport,
+  type ExchangeSpec,
+  type FlowReport,
+  type FrontEnd,
+  type GatewayReport,
+  type Gathered,
+  type HeldReport,
+  type Inspector,
+  isLocal,
+  isRefusal,
+  type JsonFile,
+  type MessageContent,
+  type Metered,
+  type PolicyKind,
+  type Published,
+  type PublishSink,
+  parseJsonFile,
+  type QueueCounts,
+  type QueueDescription,
+  type QueueDetails,
+  type QueueLength,
+  type QueueListOptions,
+  type QueueSize,
+  type Refusal,
+  type RefusalReport,
+  type Retry,
+  type Route,
+  type RoutedMessage,
+  type SettingsChange,
+  type Settlement,
+  type StorageUse,
+  type StreamOffset,
+  type SubscribeOptions,
+  type Subscriber,
+  type Subscription,
+  serves,
+  textIn,
+  type UserRights,
+  type VirtualHost,
+  type WaitingMessage,
+  type Watcher,
+} from "@amqp/core/ports";
+export {
   hasSpareSubscriptions,
   limitIn,
   type StreamList,
   WINDOW_OCTETS as UNCONFIRMED_OCTETS,
 } from "@amqp/jetstream/internal";
-export { queueSettings } from "@amqp/topology";
-export { toName } from "@amqp/translator";
 export {
+  type AfterGet,
+  ALGORITHMS as TOKEN_ALGORITHMS,
   type AuthenticatedUser,
   type Authenticator,
+  algorithmOf,
+  type BindingDeclaration,
+  type BrowsedMessage,
+  CLOSE_LINGER_MS,
+  CLOSE_LINGER_MS as LINGER,
+  type Consumption,
   type Credentials,
-  isLoginRefused,
-  type LoginRefused,
-} from "./auth/authenticator.ts";
-export { postForm, requestJson, requestText } from "./auth/issuer-request.ts";
-export { ALGORITHMS as TOKEN_ALGORITHMS } from "./auth/jwt.ts";
-export { isSharedSecret, SHARED_SECRET_ALGORITHMS } from "./auth/signing-keys.ts";
-export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
-export { discoveryUrlOf } from "./auth/users/oauth.ts";
-export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";
-export { checkRight } from "./auth/users/rights.ts";
-export type { Users } from "./auth/users/store.ts";
-export {
+  changeProperties,
+  checkEnforceable,
+  checkRight,
+  clientCertificateFault,
+  type DeadLetterGroup,
+  type DeadLetterGroups,
+  type DeathSummary,
   describeUser,
+  discoveryUrlOf,
+  type Enforcer,
+  type ExchangeBindingDeclaration,
+  type ExchangeDeclaration,
+  ExplorerError,
+  findFreePort,
+  fromRequeuedCopy,
+  groupDeadLetters,
+  type InJson,
+  isKnownCipher,
+  isLoginRefused,
+  isSharedSecret,
   isUnrestricted,
+  type JsonObject,
+  type LoginRefused,
+  type ManagedMessage,
+  type Management,
+  type MessageEdit,
+  type MessageProperties,
+  type MessageSelection,
+  type MessageToPublish,
+  type MoveOptions,
+  type MoveProgress,
+  type MoveTarget,
+  matchesPassword,
+  type Network,
+  NotStored,
+  type OutgoingMessage,
+  type Preview,
+  type Previewer,
+  type PropertyChanges,
+  type Protocol,
+  type ProtocolConnection,
+  parseNetwork,
   permissionIn,
+  postForm,
+  type QueueDeclaration,
+  type QueueExplorer,
+  queuePolicy,
+  RABBITMQ_VERSION,
+  type ReadableBody,
+  Relay,
+  type RelayConsumeOptions,
+  type RelayedMessage,
+  type RelayReceiver,
+  readPage,
+  repairMessage,
+  requestJson,
+  requestText,
+  type SearchOptions,
+  type Services,
+  SHARED_SECRET_ALGORITHMS,
+  type SharedProtocol,
+  type TakenMessage,
+  type Transport,
+  toReadable,
+  toRequeuedCopy,
+  toSecureContext,
+  type Users,
   withoutTopicPermissions,
   withPermission,
   withTopicPermission,
-} from "./auth/users/user.ts";
+} from "@amqp/protocols";
+export {
+  type AdministeredEntity,
+  AdministrationError,
+  type AdministrationFailure,
+  type AuthorizationRule,
+  type ExploredEntity,
+  type ExploredSession,
+  emulatorToken,
+  type LockAction,
+  type Page,
+  RestError,
+  type RestMessage,
+  type RestMessaging,
+  type RestValue,
+  type RuntimeCounts,
+  SEND_DEFAULTS,
+  type ServiceBusAdministration,
+  type ServiceBusExplorer,
+  type SubscriptionMatch,
+  splitSubscription,
+  subscriptionPath,
+} from "@amqp/servicebus";
+export { queueSettings } from "@amqp/topology";
+export { toName } from "@amqp/translator";
 export {
   type BrokerManagement,
   type ManagementUser,
   type ServiceBusVisit,
   visitServiceBus,
 } from "./boot/open-management.ts";
-export { processResources } from "./core/monitoring/resources.ts";
-export { checkSettingsChange, isPlacementKey } from "./core/policies/changes.ts";
-export { overruledSettings } from "./core/policies/effective.ts";
-export { allMatches } from "./core/policies/patterns.ts";
-export { type Behaviour, serves } from "./core/ports/behaviours.ts";
-export type { CommitOutcome, Settlement } from "./core/ports/commit.ts";
-export type { Credit, CreditWaiter } from "./core/ports/credit.ts";
-export type { PublishSink } from "./core/ports/jetstream.ts";
-export type { MessageContent } from "./core/ports/message.ts";
-export type {
-  ChannelReport,
-  ConnectionDescription,
-  ConnectionReport,
-  ConsumerActivity,
-  ConsumerReport,
-  DelayedQuery,
-  DelayedReport,
-  DescribedConnection,
-  ExchangeReport,
-  GatewayReport,
-  Gathered,
-  HeldReport,
-  Inspector,
-  QueueDetails,
-  QueueLength,
-  QueueListOptions,
-  QueueSize,
-  RefusalReport,
-  StorageUse,
-  WaitingMessage,
-} from "./core/ports/reports.ts";
-export type { PolicyKind, SettingsChange } from "./core/ports/settings-change.ts";
-export type { ExchangeBindingSpec, ExchangeSpec } from "./core/ports/specs.ts";
-export type {
-  BindingSpec,
-  Browser,
-  Client,
-  FrontEnd,
-  Published,
-  QueueCounts,
-  QueueDescription,
-  Retry,
-  Route,
-  RoutedMessage,
-  StreamOffset,
-  SubscribeOptions,
-  Subscriber,
-  Subscription,
-  UserRights,
-  VirtualHost,
-  Watcher,
-} from "./core/ports/virtual-host.ts";
-export { PROFILE_NAMES } from "./core/replicas/replica-lease.ts";
-export { isCheckpointSubject } from "./core/storage/checkpoints.ts";
-export type { ExchangeBindingDeclaration } from "./management/declarations.ts";
-export {
-  type BindingDeclaration,
-  type ExchangeDeclaration,
-  type QueueDeclaration,
-  queuePolicy,
-} from "./management/declarations.ts";
-export type {
-  AfterGet,
-  Consumption,
-  InJson,
-  ManagedMessage,
-  Management,
-  MessageProperties,
-  MessageToPublish,
-  TakenMessage,
-} from "./management/management.ts";
-export { NotStored } from "./management/management.ts";
-export type { Preview, Previewer } from "./management/preview.ts";
-export {
-  changeProperties,
-  type OutgoingMessage,
-  type PropertyChanges,
-  Relay,
-  type RelayConsumeOptions,
-  type RelayedMessage,
-  type RelayReceiver,
-} from "./management/relay.ts";
-export { fromRequeuedCopy, toRequeuedCopy } from "./management/requeued-copy.ts";
-export type { MessageEdit } from "./message/edit.ts";
-export {
-  type BrowsedMessage,
-  type DeadLetterGroup,
-  type DeadLetterGroups,
-  type DeathSummary,
-  ExplorerError,
-  groupDeadLetters,
-  type MessageSelection,
-  type MoveOptions,
-  type MoveProgress,
-  type MoveTarget,
-  type QueueExplorer,
-  readPage,
-  repairMessage,
-  type SearchOptions,
-} from "./message/explorer.ts";
-export type { JsonObject } from "./message/json.ts";
-export { type ReadableBody, toReadable } from "./message/readable-body.ts";
-export { type InspectOptions, inspectStorage, type StorageReport } from "./nats/provision/deployment.ts";
-export { deploymentStreams, listDeploymentStreams } from "./nats/provision/deployment-streams.ts";
-export { requiredSizeOf, serviceBusStream } from "./nats/provision/specs.ts";
-export { isRefusal, type Refusal, textIn } from "./refusals.ts";
-export { RABBITMQ_VERSION } from "./server/identity.ts";
-export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
-export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
-export { findFreePort } from "./server/server.ts";
-export { clientCertificateFault, isKnownCipher, toSecureContext } from "./server/tls.ts";
-export { CLOSE_LINGER_MS, CLOSE_LINGER_MS as LINGER, type Transport } from "./server/transport.ts";
-export {
-  type AdministeredEntity,
-  AdministrationError,
-  type AdministrationFailure,
-  type Page,
-  type RuntimeCounts,
-  type ServiceBusAdministration,
-} from "./servicebus/administration.ts";
-export { emulatorToken } from "./servicebus/auth/sas.ts";
-export { splitSubscription, subscriptionPath } from "./servicebus/descriptions/addresses.ts";
-export type { AuthorizationRule } from "./servicebus/descriptions/authorization-rules.ts";
-export { SEND_DEFAULTS } from "./servicebus/descriptions/description.ts";
-export type {
-  ExploredEntity,
-  ExploredSession,
-  ServiceBusExplorer,
-  SubscriptionMatch,
-} from "./servicebus/explorer/explorer.ts";
-export type { LockAction } from "./servicebus/nats/announcements.ts";
-export { RestError } from "./servicebus/rest/errors.ts";
-export type { RestMessage, RestValue } from "./servicebus/rest/message.ts";
-export type { RestMessaging } from "./servicebus/rest/messaging.ts";
-export { isLocal } from "./util/is-local.ts";
-export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
-export type { FlowReport, Metered } from "./util/meter.ts";

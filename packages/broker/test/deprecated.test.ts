@@ -1,7 +1,7 @@
 /** Deprecated limits and counters. e2e/operations/releases tests the deprecated calls on a running broker. */
 import { expect, it } from "vitest";
+import type { Limits } from "../../protocols/src/server/limits.ts";
 import { DEFAULT_LIMITS, toCounters, upgradeLimits } from "../src/deprecated.ts";
-import type { Limits } from "../src/server/limits.ts";
 
 it("applies a change to the default limits under either name", () => {
   const changed = { waitingCommands: 2048, waitingOctets: 9 };

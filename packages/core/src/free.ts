@@ -1,6 +1,6 @@
 import { free } from "@amqp/jetstream/util";
-import type { PublishSink } from "./core/ports/jetstream.ts";
-import { SinkWrapper } from "./core/ports/sink-wrapper.ts";
+import type { PublishSink } from "./ports/jetstream.ts";
+import { SinkWrapper } from "./ports/sink-wrapper.ts";
 
 /** Frees a published message's buffers once it is stored. Not for replies, which are reported as stored while still being sent. */
 export function freeing(sink: PublishSink, buffers: readonly Uint8Array[]): PublishSink {

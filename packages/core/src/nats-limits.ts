@@ -1,5 +1,5 @@
 import { limitIn } from "@amqp/jetstream/internal";
-import { isJetStreamFailure } from "./core/ports/jetstream.ts";
+import { isJetStreamFailure } from "./ports/jetstream.ts";
 import { type Refusal, refuse } from "./refusals.ts";
 
 export { limitIn } from "@amqp/jetstream/internal";

@@ -1,5 +1,5 @@
 /** For tests that need no properties: no message expires, and a dead letter says nothing of its death. */
-import type { PropertyCodec } from "../../src/core/ports/message.ts";
+import type { PropertyCodec } from "../src/ports/message.ts";
 
 export const silentCodec: PropertyCodec = {
   expirationOf: () => undefined,

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { JetStream } from "../../src/core/ports/jetstream.ts";
-import { ConsumerLag } from "../../src/core/storage/consumer-lag.ts";
-import { anyWithin, type Segment } from "../../src/core/storage/stream-search.ts";
+import type { JetStream } from "../src/ports/jetstream.ts";
+import { ConsumerLag } from "../src/storage/consumer-lag.ts";
+import { anyWithin, type Segment } from "../src/storage/stream-search.ts";
 
 /** A log that ends at `last`, and whose every look is written down. */
 function log(last: number): { readonly js: JetStream; readonly looks: (number | undefined)[] } {

@@ -1,7 +1,7 @@
 // The stored form of a delayed message.
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { decodeDelayed, encodeDelayed } from "../../src/core/routing/delayed.ts";
+import { decodeDelayed, encodeDelayed } from "../src/routing/delayed.ts";
 
 const text = fc.string({ unit: "grapheme" });
 const addresses = fc.record({ dueAt: fc.nat(), exchange: text, keys: fc.array(text), origin: text });

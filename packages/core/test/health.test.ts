@@ -1,6 +1,6 @@
 /** When the doors are closed, and when they are opened again. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Health } from "../../src/core/host/health.ts";
+import { Health } from "../src/host/health.ts";
 
 const TIMEOUT = 50;
 const quiet = (): void => undefined;

@@ -3,7 +3,7 @@
  * cut off there for a while, and then hears every answer at once.
  */
 import type { Bucket } from "@amqp/topology";
-import type { JetStream } from "../../src/core/ports/jetstream.ts";
+import type { JetStream } from "../src/ports/jetstream.ts";
 import type { Between } from "./rig.ts";
 
 /** What changes something on NATS; leases are refreshed apart from it. */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { refuseAccess, refuseTopic } from "../../src/core/ports/needs.ts";
+import { refuseAccess, refuseTopic } from "../src/ports/needs.ts";
 
 it("a refusal names right, resource, virtual host and user within a reply text, however long they are", () => {
   const name = fc.string({ unit: fc.constantFrom("a", "é", "😀"), minLength: 1, maxLength: 255, size: "max" });

@@ -1,9 +1,9 @@
 // The parts of the reader that have no I/O.
 import { expect, it } from "vitest";
-import { randomOf } from "../../../../e2e/random/torture/random.ts";
-import type { Range } from "../../src/core/ports/checkpoint.ts";
-import { RecentMessages, toPulled } from "../../src/core/reader/recent.ts";
-import { Sequences } from "../../src/core/reader/sequences.ts";
+import { randomOf } from "../../../e2e/random/torture/random.ts";
+import type { Range } from "../src/ports/checkpoint.ts";
+import { RecentMessages, toPulled } from "../src/reader/recent.ts";
+import { Sequences } from "../src/reader/sequences.ts";
 
 it.for([1, 2, 3, 4, 5])("runs of sequences behave as a plain list, with seed %i", (seed) => {
   const random = randomOf(seed, "sequences");

@@ -2,12 +2,12 @@
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { Health } from "../../src/core/host/health.ts";
-import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
-import { openJetStream } from "../../src/nats/jetstream.ts";
-import { NatsReplies } from "../../src/nats/peers/replies.ts";
-import { NatsRpc } from "../../src/nats/peers/rpc.ts";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
+import { Health } from "../src/host/health.ts";
+import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
+import { openJetStream } from "../src/nats/jetstream.ts";
+import { NatsReplies } from "../src/nats/peers/replies.ts";
+import { NatsRpc } from "../src/nats/peers/rpc.ts";
 import { silentCodec } from "./codec.ts";
 
 const quiet = (): void => undefined;

@@ -1,9 +1,9 @@
 /** JetStream restarts and forgets what it delivered last: a client may hold it all the same, or have seen it. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import type { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
-import type { Client } from "../../src/core/ports/virtual-host.ts";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
+import type { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
+import type { Delivery } from "../src/ports/message.ts";
+import type { Client } from "../src/ports/virtual-host.ts";
 import { before } from "./before.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "./rig.ts";
 

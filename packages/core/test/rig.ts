@@ -1,19 +1,19 @@
 /** A real NATS server and a broker on it, for tests of the verbs; several brokers in turn on one NATS server. */
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { Health } from "../../src/core/host/health.ts";
-import { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
-import { Credit } from "../../src/core/ports/credit.ts";
-import type { JetStream, TrimmedStream } from "../../src/core/ports/jetstream.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
-import type { Client, ExchangeSpec, QueueSpec, Subscription } from "../../src/core/ports/virtual-host.ts";
-import type { ReplicaRpc } from "../../src/core/replicas/rpc.ts";
-import type { Keep } from "../../src/core/retention/trim-pace.ts";
-import type { Log } from "../../src/logger.ts";
-import { openJetStream } from "../../src/nats/jetstream.ts";
-import { NatsReplies } from "../../src/nats/peers/replies.ts";
-import { NatsRpc } from "../../src/nats/peers/rpc.ts";
-import { isRefusal } from "../../src/refusals.ts";
+import { Health } from "../src/host/health.ts";
+import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
+import type { Log } from "../src/logger.ts";
+import { openJetStream } from "../src/nats/jetstream.ts";
+import { NatsReplies } from "../src/nats/peers/replies.ts";
+import { NatsRpc } from "../src/nats/peers/rpc.ts";
+import { Credit } from "../src/ports/credit.ts";
+import type { JetStream, TrimmedStream } from "../src/ports/jetstream.ts";
+import type { Delivery } from "../src/ports/message.ts";
+import type { Client, ExchangeSpec, QueueSpec, Subscription } from "../src/ports/virtual-host.ts";
+import { isRefusal } from "../src/refusals.ts";
+import type { ReplicaRpc } from "../src/replicas/rpc.ts";
+import type { Keep } from "../src/retention/trim-pace.ts";
 import { silentCodec } from "./codec.ts";
 
 const line = (level: string) => (fields: object, text: string) => {

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { JetStream } from "../../src/core/ports/jetstream.ts";
-import { countByConsumers } from "../../src/core/storage/stream-count.ts";
+import type { JetStream } from "../src/ports/jetstream.ts";
+import { countByConsumers } from "../src/storage/stream-count.ts";
 
 const FILTERS = [[], ["a"], ["a", "b"]];
 

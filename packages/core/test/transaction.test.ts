@@ -1,10 +1,10 @@
 /** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the replica. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import type { JetStream } from "../../src/core/ports/jetstream.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
-import type { RoutedMessage, Settlement } from "../../src/core/ports/virtual-host.ts";
-import { isRefusal } from "../../src/refusals.ts";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
+import type { JetStream } from "../src/ports/jetstream.ts";
+import type { Delivery } from "../src/ports/message.ts";
+import type { RoutedMessage, Settlement } from "../src/ports/virtual-host.ts";
+import { isRefusal } from "../src/refusals.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "./rig.ts";
 
 vi.setConfig({ testTimeout: 60_000 });

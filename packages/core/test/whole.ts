@@ -2,7 +2,7 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import type { ExpectStatic } from "vitest";
-import { PATIENCE } from "../../../../e2e/harness/patience.ts";
+import { PATIENCE } from "../../../e2e/harness/patience.ts";
 import type { Rig } from "./rig.ts";
 
 /** What the tests declare. */

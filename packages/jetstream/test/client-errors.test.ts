@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { PermissionViolationError } from "@nats-io/nats-core";
 import { expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { bytes, NONE, Outcomes, open, until } from "../../broker/test/nats/harness.ts";
+import { bytes, NONE, Outcomes, open, until } from "../../core/test/nats/harness.ts";
 
 function loadSecondCopy(): typeof import("@nats-io/transport-node") {
   const require = createRequire(import.meta.url);

@@ -2,9 +2,15 @@
 import { ReplyCode } from "@amqp/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import {
+  type Detail,
+  notImplemented,
+  REFUSALS,
+  type RefusalName,
+  type RefusalRow,
+  refuse,
+} from "../../core/src/refusals.ts";
 import { toCloseReason } from "../src/amqp091/reply.ts";
-
-import { type Detail, notImplemented, REFUSALS, type RefusalName, type RefusalRow, refuse } from "../src/refusals.ts";
 
 const ROWS = Object.entries(REFUSALS) as [RefusalName, RefusalRow][];
 const text = fc.string({ unit: "binary", maxLength: 300 });

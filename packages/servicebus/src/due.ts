@@ -2,10 +2,9 @@
 // due, and those that other NATS clients write there. One consumer serves all entities and replicas. It is read ahead, and the
 // entities take turns, so that the backlog of one does not delay the others.
 
+import type { Log, Pull } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { type Backoff, backoffMs, TaskStatus, untilDone } from "@amqp/jetstream/util";
-import type { Pull } from "../core/ports/jetstream.ts";
-import type { Log } from "../logger.ts";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";

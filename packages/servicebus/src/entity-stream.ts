@@ -1,11 +1,8 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
+import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch, type Gateways, logWait, Stalls } from "@amqp/core/ports";
 import { BootError } from "@amqp/jetstream/internal";
 import { Lifetime, natsNow, within } from "@amqp/jetstream/util";
-import type { Gateways } from "../core/ports/gateways.ts";
-import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
-import { logWait } from "../util/log-wait.ts";
-import { Stalls } from "../util/stalls.ts";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./descriptions/addresses.ts";
 import { TooManyEntities } from "./descriptions/description-error.ts";

@@ -2,13 +2,20 @@
 // to all such exchanges, and one replica at a time copies its messages to the subscriptions, in order and by their rules. A mark
 // is stored with each message's copies, so a redelivery, as after a kill, is not copied twice.
 
+import {
+  type BindingSpec,
+  type Client,
+  Credit,
+  type Delivery,
+  isRefusal,
+  type Log,
+  type Refusal,
+  type Subscriber,
+  type Subscription,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { retry, TaskStatus } from "@amqp/jetstream/util";
-import { DeliveryEncoder } from "../amqp10/links/delivered.ts";
-import { Credit } from "../core/ports/credit.ts";
-import type { Delivery } from "../core/ports/message.ts";
-import type { BindingSpec, Client, Subscriber, Subscription, VirtualHost } from "../core/ports/virtual-host.ts";
-import type { Log } from "../logger.ts";
-import { isRefusal, type Refusal } from "../refusals.ts";
+import { DeliveryEncoder } from "@amqp/protocols/shared";
 import { namespaceOf, pathOf } from "./descriptions/addresses.ts";
 import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";

@@ -1,8 +1,8 @@
 // Expires the messages that no receiver reaches. Every replica lists each stored message once, and remembers for each range of
 // sequences only when its first message expires. The range is read again then.
 
+import type { Log } from "@amqp/core/ports";
 import { type Lifetime, natsNow, TaskStatus, UsualDuration } from "@amqp/jetstream/util";
-import type { Log } from "../logger.ts";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { Listed } from "./nats/listing.ts";
 import type { Store } from "./nats/store.ts";

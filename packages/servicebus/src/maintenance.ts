@@ -1,6 +1,7 @@
 // Periodic background work: binds exchanges declared on other replicas, finishes large writes, recovers stranded messages and deletes idle entities.
+
+import type { Gateways } from "@amqp/core/ports";
 import { type Lifetime, TaskStatus } from "@amqp/jetstream/util";
-import type { Gateways } from "../core/ports/gateways.ts";
 import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";

@@ -1,13 +1,11 @@
 // The streams of the namespaces that have their own. Every gateway keeps all of them open: scheduled messages need no client,
 // and the key of a single entity does not name its namespace.
 
+import { decodePlacement, NAMESPACE_ROOT, type Placement, tenantStreamName } from "@amqp/core/nats";
+import { BOOT_WAIT_MS, childLogger, openEventually } from "@amqp/core/ports";
 import type { NatsConnections } from "@amqp/jetstream/internal";
 import { atMost } from "@amqp/jetstream/util";
 import type { Bucket, Watch } from "@amqp/topology";
-import { childLogger } from "../logger.ts";
-import { decodePlacement, type Placement, tenantStreamName } from "../nats/provision/placement.ts";
-import { NAMESPACE_ROOT } from "../nats/provision/specs.ts";
-import { BOOT_WAIT_MS, openEventually } from "../util/tenant-opening.ts";
 import { pathFromToken, tokenOf } from "./descriptions/addresses.ts";
 import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
 

@@ -3,13 +3,13 @@
 import { confirmRefusal } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { needs } from "../../../../e2e/harness/platform.ts";
-import { isUnanswered } from "../../src/core/ports/jetstream.ts";
-import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
-import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
-import { Store } from "../../src/servicebus/nats/store.ts";
-import { bytes, Lines, Outcomes, text, until } from "../nats/harness.ts";
+import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
+import { needs } from "../../../e2e/harness/platform.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
+import { isUnanswered } from "../../core/src/ports/jetstream.ts";
+import { bytes, Lines, Outcomes, text, until } from "../../core/test/nats/harness.ts";
+import type { NewMessage } from "../src/nats/batches.ts";
+import { Store } from "../src/nats/store.ts";
 
 let server: NatsServer;
 let connections: readonly NatsConnection[];

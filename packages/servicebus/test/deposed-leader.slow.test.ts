@@ -1,15 +1,15 @@
 // The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
-import { startProxy } from "../../../../e2e/harness/proxy.ts";
-import { isUnanswered } from "../../src/core/ports/jetstream.ts";
-import { SERVICE_BUS_ROOT as ROOT } from "../../src/nats/provision/specs.ts";
-import { replacing } from "../../src/servicebus/nats/batches.ts";
-import { Store } from "../../src/servicebus/nats/store.ts";
-import { SessionReader } from "../../src/servicebus/queue/session-reader.ts";
-import { bytes, Lines } from "../nats/harness.ts";
+import { NatsCluster } from "../../../e2e/harness/nats-cluster.ts";
+import { until } from "../../../e2e/harness/patience.ts";
+import { startProxy } from "../../../e2e/harness/proxy.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
+import { isUnanswered } from "../../core/src/ports/jetstream.ts";
+import { bytes, Lines } from "../../core/test/nats/harness.ts";
+import { replacing } from "../src/nats/batches.ts";
+import { Store } from "../src/nats/store.ts";
+import { SessionReader } from "../src/queue/session-reader.ts";
 
 const ROUNDS = 60;
 const SESSION = `${ROOT}.q.m.session._`;

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { NewMessage } from "../../src/servicebus/nats/batches.ts";
-import { decodeJournal, encodeJournal } from "../../src/servicebus/nats/journal-format.ts";
-import { marksOf, toMark } from "../../src/servicebus/nats/marks.ts";
+import type { NewMessage } from "../src/nats/batches.ts";
+import { decodeJournal, encodeJournal } from "../src/nats/journal-format.ts";
+import { marksOf, toMark } from "../src/nats/marks.ts";
 
 const MARKS = ["a", "b", "a"].map((subject) => toMark(subject, 1_000));
 

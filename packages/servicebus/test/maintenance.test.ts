@@ -1,7 +1,7 @@
 import { backgroundFailures, Lifetime } from "@amqp/jetstream/util";
 import { afterEach, expect, it, vi } from "vitest";
-import type { Shared } from "../../src/servicebus/links/connection.ts";
-import { followExchanges, startMaintenance } from "../../src/servicebus/maintenance.ts";
+import type { Shared } from "../src/links/connection.ts";
+import { followExchanges, startMaintenance } from "../src/maintenance.ts";
 
 afterEach(() => {
   vi.useRealTimers();

@@ -1,15 +1,8 @@
 import { encodeMessage, fields, lookup, Message, typed } from "@amqp/codec10";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { annotate, MessageState } from "../../src/servicebus/annotations.ts";
-import {
-  BATCH_FORMAT,
-  messagesOf,
-  timeToLive,
-  toDeadLetter,
-  toDelivered,
-  toStored,
-} from "../../src/servicebus/message.ts";
+import { annotate, MessageState } from "../src/annotations.ts";
+import { BATCH_FORMAT, messagesOf, timeToLive, toDeadLetter, toDelivered, toStored } from "../src/message.ts";
 
 const BODY = Buffer.from("hello");
 const FACTS = { sequence: 7, time: 1_000, deliveryCount: 2, state: MessageState.ACTIVE, timeToLive: 5_000 };

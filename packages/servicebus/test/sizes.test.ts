@@ -1,8 +1,8 @@
 // The sizes of entities, against a list of messages that changes at random.
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { type Listed, PAGE_MESSAGES } from "../../src/servicebus/nats/listing.ts";
-import { type MeasuredStore, Sizes } from "../../src/servicebus/nats/sizes.ts";
+import { type Listed, PAGE_MESSAGES } from "../src/nats/listing.ts";
+import { type MeasuredStore, Sizes } from "../src/nats/sizes.ts";
 
 class Model implements MeasuredStore {
   readonly root = "sb";

@@ -1,10 +1,9 @@
 /** The virtual hosts that were created at run time. They stay open without clients, so that their messages expire. */
 
+import type { LocalVirtualHost } from "@amqp/core";
+import { type Log, openEventually } from "@amqp/core/ports";
 import { Lifetime } from "@amqp/jetstream/util";
-import type { FindVirtualHost } from "../auth/anonymous.ts";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import type { Log } from "../logger.ts";
-import { openEventually } from "../util/tenant-opening.ts";
+import type { FindVirtualHost } from "@amqp/protocols";
 import type { OtherVirtualHosts } from "./open-management.ts";
 
 const FOLLOW_INTERVAL_MS = 1_000;

@@ -2,23 +2,22 @@
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 
+import { type LocalVirtualHost, queueChurn } from "@amqp/core";
+import { queueOfSubject, type StoredStream } from "@amqp/core/nats";
+import {
+  type Alarm,
+  followAlarms,
+  type QueueReport,
+  type ReplicatedQueues,
+  type StreamState,
+  splitConsumerName,
+  type TrafficCounts,
+} from "@amqp/core/ports";
 import { fullSpaces, LATENCY_BOUNDS, Latencies, type LatencyCounts } from "@amqp/jetstream/internal";
 import { backgroundFailures, within } from "@amqp/jetstream/util";
+import type { ConnectionStatistics, ProtocolName, Server } from "@amqp/protocols";
+import type { EntityStatus, EntityStream, ServiceBus } from "@amqp/servicebus";
 import { toName } from "@amqp/translator";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import { queueChurn } from "../core/monitoring/queue-churn.ts";
-import { type StreamState, splitConsumerName } from "../core/ports/jetstream.ts";
-import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
-import type { QueueReport } from "../core/ports/reports.ts";
-import type { StoredStream } from "../nats/provision/storage-report.ts";
-import { queueOfSubject } from "../nats/side/specs.ts";
-import type { ConnectionStatistics, ProtocolName } from "../server/connection-registry.ts";
-import type { Server } from "../server/server.ts";
-import type { EntityStatus } from "../servicebus/entities/counts.ts";
-import type { EntityStream } from "../servicebus/entity-stream.ts";
-import type { ServiceBus } from "../servicebus/service-bus.ts";
-import type { TrafficCounts } from "../traffic.ts";
-import { type Alarm, followAlarms } from "../util/alarms.ts";
 
 /** This process's counters, which are cheap to read. */
 export interface BrokerStatistics extends ConnectionStatistics {

@@ -3,13 +3,13 @@
  * login shares that replica, and publishes over its own connection.
  */
 
+import { Health } from "@amqp/core";
+import { NatsPermissions } from "@amqp/core/nats";
+import { childLogger } from "@amqp/core/ports";
 import { StorageRolledBack } from "@amqp/jetstream/internal";
 import { atMost } from "@amqp/jetstream/util";
-import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "../auth/nats.ts";
-import { Health } from "../core/host/health.ts";
+import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "@amqp/protocols";
 import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
-import { childLogger } from "../logger.ts";
-import { NatsPermissions } from "../nats/logins/permissions.ts";
 import { Monitored } from "./monitor.ts";
 import { type BrokerOptions, type RunningBroker, toRunningBroker, withBootError } from "./open.ts";
 import { openLogin } from "./open-login.ts";
@@ -18,7 +18,7 @@ import { openStorage } from "./open-storage.ts";
 import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import { type OpenAccount, ServedAccount } from "./served-account.ts";
 
-export type { NatsLogin, NatsPair } from "../auth/nats.ts";
+export type { NatsLogin, NatsPair } from "@amqp/protocols";
 
 /** How {@link openAccounts} opens a broker whose users log in with NATS accounts. */
 export interface AccountsOptions extends BrokerOptions {

@@ -2,11 +2,10 @@
  * Opens a virtual host for one NATS login. It shares its process's replica, and publishes over the login's own connection. The
  * gateway's login pulls and acknowledges, after NATS has confirmed that this one may.
  */
-import type { LoginVirtualHost, NatsPair } from "../auth/nats.ts";
-import { Health, JetStreamListeners } from "../core/host/health.ts";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import type { Permissions } from "../core/ports/jetstream.ts";
-import type { NatsPrincipal } from "../core/ports/needs.ts";
+
+import { Health, JetStreamListeners, type LocalVirtualHost } from "@amqp/core";
+import type { NatsPrincipal, Permissions } from "@amqp/core/ports";
+import type { LoginVirtualHost, NatsPair } from "@amqp/protocols";
 import type { Storage } from "./open-virtual-host.ts";
 
 export interface LoginOptions {

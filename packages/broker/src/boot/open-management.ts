@@ -2,18 +2,22 @@
  * Management access to a running broker in every auth mode: without a login for the operator's programs, or as a user.
  */
 
+import { serviceBusStream } from "@amqp/core/nats";
+import type { Inspector, Log } from "@amqp/core/ports";
 import type { NatsConnections } from "@amqp/jetstream/internal";
-import type { FindVirtualHost } from "../auth/anonymous.ts";
-import { type AuthenticatedUser, type Credentials, isLoginRefused, type LoginRefused } from "../auth/authenticator.ts";
-import type { Users } from "../auth/users/store.ts";
-import { permissionIn, type User } from "../auth/users/user.ts";
-import type { Inspector } from "../core/ports/reports.ts";
-import type { Log } from "../logger.ts";
-import { Management } from "../management/management.ts";
-import { serviceBusStream } from "../nats/provision/specs.ts";
-import type { Server } from "../server/server.ts";
-import type { ServiceBusExplorer } from "../servicebus/explorer/explorer.ts";
-import { visitEntities } from "../servicebus/explorer/visit.ts";
+import {
+  type AuthenticatedUser,
+  type Credentials,
+  type FindVirtualHost,
+  isLoginRefused,
+  type LoginRefused,
+  Management,
+  permissionIn,
+  type Server,
+  type User,
+  type Users,
+} from "@amqp/protocols";
+import { type ServiceBusExplorer, visitEntities } from "@amqp/servicebus";
 import type { Monitored } from "./monitor.ts";
 
 /** The virtual hosts of a broker. */

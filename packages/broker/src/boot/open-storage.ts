@@ -1,26 +1,29 @@
 /** Opens a message stream with its records in the bucket: the deployment's stream, or one virtual host's own. */
 
+import {
+  HeaderScan,
+  JetStreamListeners,
+  type Namespace,
+  RenewalPace,
+  rpcScope,
+  Sorter,
+  SYSTEM_CLOCK,
+  withSharedWatch,
+} from "@amqp/core";
+import {
+  NatsReplies,
+  NatsRpc,
+  openJetStream,
+  readStorage,
+  syncOf,
+  type TenantStream,
+  withSyncedWrites,
+} from "@amqp/core/nats";
+import { JetStreamUnavailable, type Log, ReplicatedQueues, serves } from "@amqp/core/ports";
 import { BootError, type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
+import type { NatsPair } from "@amqp/protocols";
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
-import type { NatsPair } from "../auth/nats.ts";
-import { JetStreamListeners } from "../core/host/health.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
-import { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
-import { SYSTEM_CLOCK } from "../core/queue/clock.ts";
-import { RenewalPace } from "../core/queue/renewal-pace.ts";
-import { Sorter } from "../core/reader/sorter.ts";
-import { HeaderScan } from "../core/storage/header-scan.ts";
-import { type Namespace, rpcScope } from "../core/storage/namespace.ts";
-import { withSharedWatch } from "../core/storage/shared-watch.ts";
-import type { Log } from "../logger.ts";
-import { openJetStream } from "../nats/jetstream.ts";
-import { NatsReplies } from "../nats/peers/replies.ts";
-import { NatsRpc } from "../nats/peers/rpc.ts";
-import { syncOf, withSyncedWrites } from "../nats/persistence.ts";
-import type { TenantStream } from "../nats/provision/placement.ts";
-import { readStorage } from "../nats/provision/storage-report.ts";
 import { closeOnFailure, type Storage, type VirtualHostOptions } from "./open-virtual-host.ts";
 import type { BrokerOptions, OpenOptions } from "./options.ts";
 

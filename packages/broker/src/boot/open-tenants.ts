@@ -1,17 +1,13 @@
 /** Opens the virtual hosts beside `/`: each on its part of the shared stream, or on a stream and connections of its own. */
 
+import { type LocalVirtualHost, type Namespace, type TenantLeases, toNamespace, withOwnStream } from "@amqp/core";
+import { type Placement, type Tenancy, type TenantStream, tenantStreamName } from "@amqp/core/nats";
+import { BOOT_WAIT_MS, childLogger, openEventually } from "@amqp/core/ports";
 import { BootError, retryUnanswered } from "@amqp/jetstream/internal";
 import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
+import { RefCounted, TENANT_LINGER_MS, type Tenant } from "@amqp/protocols";
 import { TENANT_STREAM_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
-import { TENANT_LINGER_MS, type Tenant } from "../auth/jwt.ts";
-import { RefCounted } from "../auth/ref-counted.ts";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import type { TenantLeases } from "../core/replicas/tenant-leases.ts";
-import { type Namespace, toNamespace, withOwnStream } from "../core/storage/namespace.ts";
-import { childLogger } from "../logger.ts";
-import { type Placement, type Tenancy, type TenantStream, tenantStreamName } from "../nats/provision/placement.ts";
-import { BOOT_WAIT_MS, openEventually } from "../util/tenant-opening.ts";
 import type { OtherVirtualHosts } from "./open-management.ts";
 import { connectTenant, openStorage } from "./open-storage.ts";
 import {

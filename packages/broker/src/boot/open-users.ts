@@ -3,27 +3,31 @@
  * guard checks their rights. Without it, a restricted user gets NATS connections that have only that user's permissions.
  */
 
+import { type LocalVirtualHost, toNamespace } from "@amqp/core";
+import { AuthCallout, NatsPermissions } from "@amqp/core/nats";
+import { JetStreamUnavailable, type Need, serves } from "@amqp/core/ports";
 import { BootError } from "@amqp/jetstream/internal";
-import type { Authenticator } from "../auth/authenticator.ts";
-import type { Issuers } from "../auth/jwks.ts";
-import { keysOnly } from "../auth/keys.ts";
-import type { LoginVirtualHost } from "../auth/nats.ts";
-import { RefCounted } from "../auth/ref-counted.ts";
-import { type OpenPermitted, UsersAuthenticator } from "../auth/users/authenticator.ts";
-import { GuardedVirtualHost } from "../auth/users/guarded-virtual-host.ts";
-import { openTokens } from "../auth/users/oauth.ts";
-import { Rights } from "../auth/users/rights.ts";
-import { UserStore, type Users } from "../auth/users/store.ts";
-import { permittedSubjects, userPermissions } from "../auth/users/subjects.ts";
-import { Usage } from "../auth/users/usage.ts";
-import { InvalidUser, isUnrestricted, type User, type UserPermission } from "../auth/users/user.ts";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import { JetStreamUnavailable } from "../core/ports/jetstream.ts";
-import type { Need } from "../core/ports/needs.ts";
-import { toNamespace } from "../core/storage/namespace.ts";
-import { AuthCallout } from "../nats/logins/callout.ts";
-import { NatsPermissions } from "../nats/logins/permissions.ts";
+import {
+  type Authenticator,
+  GuardedVirtualHost,
+  InvalidUser,
+  type Issuers,
+  isUnrestricted,
+  keysOnly,
+  type LoginVirtualHost,
+  type OpenPermitted,
+  openTokens,
+  permittedSubjects,
+  RefCounted,
+  Rights,
+  Usage,
+  type User,
+  type UserPermission,
+  UserStore,
+  type Users,
+  UsersAuthenticator,
+  userPermissions,
+} from "@amqp/protocols";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import type { OpenTenant } from "./open-tenants.ts";

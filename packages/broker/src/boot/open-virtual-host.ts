@@ -1,20 +1,29 @@
+import {
+  Health,
+  type JetStreamListeners,
+  LocalVirtualHost,
+  type LocalVirtualHostOptions,
+  type Namespace,
+  NamespacedJetStream,
+  rpcScope,
+} from "@amqp/core";
+import type { JetStreamOptions, NatsJetStream, NatsReplies, NatsRpc } from "@amqp/core/nats";
+import { childLogger } from "@amqp/core/ports";
 import type { NatsConnections } from "@amqp/jetstream/internal";
 import { retryUnanswered } from "@amqp/jetstream/internal";
+import {
+  expirationOf,
+  groupOf,
+  offsetWriter,
+  priorityOf,
+  routingFields,
+  toAccepts,
+  toDeadLetter,
+  ttlOf,
+  withDeliveryCount,
+  withElapsedDelay,
+} from "@amqp/protocols";
 import { toName } from "@amqp/translator";
-import { groupOf, toAccepts } from "../amqp10/links/filters.ts";
-import { Health, type JetStreamListeners } from "../core/host/health.ts";
-import { LocalVirtualHost, type LocalVirtualHostOptions } from "../core/host/local-virtual-host.ts";
-import { type Namespace, NamespacedJetStream, rpcScope } from "../core/storage/namespace.ts";
-import { childLogger } from "../logger.ts";
-import { offsetWriter, withElapsedDelay } from "../message/annotate.ts";
-import { expirationOf } from "../message/expiration.ts";
-import { priorityOf } from "../message/priority.ts";
-import { routingFields } from "../message/routing-fields.ts";
-import { ttlOf } from "../message/stored-message.ts";
-import { toDeadLetter, withDeliveryCount } from "../message/x-death.ts";
-import type { JetStreamOptions, NatsJetStream } from "../nats/jetstream.ts";
-import type { NatsReplies } from "../nats/peers/replies.ts";
-import type { NatsRpc } from "../nats/peers/rpc.ts";
 import type { Monitored } from "./monitor.ts";
 
 /** A stream and its bucket, opened with one login to NATS. */

@@ -1,36 +1,49 @@
+import { Health, type LocalVirtualHost, toNamespace } from "@amqp/core";
+import { Placement, serviceBusStream } from "@amqp/core/nats";
+import {
+  isUnanswered,
+  type JetStreamFailure,
+  type Log,
+  type Profile,
+  type ReplicatedQueues,
+  SettingsMismatch,
+  serves,
+  watchClock,
+} from "@amqp/core/ports";
 import { BootError, retryUnanswered, WINDOW_OCTETS } from "@amqp/jetstream/internal";
-import { amqp10 } from "../amqp10/connection.ts";
-import { amqp091 } from "../amqp091/connection.ts";
-import { AnonymousAuthenticator, localOnly } from "../auth/anonymous.ts";
-import type { Authenticator } from "../auth/authenticator.ts";
-import { type Issuers, openKeys } from "../auth/jwks.ts";
-import { JwtAuthenticator, Tokens, verify } from "../auth/jwt.ts";
-import { keysOnly } from "../auth/keys.ts";
-import { withLoopbackUsers } from "../auth/loopback.ts";
-import type { Users } from "../auth/users/store.ts";
-import { Health } from "../core/host/health.ts";
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import { isUnanswered, type JetStreamFailure } from "../core/ports/jetstream.ts";
-import { type Profile, SettingsMismatch } from "../core/ports/profile.ts";
-import type { ReplicatedQueues } from "../core/ports/replicated-queues.ts";
-import { toNamespace } from "../core/storage/namespace.ts";
+import {
+  ANONYMOUS_LOGIN,
+  AnonymousAuthenticator,
+  type Authenticator,
+  amqp10,
+  amqp091,
+  byProtocolHeader,
+  type Issuers,
+  JwtAuthenticator,
+  keysOnly,
+  type Listening,
+  type ListenOptions,
+  localOnly,
+  openKeys,
+  type Protocol,
+  Server,
+  Tokens,
+  type Users,
+  verify,
+  withLoopbackUsers,
+} from "@amqp/protocols";
+import {
+  type Authorize,
+  type EntityStatus,
+  type EntityUse,
+  identify,
+  isEmulatorKey,
+  type NamespaceStreamsOptions,
+  ServiceBus,
+  type ServiceBusAdministration,
+  type SharedAccessKey,
+} from "@amqp/servicebus";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
-import type { Log } from "../logger.ts";
-import { Placement } from "../nats/provision/placement.ts";
-import { serviceBusStream } from "../nats/provision/specs.ts";
-import { ANONYMOUS_LOGIN } from "../server/identity.ts";
-import type { Protocol } from "../server/protocol.ts";
-import { byProtocolHeader } from "../server/protocol-header.ts";
-import { type Listening, type ListenOptions, Server } from "../server/server.ts";
-import type { ServiceBusAdministration } from "../servicebus/administration.ts";
-import { type Authorize, identify } from "../servicebus/auth/identities.ts";
-import { isEmulatorKey, type SharedAccessKey } from "../servicebus/auth/sas.ts";
-import type { EntityStatus } from "../servicebus/entities/counts.ts";
-import type { NamespaceStreamsOptions } from "../servicebus/namespace-streams.ts";
-import type { EntityUse } from "../servicebus/queue/use.ts";
-import { ServiceBus } from "../servicebus/service-bus.ts";
-import { watchClock } from "../util/clock-watch.ts";
 import { withCreated } from "./created-virtual-hosts.ts";
 import {
   type BrokerStatistics,

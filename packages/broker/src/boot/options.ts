@@ -1,19 +1,12 @@
 /** The options of a broker. */
 
+import type { Keep, Tracer } from "@amqp/core";
+import type { TenantStreams } from "@amqp/core/nats";
+import type { Log, Profile } from "@amqp/core/ports";
 import type { NatsConnections } from "@amqp/jetstream/internal";
+import type { NatsLogin, NatsPair, OAuthOptions, TokenRules, User } from "@amqp/protocols";
+import type { EntityFile, Identity, SharedAccessKey } from "@amqp/servicebus";
 import type { NameRule } from "@amqp/translator";
-import type { TokenRules } from "../auth/jwt.ts";
-import type { NatsLogin, NatsPair } from "../auth/nats.ts";
-import type { OAuthOptions } from "../auth/users/oauth.ts";
-import type { User } from "../auth/users/user.ts";
-import type { Tracer } from "../core/monitoring/tracer.ts";
-import type { Profile } from "../core/ports/profile.ts";
-import type { Keep } from "../core/retention/trim-pace.ts";
-import type { Log } from "../logger.ts";
-import type { TenantStreams } from "../nats/provision/placement.ts";
-import type { Identity } from "../servicebus/auth/identities.ts";
-import type { SharedAccessKey } from "../servicebus/auth/sas.ts";
-import type { EntityFile } from "../servicebus/entities/file.ts";
 
 /** How stream and bucket are kept, and how long NATS may be unreachable. */
 export interface BrokerOptions {

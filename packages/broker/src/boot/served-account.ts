@@ -8,10 +8,10 @@
  * One account's failure does not affect the others.
  */
 
+import type { JetStreamListeners } from "@amqp/core";
+import type { Log } from "@amqp/core/ports";
 import { sleep } from "@amqp/jetstream/util";
-import type { Account, KnownAccount } from "../auth/nats.ts";
-import type { JetStreamListeners } from "../core/host/health.ts";
-import type { Log } from "../logger.ts";
+import type { Account, KnownAccount } from "@amqp/protocols";
 import type { OpenVirtualHost } from "./open-virtual-host.ts";
 
 /** An account while it is being served. */

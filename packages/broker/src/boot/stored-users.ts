@@ -1,5 +1,5 @@
 /** Stored users keep logins on, unless the operator has chosen to serve without them. */
-import type { LocalVirtualHost } from "../core/host/local-virtual-host.ts";
+import type { LocalVirtualHost } from "@amqp/core";
 import type { AuthOptions, OpenOptions } from "./options.ts";
 
 /** Another gateway has stored the first user while this one serves without logins. Open the broker again. */

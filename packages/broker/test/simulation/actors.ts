@@ -1,6 +1,6 @@
 // The applications of a random run. Each works on one queue, through any gateway, and drains it at the end.
-import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
-import { refuse } from "../../src/refusals.ts";
+import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
+import { refuse } from "../../../core/src/refusals.ts";
 import { Client, Failed, type Received } from "./client.ts";
 import { EXCHANGE, type Site, violate } from "./site.ts";
 import { random, sleep, time, until } from "./time.ts";

@@ -1,18 +1,18 @@
 // A client's connection to a virtual host. It does what a front end would, and records it for the torture test's laws.
 import type * as recorded from "../../../../e2e/random/torture/history.ts";
-import { AckProof } from "../../src/amqp091/channel/ack-proof.ts";
-import type { LocalVirtualHost } from "../../src/core/host/local-virtual-host.ts";
-import { Credit } from "../../src/core/ports/credit.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
+import type { LocalVirtualHost } from "../../../core/src/host/local-virtual-host.ts";
+import { Credit } from "../../../core/src/ports/credit.ts";
+import type { Delivery } from "../../../core/src/ports/message.ts";
 import type {
   Client as CoreClient,
   DescribedConnection,
   QueueSpec,
   Route,
   Subscription,
-} from "../../src/core/ports/virtual-host.ts";
-import { isRefusal, type Refusal } from "../../src/refusals.ts";
-import { Traffic } from "../../src/traffic.ts";
+} from "../../../core/src/ports/virtual-host.ts";
+import { isRefusal, type Refusal } from "../../../core/src/refusals.ts";
+import { Traffic } from "../../../core/src/traffic.ts";
+import { AckProof } from "../../../protocols/src/amqp091/channel/ack-proof.ts";
 import { EXCHANGE, type Gateway, note, reportBug, type Site } from "./site.ts";
 import { at, time } from "./time.ts";
 

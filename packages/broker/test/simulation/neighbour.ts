@@ -1,7 +1,7 @@
 // Another user of the same NATS account. It publishes on odd subjects, purges, deletes, and keeps a stale mirror.
 import { deepStrictEqual } from "node:assert";
 import { toWord } from "@amqp/translator";
-import type { WholeMessage } from "../../src/core/ports/jetstream.ts";
+import type { WholeMessage } from "../../../core/src/ports/jetstream.ts";
 import { prepare } from "./prepare.ts";
 import { EXCHANGE, note, type Site } from "./site.ts";
 import { random, sleep, time } from "./time.ts";

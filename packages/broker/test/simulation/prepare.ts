@@ -1,4 +1,4 @@
-import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
+import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { EXCHANGE, type Gateway, type Settings, Site } from "./site.ts";
 

@@ -1,7 +1,7 @@
 // One order of events for each known race. A name begins with the fault of planted.ts that the scenario finds.
 import { deepStrictEqual, ok, rejects } from "node:assert";
-import { JetStreamUnavailable } from "../../src/core/ports/jetstream.ts";
-import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
+import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
+import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { prepare as prepareSite } from "./prepare.ts";

@@ -1,5 +1,9 @@
 // Starts, stops, freezes and kills whole replicas, and keeps the record of one run.
 import { emptyHistory, type Fault, type History } from "../../../../e2e/random/torture/history.ts";
+import { newBudgets } from "../../../core/src/host/replica.ts";
+import { Sorter } from "../../../core/src/reader/sorter.ts";
+import { HeaderScan } from "../../../core/src/storage/header-scan.ts";
+import { type Namespace, toNamespace } from "../../../core/src/storage/namespace.ts";
 import {
   inNamespace,
   type OpenVirtualHost,
@@ -7,10 +11,6 @@ import {
   type Storage,
   type VirtualHostOptions,
 } from "../../src/boot/open-virtual-host.ts";
-import { newBudgets } from "../../src/core/host/replica.ts";
-import { Sorter } from "../../src/core/reader/sorter.ts";
-import { HeaderScan } from "../../src/core/storage/header-scan.ts";
-import { type Namespace, toNamespace } from "../../src/core/storage/namespace.ts";
 import { jetstreamOf } from "./nats/jetstream.ts";
 import { Link, NATS_TIMEOUT_MS } from "./nats/link.ts";
 import { bucketOf, rpcOf } from "./nats/peers.ts";

@@ -1,7 +1,7 @@
 // A queue is deleted as unused only when every gateway with a lease has said that it does not use it.
 import { deepStrictEqual, ok } from "node:assert";
-import type { QueueSpec } from "../../src/core/ports/virtual-host.ts";
-import { isRefusal } from "../../src/refusals.ts";
+import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
+import { isRefusal } from "../../../core/src/refusals.ts";
 import { Client } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import type { Site } from "./site.ts";

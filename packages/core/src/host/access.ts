@@ -4,10 +4,10 @@
  */
 import { bindingKey, type DeadLetterPolicy, exchangeKey, queueKey } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
-import { type Refusal, refuse } from "../../refusals.ts";
 import type { Permissions } from "../ports/jetstream.ts";
 import { type NatsPrincipal, type Need, refuseAccess } from "../ports/needs.ts";
 import type { BindingSpec, Subscription } from "../ports/virtual-host.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { Routing } from "../routing/routing.ts";
 
 /** The gateway's login pulls, so the permission of a subscriber's login is checked again at this interval. */

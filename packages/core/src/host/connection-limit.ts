@@ -1,6 +1,7 @@
 /** A virtual host's `max-connections`, over all gateways. */
-import { type Refusal, refuse } from "../../refusals.ts";
+
 import type { ConnectionLimits } from "../ports/virtual-host.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { Replica } from "./replica.ts";
 
 export class VirtualHostConnectionLimit implements ConnectionLimits {

@@ -2,14 +2,14 @@
 import { atMost, nextTurn } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
-import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import { queueLock } from "../leader/context.ts";
 import { canExclude } from "../leader/exclusion.ts";
 import type { Delivery } from "../ports/message.ts";
 import type { Browser, Client, Retry, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
 import type { QueueSubscription } from "../queue/client/local-queue.ts";
+import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { retryLater } from "../streams/retry.ts";
+import { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 import { toAsker, useQueue } from "./use-queue.ts";

@@ -1,12 +1,12 @@
 import { routedKey, SETTINGS_KEY } from "@amqp/topology";
 import { type Named, toWord } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { checkKeyLength } from "../leader/bindings.ts";
 import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec, Client, ExchangeSpec, QueueCounts, QueueSpec } from "../ports/virtual-host.ts";
+import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
 import { type Access, bindingNeeds } from "./access.ts";
 import type { Names } from "./names.ts";

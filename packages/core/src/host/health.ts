@@ -8,7 +8,7 @@
  *
  * `JetStreamListeners` shares one JetStream between the virtual hosts on it.
  */
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.ts";
 import { type FrontEnd, STREAM_FULL } from "../ports/virtual-host.ts";
 

@@ -18,7 +18,6 @@ import {
   toName,
   toWord,
 } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { bindingFilters, planBinding } from "../leader/bindings.ts";
 import type { SizeScan } from "../monitoring/size-scan.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
@@ -51,6 +50,7 @@ import {
   type VirtualHost,
   type Watcher,
 } from "../ports/virtual-host.ts";
+import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
 import { commit } from "../storage/transaction.ts";

@@ -17,8 +17,8 @@ import {
   toName,
   toWord,
 } from "@amqp/translator";
-import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "../ports/profile.ts";
+import { type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { checkEscapedName } from "../storage/namespace.ts";
 
 /** The prefix of names that only the broker assigns (AMQP 3.1.2, 3.1.3). */

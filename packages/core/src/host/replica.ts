@@ -7,12 +7,8 @@
 import { Lifetime, settledOr } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, isClosing, type Queue, type ReplicaRecord, Topology } from "@amqp/topology";
 import { type NameRule, ROOT } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
-import { AlarmWatch } from "../../util/alarms.ts";
-import { KeyedMutex } from "../../util/keyed-mutex.ts";
-import { logWait } from "../../util/log-wait.ts";
-import { Stalls } from "../../util/stalls.ts";
 import { Leader } from "../leader/leader.ts";
+import type { Log } from "../logger.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
 import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
@@ -62,6 +58,10 @@ import { highestSequence } from "../storage/stream-search.ts";
 import { DueMessages } from "../streams/due.ts";
 import { retryLater } from "../streams/retry.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
+import { AlarmWatch } from "../util/alarms.ts";
+import { KeyedMutex } from "../util/keyed-mutex.ts";
+import { logWait } from "../util/log-wait.ts";
+import { Stalls } from "../util/stalls.ts";
 import type { ReplicaContext } from "./context.ts";
 import { ExclusiveQueues } from "./exclusive-queues.ts";
 import type { Health } from "./health.ts";
@@ -744,7 +744,10 @@ export class Replica {
 }
 
 /** Whether NATS has rolled back, or has messages beside a bucket that no gateway has used: one that was purged, or created again. */
-async function mayHaveLostRecords({ flaggedUpTo = 0, trim, visits }: ReplicaOptions, topology: Topology): Promise<boolean> {
+async function mayHaveLostRecords(
+  { flaggedUpTo = 0, trim, visits }: ReplicaOptions,
+  topology: Topology,
+): Promise<boolean> {
   if (flaggedUpTo > 0) return true;
   if (trim === undefined || visits === true || topology.fleet().revision > 0) return false;
   return (await trim.stream.streamState()).messages > 0;

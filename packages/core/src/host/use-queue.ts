@@ -1,9 +1,9 @@
 /** The first steps of a client's operation on a queue. */
 import type { Owner, Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 import { usableQueue } from "../leader/context.ts";
 import type { Client } from "../ports/virtual-host.ts";
+import { isRefusal, type Refusal } from "../refusals.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 

@@ -23,11 +23,11 @@
 import type { Binding, Exchange, Interval, Queue } from "@amqp/topology";
 import { hasClosing, hasOpen, living, MAX_FILTERED_BINDINGS, openInterval } from "@amqp/topology";
 import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toName } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { serves } from "../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
+import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
 import {

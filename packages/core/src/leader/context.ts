@@ -7,13 +7,12 @@ import { isDeepStrictEqual } from "node:util";
 import type { Lifetime, RetriedTask } from "@amqp/jetstream/util";
 import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
-import type { KeyedMutex } from "../../util/keyed-mutex.ts";
+import type { Log } from "../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
@@ -21,6 +20,7 @@ import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
+import type { KeyedMutex } from "../util/keyed-mutex.ts";
 
 export interface LeaderContext {
   readonly jetstream: JetStream;

@@ -7,11 +7,11 @@
 import type { Exchange, ExchangeRecord } from "@amqp/topology";
 import { hasOpen } from "@amqp/topology";
 import { checkName, isFault, isWord } from "@amqp/translator";
-import { type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { checkExchangeKind, declaredKind, delayedTypeOf, type Profile } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { ExchangeSpec } from "../ports/virtual-host.ts";
+import { type Refusal, refuse, refuseFault } from "../refusals.ts";
 import type { Bindings } from "./bindings.ts";
 import { exchangeLock, type LeaderContext, retryConflicts } from "./context.ts";
 import { removeRouted } from "./routed-bindings.ts";

@@ -1,6 +1,5 @@
 import { atMost, untilDone } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
-import { isRefusal } from "../../refusals.ts";
 import { serves } from "../ports/behaviours.ts";
 import {
   type ConsumerState,
@@ -13,6 +12,7 @@ import {
 import { DELAYED_KIND } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile, reliesOnCheckpoints } from "../ports/specs.ts";
+import { isRefusal } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";

@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from "node:util";
 import { atMost, forEachConcurrently, nextTurn, untilDone } from "@amqp/jetstream/util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
-import { type Refusal, refuse } from "../../refusals.ts";
 import { applyChange, checkSettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";
@@ -16,6 +15,7 @@ import { formerTtlsAfter } from "../policies/ttl-history.ts";
 import { serves } from "../ports/behaviours.ts";
 import { Discarded, isUnanswered } from "../ports/jetstream.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import { exchangeLock, type LeaderContext, leaderTask, queueLock, retryConflicts } from "./context.ts";
 import { provisionStream } from "./stream-queues.ts";
 

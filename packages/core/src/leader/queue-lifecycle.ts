@@ -1,12 +1,12 @@
 import { natsNow } from "@amqp/jetstream/util";
 import type { Binding, Owner, Queue, QueueRecord, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { effectiveOfQueue } from "../policies/effective.ts";
 import { PatternTooSlow } from "../policies/patterns.ts";
 import { serves } from "../ports/behaviours.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
 import { endsWithBroker, type QueueSpec, usesReader } from "../ports/specs.ts";
+import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import type { ConsumerRestorer } from "./consumer-restorer.ts";

@@ -8,7 +8,6 @@
 import { forEachConcurrently, sleep } from "@amqp/jetstream/util";
 import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../../refusals.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";
@@ -16,6 +15,7 @@ import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
+import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed, UseQuestion } from "../replicas/rpc.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";

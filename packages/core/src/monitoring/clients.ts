@@ -4,13 +4,13 @@
  * Front ends describe their connections on demand, so monitoring costs nothing until it is used.
  */
 
-import type { Refusal } from "../../refusals.ts";
-import { Traffic, type TrafficCounts } from "../../traffic.ts";
-import { Meter } from "../../util/meter.ts";
 import { Discarded, JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { BlockedPublisher, DescribedConnection, FullTarget, RefusalReport } from "../ports/reports.ts";
 import type { Client, Route } from "../ports/virtual-host.ts";
+import type { Refusal } from "../refusals.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
+import { Traffic, type TrafficCounts } from "../traffic.ts";
+import { Meter } from "../util/meter.ts";
 
 const MAX_RECENT_REFUSALS = 50;
 const MAX_BLOCKED_PUBLISHERS = 200;

@@ -10,7 +10,6 @@ import { hostname } from "node:os";
 import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
-import { flowOf, type Metered, readFlow } from "../../util/meter.ts";
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type {
@@ -38,6 +37,7 @@ import type { Routing } from "../routing/routing.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
+import { flowOf, type Metered, readFlow } from "../util/meter.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
 import { QueueSizes } from "./queue-sizes.ts";

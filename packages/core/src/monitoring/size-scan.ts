@@ -7,7 +7,7 @@
 import { atMost, type Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { ConsumerState, StoredMessage, StreamReader, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import { intervalsOf } from "../storage/stream-search.ts";

@@ -9,8 +9,8 @@
 import { Buffer } from "node:buffer";
 import type { AckFacts } from "@amqp/jetstream/internal";
 import { Delivery, type Frame, HEADER_LIMIT } from "@amqp/jetstream/internal";
-import type { PulledMessage, Routed, WatchedMessage } from "../core/ports/jetstream.ts";
-import type { MessageFormat, Properties } from "../core/ports/message.ts";
+import type { PulledMessage, Routed, WatchedMessage } from "../ports/jetstream.ts";
+import type { MessageFormat, Properties } from "../ports/message.ts";
 
 class Delivered extends Delivery implements PulledMessage {
   readonly properties: Properties;

@@ -44,7 +44,7 @@ import type {
   StreamState,
   TrimmedStream,
   WholeMessage,
-} from "../core/ports/jetstream.ts";
+} from "../ports/jetstream.ts";
 import { decode, toPulledMessage } from "./headers.ts";
 import { TrimCalls } from "./peers/rpc.ts";
 import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";

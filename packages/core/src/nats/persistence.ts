@@ -3,9 +3,9 @@
 import { peekProperty } from "@amqp/codec";
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Bucket, Written } from "@amqp/topology";
-import type { Routed } from "../core/ports/jetstream.ts";
-import type { MessageContent } from "../core/ports/message.ts";
 import type { Log } from "../logger.ts";
+import type { Routed } from "../ports/jetstream.ts";
+import type { MessageContent } from "../ports/message.ts";
 import { deriveBucket } from "../util/derive-bucket.ts";
 
 /** Resolves when everything that the stream has stored so far is on the disk. */

@@ -21,9 +21,9 @@ import type {
   PublishSink,
   Routed,
   StreamPublisher,
-} from "../core/ports/jetstream.ts";
-import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../core/ports/message.ts";
-import { SinkWrapper } from "../core/ports/sink-wrapper.ts";
+} from "../ports/jetstream.ts";
+import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../ports/message.ts";
+import { SinkWrapper } from "../ports/sink-wrapper.ts";
 import { base64Length, HEADER_OVERHEAD, NO_PROPERTIES, PropsHeader, toPayload } from "./headers.ts";
 import type { SyncStream } from "./persistence.ts";
 import { isTransientMessage, syncOf } from "./persistence.ts";

@@ -11,7 +11,7 @@ import {
   untilCreated,
 } from "@amqp/jetstream/internal";
 import { fittedName, forEachConcurrently, isHashedName } from "@amqp/jetstream/util";
-import type { ConsumerSpec, ConsumerState, CreatedConsumer } from "../core/ports/jetstream.ts";
+import type { ConsumerSpec, ConsumerState, CreatedConsumer } from "../ports/jetstream.ts";
 
 /** HIP §2. */
 const ACK_WAIT_NS: number = 300 * 1_000_000_000;

@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { NameClash } from "../core/ports/jetstream.ts";
+import { NameClash } from "../ports/jetstream.ts";
 
 /** The folders that this process is creating, by their path in lower case. */
 const creating: Map<string, string> = new Map();

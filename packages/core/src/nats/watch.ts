@@ -5,7 +5,7 @@
 
 import { ClientFrame } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
-import type { PublishWatcher } from "../core/ports/jetstream.ts";
+import type { PublishWatcher } from "../ports/jetstream.ts";
 import { decode } from "./headers.ts";
 
 const NO_HEADERS: Buffer = Buffer.alloc(0);

@@ -1,8 +1,8 @@
 /** Changes to the settings of a virtual host, and their validation. */
 import type { Policy, Settings } from "@amqp/topology";
 import { parseAge, type QueueSetting, queueSettings, type SettingValue } from "@amqp/topology";
-import { type Refusal, refuse } from "../../refusals.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import { toNamespace } from "../storage/namespace.ts";
 import { compilePattern } from "./patterns.ts";
 

@@ -17,7 +17,7 @@ import type {
   WriteSink,
 } from "@amqp/jetstream/internal";
 import type { LeaseCheck, Queue, ServerRun, Topology } from "@amqp/topology";
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import type { MessageContent, MessageFormat, Properties } from "./message.ts";
 
 export type { JetStreamFailure, Pull, Settlement, StreamState } from "@amqp/jetstream/internal";

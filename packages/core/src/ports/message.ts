@@ -2,7 +2,7 @@
  * A message in core/: its address, opaque properties and a body. Every front end uses these types, which belong to no protocol.
  */
 
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 import { type Profile, serves } from "./behaviours.ts";
 
 /** Properties as the publisher's front end encoded them. core/ does not read them. */

@@ -1,6 +1,6 @@
 /** The rights that an operation needs, in RabbitMQ's terms, and the refusal that names a missing one. */
 import { truncate } from "@amqp/translator";
-import { type Refusal, refuse, TEXT_OCTETS } from "../../refusals.ts";
+import { type Refusal, refuse, TEXT_OCTETS } from "../refusals.ts";
 
 /** One right on a queue or exchange, by the name that clients use. */
 export interface Need {

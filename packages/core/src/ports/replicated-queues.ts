@@ -4,7 +4,7 @@
  * limit by those.
  */
 import type { Bucket, Entry } from "@amqp/topology";
-import { deriveBucket } from "../../util/derive-bucket.ts";
+import { deriveBucket } from "../util/derive-bucket.ts";
 import { isReplicated } from "./specs.ts";
 
 const QUEUE_KEY = /^(o\.[^.]+\.)?q\.[^.]+$/;

@@ -5,8 +5,8 @@
  */
 
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
-import type { TrafficCounts } from "../../traffic.ts";
-import type { FlowReport, Metered } from "../../util/meter.ts";
+import type { TrafficCounts } from "../traffic.ts";
+import type { FlowReport, Metered } from "../util/meter.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** `up` unless the queue has a single active consumer. */

@@ -1,6 +1,6 @@
 /** Exchanges, queues and bindings as clients declare them, with the names that clients use. */
 import type { QueuePolicy, QueueRecord, RoutedPlace } from "@amqp/topology";
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse } from "../refusals.ts";
 
 /** An exchange as a client declares it. */
 export interface ExchangeSpec {

@@ -8,7 +8,7 @@
 
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
+import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import type { CommitOutcome, Settlement } from "./commit.ts";
 import type { Credit } from "./credit.ts";
 import type { PublishSink } from "./jetstream.ts";

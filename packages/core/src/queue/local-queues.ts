@@ -1,12 +1,12 @@
 /** The LocalQueue of each queue that this replica has used. Passes on what happens to the records, the connection, the lease and the other replicas. */
 import type { Queue } from "@amqp/topology";
-import type { Receiver } from "../../util/stalls.ts";
 import { needsWatching } from "../policies/effective.ts";
 import { type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
 import type { HeldReport, QueueUse } from "../ports/reports.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { QueuePosition, QueueUses, UseQuestion } from "../replicas/rpc.ts";
+import type { Receiver } from "../util/stalls.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
 import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts";

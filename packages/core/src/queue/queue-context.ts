@@ -1,6 +1,6 @@
 /** What the queues need from their replica. */
 import type { Handover, Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { Range } from "../ports/checkpoint.ts";
 import type { JetStream } from "../ports/jetstream.ts";

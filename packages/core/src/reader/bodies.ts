@@ -3,7 +3,7 @@
  * through a cursor of its own, and a sparse one by sequence, so it never waits for a search among other queues' subjects.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { Feed } from "./feed.ts";

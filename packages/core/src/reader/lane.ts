@@ -4,7 +4,7 @@
  * The cursor has no filter, unless the lane is busy and most messages are for other gateways. A filter is dropped as soon as it could hide
  * a message from a feed, or keeps the position from reaching the stream's end.
  */
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
 import { RecentMessages, toPulled } from "./recent.ts";

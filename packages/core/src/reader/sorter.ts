@@ -5,7 +5,7 @@
  */
 import { atMost, Lifetime, Limiter } from "@amqp/jetstream/util";
 import { antichain, FilterIndex } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
 import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";

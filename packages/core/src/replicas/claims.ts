@@ -5,7 +5,7 @@
  * locally and then contested on every other replica. Of several undecided claims, the one with the lowest ticket wins.
  */
 import type { Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { uniqueId } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 

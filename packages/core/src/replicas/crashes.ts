@@ -4,7 +4,7 @@
  */
 import { type Lifetime, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
 import type { Replicas } from "./replicas.ts";
 

@@ -9,7 +9,7 @@
 
 import { Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import { LEADER_KEY, type LeaseCheck, type Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { HeldLease, Leases, ReplicaLease } from "./replica-lease.ts";
 
 /**

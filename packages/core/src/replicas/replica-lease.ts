@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { atMostUntil, Lifetime, untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { isReplicated } from "../ports/specs.ts";
 

@@ -4,7 +4,7 @@
 
 import { settledOr, sleep } from "@amqp/jetstream/util";
 import type { Owner, ReplicaRecord, Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { CallStamps } from "./late-calls.ts";
 import { isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";

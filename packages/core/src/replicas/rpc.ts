@@ -5,11 +5,11 @@
  * Implemented by nats/peers/rpc.ts and nats/peers/replies.ts.
  */
 import type { Owner, Queue } from "@amqp/topology";
-import type { Refusal } from "../../refusals.ts";
 import type { Checkpoint, Range } from "../ports/checkpoint.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
+import type { Refusal } from "../refusals.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
 export type RpcHandler = (question: string, details: unknown, stamp?: CallStamp) => Promise<unknown>;

@@ -8,7 +8,7 @@
 
 import { atMostUntil, Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
 
 const TTL_MS = 300_000;

@@ -2,7 +2,7 @@
 
 import type { Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { ReaderStates } from "../replicas/reader-states.ts";

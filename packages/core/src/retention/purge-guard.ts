@@ -4,7 +4,7 @@
  */
 import { purgedBy, reportRefusedPurge } from "@amqp/jetstream/util";
 import { intersects } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { FirstWanted, Removable } from "./removable.ts";
 
 export type Purge = Pick<Removable, "filter" | "below">;

@@ -1,5 +1,5 @@
 /** Stores delayed messages, after the leader has created their stream and begun to watch it. */
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { DelayStream, PublishSink } from "../ports/jetstream.ts";
 import { type Delayed, encodeDelayed, LATEST_DUE_AT } from "./delayed.ts";
 import type { Wait } from "./waiting-publishes.ts";

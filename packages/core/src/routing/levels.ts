@@ -1,6 +1,6 @@
 /** Finds the priority level for a message, and has the leader declare it at its first use. */
 import type { Queue, Topology } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";

@@ -11,7 +11,7 @@
 import { natsNow, sleep, TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { isLevelKey } from "../policies/priorities.ts";
 import { serves } from "../ports/behaviours.ts";
 import type { CommitOutcome } from "../ports/commit.ts";

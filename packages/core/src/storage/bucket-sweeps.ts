@@ -2,7 +2,7 @@
 
 import { atMost, type Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import type { Bucket } from "@amqp/topology";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 
 /** Well below the hour after which the markers of earlier releases and of leases expire by themselves. */
 const SWEEP_INTERVAL_MS = 600_000;

@@ -8,14 +8,14 @@
 import { atMost, natsNow, type RetriedTask, sleep, TaskStatus, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
-import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../../util/alarms.ts";
+import type { Log } from "../logger.ts";
 import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../ports/jetstream.ts";
 import type { PropertyCodec } from "../ports/message.ts";
 import type { Route } from "../ports/virtual-host.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import { type Delayed, decodeDelayed } from "../routing/delayed.ts";
 import type { Routing } from "../routing/routing.ts";
+import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch } from "../util/alarms.ts";
 import { Tail } from "./tail.ts";
 
 const BATCH_MESSAGES = 512;

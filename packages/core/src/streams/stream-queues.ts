@@ -6,15 +6,15 @@
 import { nextTurn } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
-import { childLogger, type Log } from "../../logger.ts";
-import type { AlarmLabels } from "../../util/alarms.ts";
-import type { Receiver } from "../../util/stalls.ts";
+import { childLogger, type Log } from "../logger.ts";
 import type { Credit, CreditWaiter } from "../ports/credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
 import type { QueueCounters } from "../ports/reports.ts";
 import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
 import { QueueTraffic } from "../queue/client/traffic.ts";
+import type { AlarmLabels } from "../util/alarms.ts";
+import type { Receiver } from "../util/stalls.ts";
 import { Tail } from "./tail.ts";
 
 export class StreamQueues {

@@ -1,7 +1,7 @@
 /** Reads a side stream in order from a sequence on, a little ahead of its user, and follows its end. */
 
 import { Fifo, Lifetime, within } from "@amqp/jetstream/util";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import { type PulledMessage, Reader, type SideReader } from "../ports/jetstream.ts";
 
 const READ_AHEAD_MESSAGES = 1_024;

@@ -1,6 +1,6 @@
 /** Reports the delayed messages that wait for an exchange or a queue, by reading the stream of delayed messages. */
 import { toWord } from "@amqp/translator";
-import type { Log } from "../../logger.ts";
+import type { Log } from "../logger.ts";
 import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
 import type { DelayedQuery, DelayedReport, WaitingMessage } from "../ports/reports.ts";
 import { type DelayedAddress, decodeDelayed } from "../routing/delayed.ts";

@@ -1,7 +1,7 @@
 // A replica that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
 import { expect, onTestFinished, test, vi } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { JetStream } from "../../../src/core/ports/jetstream.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { JetStream } from "../../src/ports/jetstream.ts";
 import { openRig, publish, queueSpec } from "../rig.ts";
 
 test("a deletion does not hold the queue's mutex while it waits for the owner's count", async () => {

@@ -1,7 +1,7 @@
 /** A durable consumer of a NATS client is no queue, and is not deleted to make one. */
 import { jetstreamManager } from "@nats-io/jetstream";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { openRig, queueSpec } from "../rig.ts";
 
 const NAME = "reports";

@@ -1,7 +1,7 @@
 import { withoutPurged } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { purgedUpTo } from "../../../src/core/leader/skip.ts";
+import { purgedUpTo } from "../../src/leader/skip.ts";
 
 it("after any purges, a queue has its held and its new messages, and none that was purged", () => {
   const round = fc.record({

@@ -2,7 +2,7 @@
 import type { ServerRun } from "@amqp/topology";
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { SERVER_SILENCE_TIMEOUT_MS, Servers } from "../../../src/core/leader/servers.ts";
+import { SERVER_SILENCE_TIMEOUT_MS, Servers } from "../../src/leader/servers.ts";
 
 let now: number;
 /** Who answers, and as which run. */

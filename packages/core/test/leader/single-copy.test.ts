@@ -3,8 +3,8 @@
  * one of several here; e2e/faults/cluster kills real ones.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { ConsumerSpec, JetStream } from "../../../src/core/ports/jetstream.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { ConsumerSpec, JetStream } from "../../src/ports/jetstream.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 import { eventually } from "../whole.ts";
 

@@ -4,13 +4,13 @@
  * there, and goes on when another one leads, writes nothing more.
  */
 import { describe, type ExpectStatic, test, vi } from "vitest";
-import { isFullRun } from "../../../../../e2e/harness/full-run.ts";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { ownTime } from "../../../../../e2e/harness/own-time.ts";
-import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
-import type { Client } from "../../../src/core/ports/virtual-host.ts";
-import { stored } from "../../nats/stored.ts";
+import { isFullRun } from "../../../../e2e/harness/full-run.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { ownTime } from "../../../../e2e/harness/own-time.ts";
+import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
+import type { Client } from "../../src/ports/virtual-host.ts";
 import { Mortality } from "../mortal.ts";
+import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig } from "../rig.ts";
 import { eventually, NAMES, whole } from "../whole.ts";
 

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bucket } from "@amqp/topology";
 import { beforeEach, describe, expect, test } from "vitest";
-import type { JetStream } from "../../../src/core/ports/jetstream.ts";
+import type { JetStream } from "../../src/ports/jetstream.ts";
 import { before } from "../before.ts";
 import { late } from "../late.ts";
 import { Mortality } from "../mortal.ts";

@@ -1,12 +1,12 @@
 /** Replicas on one NATS server, and a queue of which a binding is being undone: what the tests of that share. */
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
-import type { Client } from "../../../src/core/ports/virtual-host.ts";
-import { isRefusal } from "../../../src/refusals.ts";
-import { stored } from "../../nats/stored.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
+import type { Client } from "../../src/ports/virtual-host.ts";
+import { isRefusal } from "../../src/refusals.ts";
 import { before } from "../before.ts";
+import { stored } from "../nats/stored.ts";
 import { type Between, exchangeSpec, openRig, queueSpec, type Rig, type Taker } from "../rig.ts";
 import { eventually, whole } from "../whole.ts";
 

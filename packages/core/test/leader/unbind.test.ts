@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Entry } from "@amqp/topology";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { until } from "../../../../../e2e/harness/patience.ts";
-import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
-import type { Client } from "../../../src/core/ports/virtual-host.ts";
+import { until } from "../../../../e2e/harness/patience.ts";
+import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
+import type { Client } from "../../src/ports/virtual-host.ts";
 import { late } from "../late.ts";
 import { drain, publish, queueSpec, Taker } from "../rig.ts";
 import { bound, Gate, isRoutable, LATE, ON_K, setStage, soon, textsOf } from "./unbind-stage.ts";

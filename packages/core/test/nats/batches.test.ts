@@ -1,8 +1,8 @@
 import { Code } from "@amqp/jetstream";
 import { expect, it, onTestFinished } from "vitest";
 import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
-import { commit } from "../../src/core/storage/transaction.ts";
+import type { Delivery } from "../../src/ports/message.ts";
+import { commit } from "../../src/storage/transaction.ts";
 import { NONE, open } from "./harness.ts";
 
 async function start() {

@@ -6,9 +6,9 @@ import { type Bucket, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
 import { type ClusterServer, NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
-import type { JetStream, TrimmedStream } from "../../src/core/ports/jetstream.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
-import { drain, openRig, publish, queueSpec } from "../core/rig.ts";
+import type { JetStream, TrimmedStream } from "../../src/ports/jetstream.ts";
+import { drain, openRig, publish, queueSpec } from "../rig.ts";
 import { Lines, sleep, Told, until } from "./harness.ts";
 
 const STREAMS = ["AMQP", "KV_other"];

@@ -1,15 +1,15 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { NatsServer } from "../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
+import type { Log } from "../../src/logger.ts";
+import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
 import type {
   JetStreamListener,
   PublishOutcome,
   PublishSink,
   PulledMessage,
   PullSink,
-} from "../../src/core/ports/jetstream.ts";
-import type { Log } from "../../src/logger.ts";
-import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
+} from "../../src/ports/jetstream.ts";
 
 export { until };
 

@@ -3,7 +3,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
-import { Health } from "../../src/core/host/health.ts";
+import { Health } from "../../src/host/health.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
 
 const ignore = () => undefined;

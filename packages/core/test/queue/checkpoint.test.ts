@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, settledUpTo } from "../../../src/core/ports/checkpoint.ts";
-import { CheckpointPace } from "../../../src/core/queue/checkpoint-pace.ts";
-import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
-import { Progress } from "../../../src/core/queue/state/progress.ts";
-import { decodeCheckpoint, encodeCheckpoint, isCheckpointSubject } from "../../../src/core/storage/checkpoints.ts";
+import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, settledUpTo } from "../../src/ports/checkpoint.ts";
+import { CheckpointPace } from "../../src/queue/checkpoint-pace.ts";
+import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
+import { Progress } from "../../src/queue/state/progress.ts";
+import { decodeCheckpoint, encodeCheckpoint, isCheckpointSubject } from "../../src/storage/checkpoints.ts";
 
 /** The fate of each sequence of a stream, from 1 on. */
 const streams = fc.array(fc.constantFrom("settled", "unsettled", "failed", "foreign"), { maxLength: 200, size: "max" });

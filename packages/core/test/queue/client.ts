@@ -1,7 +1,7 @@
 /** A client of a queue, which notes what it is given; and the numbers by which tests tell messages apart. */
-import { Credit } from "../../../src/core/ports/credit.ts";
-import type { Delivery } from "../../../src/core/ports/message.ts";
-import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
+import { Credit } from "../../src/ports/credit.ts";
+import type { Delivery } from "../../src/ports/message.ts";
+import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
 
 /** A consumer with a prefetch: notes what it is given, grants when it settles. */
 export class Client implements Subscriber {

@@ -1,6 +1,6 @@
 /** The ready count of a queue on a real NATS server: exact, and of what lies in an interval alone. */
 import { describe, expect, it } from "vitest";
-import type { Delivery } from "../../../src/core/ports/message.ts";
+import type { Delivery } from "../../src/ports/message.ts";
 import { Client, numberOf, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";

@@ -1,7 +1,7 @@
 /** A queue whose NATS server or whose process dies: what is held stays held, what is nobody's comes back at once. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
-import type { JetStream, Pull, PullSink } from "../../../src/core/ports/jetstream.ts";
+import type { JetStream, Pull, PullSink } from "../../src/ports/jetstream.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";

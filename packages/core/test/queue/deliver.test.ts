@@ -1,7 +1,7 @@
 /** The delivery path on a real NATS server: credit, order, intervals, expiry. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
-import { Credit } from "../../../src/core/ports/credit.ts";
+import { Credit } from "../../src/ports/credit.ts";
 import { acknowledged, Client, numbers } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";

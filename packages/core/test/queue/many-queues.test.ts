@@ -1,13 +1,13 @@
 // What a gateway does each second for thousands of queues.
 import type { Queue } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Credit } from "../../../src/core/ports/credit.ts";
-import type { SubscribeOptions, Subscriber } from "../../../src/core/ports/virtual-host.ts";
-import { LocalQueue } from "../../../src/core/queue/client/local-queue.ts";
-import { LocalSubscription } from "../../../src/core/queue/client/subscription.ts";
-import { LocalQueues } from "../../../src/core/queue/local-queues.ts";
-import type { ConsumerSpec } from "../../../src/core/queue/protocol.ts";
-import type { QueueContext } from "../../../src/core/queue/queue-context.ts";
+import { Credit } from "../../src/ports/credit.ts";
+import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
+import { LocalQueue } from "../../src/queue/client/local-queue.ts";
+import { LocalSubscription } from "../../src/queue/client/subscription.ts";
+import { LocalQueues } from "../../src/queue/local-queues.ts";
+import type { ConsumerSpec } from "../../src/queue/protocol.ts";
+import type { QueueContext } from "../../src/queue/queue-context.ts";
 
 it.for([1, 512, 1_300])("each of %i queues has one tick a second, and at most 512 share a turn", (count) => {
   const timers: { delayMs: number; task(): void }[] = [];

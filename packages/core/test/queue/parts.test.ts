@@ -2,14 +2,14 @@
 import { matches } from "@amqp/translator";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeFrame, Link, TO_GATEWAY, TO_OWNER } from "../../../src/core/queue/link.ts";
-import type { GatewayEvent, OwnerEvent } from "../../../src/core/queue/protocol.ts";
-import { Consumers } from "../../../src/core/queue/state/consumers.ts";
-import { Entry, Level } from "../../../src/core/queue/state/entities.ts";
-import { Ledger } from "../../../src/core/queue/state/ledger.ts";
-import { RecentAcks } from "../../../src/core/queue/state/recent-acks.ts";
-import { Turns } from "../../../src/core/queue/state/turns.ts";
-import { type FilterInterval, segmentsAbove } from "../../../src/core/storage/stream-search.ts";
+import { decodeFrame, Link, TO_GATEWAY, TO_OWNER } from "../../src/queue/link.ts";
+import type { GatewayEvent, OwnerEvent } from "../../src/queue/protocol.ts";
+import { Consumers } from "../../src/queue/state/consumers.ts";
+import { Entry, Level } from "../../src/queue/state/entities.ts";
+import { Ledger } from "../../src/queue/state/ledger.ts";
+import { RecentAcks } from "../../src/queue/state/recent-acks.ts";
+import { Turns } from "../../src/queue/state/turns.ts";
+import { type FilterInterval, segmentsAbove } from "../../src/storage/stream-search.ts";
 
 const taker = (wanted: number, priority = 0) => ({ priority, wanted, hasRoom: true });
 type Taker = ReturnType<typeof taker>;

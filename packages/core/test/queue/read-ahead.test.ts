@@ -1,7 +1,7 @@
 // Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { Delivery } from "../../../src/core/ports/message.ts";
+import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { RecentAcks } from "../../../src/core/queue/state/recent-acks.ts";
-import { TestQueue } from "../../rules/queue.ts";
+import { RecentAcks } from "../../src/queue/state/recent-acks.ts";
+import { TestQueue } from "../rules/queue.ts";
 
 it("remembers at least the latest 8,192 acknowledgements, no others, and a bounded number", () => {
   const property = fc.property(fc.nat(40_000), fc.integer({ min: 1, max: 5_000 }), (count, lookupEvery) => {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { PulledMessage } from "../../../src/core/ports/jetstream.ts";
-import { RecentMessages } from "../../../src/core/reader/recent.ts";
+import type { PulledMessage } from "../../src/ports/jetstream.ts";
+import { RecentMessages } from "../../src/reader/recent.ts";
 
 it("a lane keeps a message while queues go on taking it, and drops it when none has for five ticks", () => {
   const recent = new RecentMessages(0);

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { SYSTEM_CLOCK } from "../../../src/core/queue/clock.ts";
-import { RecoveryBudget } from "../../../src/core/queue/recovery-budget.ts";
-import { NO_PROGRESS, nextStep } from "../../../src/core/queue/state/takeover-steps.ts";
-import { StepPace } from "../../../src/core/queue/step-pace.ts";
+import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
+import { RecoveryBudget } from "../../src/queue/recovery-budget.ts";
+import { NO_PROGRESS, nextStep } from "../../src/queue/state/takeover-steps.ts";
+import { StepPace } from "../../src/queue/step-pace.ts";
 
 const SETTLED = {
   delivered: 100,

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
-import type { StreamState, WholeMessage } from "../../../src/core/ports/jetstream.ts";
-import { RenewalPace } from "../../../src/core/queue/renewal-pace.ts";
+import type { StreamState, WholeMessage } from "../../src/ports/jetstream.ts";
+import { RenewalPace } from "../../src/queue/renewal-pace.ts";
 
 const WILDCARD = ["amqp._.work", "amqp.x.order.*.paid"];
 const KIB = 1024;

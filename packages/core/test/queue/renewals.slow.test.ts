@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { exchangeSpec, openRig, publish, queueSpec, Taker } from "../rig.ts";
 
 const USUAL_EXPIRY_NS = 2_500_000_000;

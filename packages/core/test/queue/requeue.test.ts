@@ -1,8 +1,8 @@
 /** What a queue gets back from its clients: handed back, at its end, or with the lease they had it under. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { ownTime } from "../../../../../e2e/harness/own-time.ts";
-import type { Delivery } from "../../../src/core/ports/message.ts";
+import { ownTime } from "../../../../e2e/harness/own-time.ts";
+import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";

@@ -1,6 +1,6 @@
 /** A queue of its own, with a cursor, for each test of a file, on the file's one site. */
 import { afterAll, afterEach, beforeAll, beforeEach } from "vitest";
-import type { Delivery } from "../../../src/core/ports/message.ts";
+import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, type Client } from "./client.ts";
 import { type Cursor, Site } from "./site.ts";
 

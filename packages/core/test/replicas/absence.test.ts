@@ -1,7 +1,7 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { type Absence, ReplicaLease, renewedLeases, wasRequeued } from "../../../src/core/replicas/replica-lease.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { type Absence, ReplicaLease, renewedLeases, wasRequeued } from "../../src/replicas/replica-lease.ts";
 
 const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

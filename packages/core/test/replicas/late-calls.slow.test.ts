@@ -1,9 +1,9 @@
 // Calls between replicas that take effect after their caller has stopped waiting.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, test } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../../../e2e/harness/owned.ts";
-import { RpcTimeout } from "../../../src/core/replicas/rpc.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { releaseAll } from "../../../../e2e/harness/owned.ts";
+import { RpcTimeout } from "../../src/replicas/rpc.ts";
 import { before } from "../before.ts";
 import { drain, openRig, publish, queueSpec, type Rig } from "../rig.ts";
 

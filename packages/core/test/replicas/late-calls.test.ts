@@ -1,6 +1,6 @@
 // Which attempts of a call a replica runs.
 import { expect, it } from "vitest";
-import { CallStamps, LateCalls } from "../../../src/core/replicas/late-calls.ts";
+import { CallStamps, LateCalls } from "../../src/replicas/late-calls.ts";
 
 const LED_SINCE = 10;
 

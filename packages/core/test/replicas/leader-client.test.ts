@@ -1,10 +1,10 @@
 // How long a command waits for the topology leader, on a simulated clock.
 import { performance as loop } from "node:perf_hooks";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { JetStreamUnavailable } from "../../../src/core/ports/jetstream.ts";
-import { CallStamps } from "../../../src/core/replicas/late-calls.ts";
-import { LeaderClient } from "../../../src/core/replicas/leader-client.ts";
-import { RpcTimeout } from "../../../src/core/replicas/rpc.ts";
+import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
+import { CallStamps } from "../../src/replicas/late-calls.ts";
+import { LeaderClient } from "../../src/replicas/leader-client.ts";
+import { RpcTimeout } from "../../src/replicas/rpc.ts";
 
 const busyFor = (ratio: number) =>
   vi.spyOn(loop, "eventLoopUtilization").mockImplementation(() => ({ active: Date.now() * ratio }) as never);

@@ -3,9 +3,9 @@
  * connection, while another one took over changes nothing of what that one did.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { JetStream } from "../../../src/core/ports/jetstream.ts";
-import { NotLeading } from "../../../src/core/replicas/leader-election.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { JetStream } from "../../src/ports/jetstream.ts";
+import { NotLeading } from "../../src/replicas/leader-election.ts";
 import { exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";
 
 let server: NatsServer;

@@ -1,6 +1,6 @@
 import type { Bucket, Topology } from "@amqp/topology";
 import { expect, it } from "vitest";
-import { leaseFor, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
+import { leaseFor, renewedLeases } from "../../src/replicas/replica-lease.ts";
 
 function withQueues(own: number, ofTenant: number, record: object): Topology {
   const queues = (length: number) => () => Array.from({ length }, () => record);

@@ -2,8 +2,8 @@
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { ReplicaLease, type ReplicaLeaseListener, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { ReplicaLease, type ReplicaLeaseListener, renewedLeases } from "../../src/replicas/replica-lease.ts";
 
 const quiet = (): void => undefined;
 const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };

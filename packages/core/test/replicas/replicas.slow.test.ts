@@ -1,9 +1,9 @@
 /** Several replicas on one NATS server must look like one broker. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
-import type { Client } from "../../../src/core/ports/virtual-host.ts";
-import { stored } from "../../nats/stored.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
+import type { Client } from "../../src/ports/virtual-host.ts";
+import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
 let server: NatsServer;

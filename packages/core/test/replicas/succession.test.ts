@@ -1,12 +1,12 @@
 /** Of a queue that serves one subscription at a time: the next one, on another replica, begins with what the last gave back. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../../e2e/harness/patience.ts";
-import type { LocalVirtualHost } from "../../../src/core/host/local-virtual-host.ts";
-import { Credit } from "../../../src/core/ports/credit.ts";
-import type { SubscribeOptions } from "../../../src/core/ports/virtual-host.ts";
-import { isRefusal } from "../../../src/refusals.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { until } from "../../../../e2e/harness/patience.ts";
+import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
+import { Credit } from "../../src/ports/credit.ts";
+import type { SubscribeOptions } from "../../src/ports/virtual-host.ts";
+import { isRefusal } from "../../src/refusals.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 

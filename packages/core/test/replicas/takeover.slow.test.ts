@@ -1,13 +1,13 @@
 /** What befalls one replica in the very moments in which another one works on what is its own. */
 import { LEADER_KEY } from "@amqp/topology";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import {
   type ConsumerState,
   ELECTION_TIMEOUT_MS,
   type JetStream,
   JetStreamUnavailable,
-} from "../../../src/core/ports/jetstream.ts";
+} from "../../src/ports/jetstream.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 

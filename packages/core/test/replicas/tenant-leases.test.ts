@@ -1,11 +1,11 @@
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { type HeldLease, ReplicaLease, renewedLeases } from "../../../src/core/replicas/replica-lease.ts";
-import { TenantLeases } from "../../../src/core/replicas/tenant-leases.ts";
-import { withSharedWatch } from "../../../src/core/storage/shared-watch.ts";
-import { withSyncedWrites } from "../../../src/nats/persistence.ts";
-import { deriveBucket } from "../../../src/util/derive-bucket.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { withSyncedWrites } from "../../src/nats/persistence.ts";
+import { type HeldLease, ReplicaLease, renewedLeases } from "../../src/replicas/replica-lease.ts";
+import { TenantLeases } from "../../src/replicas/tenant-leases.ts";
+import { withSharedWatch } from "../../src/storage/shared-watch.ts";
+import { deriveBucket } from "../../src/util/derive-bucket.ts";
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 const server = await startNats();

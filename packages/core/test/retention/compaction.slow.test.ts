@@ -6,10 +6,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { TrimmedStream } from "../../../src/core/ports/jetstream.ts";
-import { isRefusal } from "../../../src/refusals.ts";
-import { stored } from "../../nats/stored.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { TrimmedStream } from "../../src/ports/jetstream.ts";
+import { isRefusal } from "../../src/refusals.ts";
+import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -1,8 +1,8 @@
 import { matches } from "@amqp/translator";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { randomOf } from "../../../../../e2e/random/torture/random.ts";
-import type { StoredMessage, StreamState } from "../../../src/core/ports/jetstream.ts";
-import { HeaderScan } from "../../../src/core/storage/header-scan.ts";
+import { randomOf } from "../../../../e2e/random/torture/random.ts";
+import type { StoredMessage, StreamState } from "../../src/ports/jetstream.ts";
+import { HeaderScan } from "../../src/storage/header-scan.ts";
 
 function setUp(subjects = 1_000_000) {
   const messages: StoredMessage[] = [];

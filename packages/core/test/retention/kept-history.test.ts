@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { StreamState } from "../../../src/core/ports/jetstream.ts";
-import { type Keep, KeptHistory } from "../../../src/core/retention/trim-pace.ts";
+import type { StreamState } from "../../src/ports/jetstream.ts";
+import { type Keep, KeptHistory } from "../../src/retention/trim-pace.ts";
 
 interface Message {
   readonly sequence: number;

@@ -1,8 +1,8 @@
 import { backgroundFailures, isLiteralSubject } from "@amqp/jetstream/util";
 import { expect, it, vi } from "vitest";
-import { PurgeGuard } from "../../../src/core/retention/purge-guard.ts";
-import { cheapestPurges } from "../../../src/core/retention/purges.ts";
-import { removableLike } from "../../../src/core/retention/removable.ts";
+import { PurgeGuard } from "../../src/retention/purge-guard.ts";
+import { cheapestPurges } from "../../src/retention/purges.ts";
+import { removableLike } from "../../src/retention/removable.ts";
 
 const WANTED = [{ filter: "amqp.orders.created", first: 10, by: "work" }];
 

@@ -7,8 +7,8 @@ import {
   EVERYTHING,
   isCheaperSingly,
   readingCost,
-} from "../../../src/core/retention/purges.ts";
-import { visitedPrefixes } from "../../../src/core/storage/header-scan.ts";
+} from "../../src/retention/purges.ts";
+import { visitedPrefixes } from "../../src/storage/header-scan.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subjects = fc.uniqueArray(

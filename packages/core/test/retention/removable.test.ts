@@ -1,14 +1,8 @@
 import { intersects } from "@amqp/translator";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { ConsumerState } from "../../../src/core/ports/jetstream.ts";
-import {
-  type FirstWanted,
-  type Removable,
-  removable,
-  removableLike,
-  wantedBy,
-} from "../../../src/core/retention/removable.ts";
+import type { ConsumerState } from "../../src/ports/jetstream.ts";
+import { type FirstWanted, type Removable, removable, removableLike, wantedBy } from "../../src/retention/removable.ts";
 
 const word = fc.constantFrom("a", "b", "c");
 const subject = fc.array(word, { minLength: 1, maxLength: 4 }).map((words) => words.join("."));

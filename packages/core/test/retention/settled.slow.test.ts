@@ -2,17 +2,11 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type {
-  ConsumerState,
-  Held,
-  PulledMessage,
-  StoredMessage,
-  TrimmedStream,
-} from "../../../src/core/ports/jetstream.ts";
-import type { Delivery } from "../../../src/core/ports/message.ts";
-import { neededBy } from "../../../src/core/retention/settled.ts";
-import { stored } from "../../nats/stored.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import type { ConsumerState, Held, PulledMessage, StoredMessage, TrimmedStream } from "../../src/ports/jetstream.ts";
+import type { Delivery } from "../../src/ports/message.ts";
+import { neededBy } from "../../src/retention/settled.ts";
+import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { StreamState } from "../../../src/core/ports/jetstream.ts";
-import { TrimPace } from "../../../src/core/retention/trim-pace.ts";
+import type { StreamState } from "../../src/ports/jetstream.ts";
+import { TrimPace } from "../../src/retention/trim-pace.ts";
 
 const log = (lastSequence: number, bytes = 0, maxBytes = Number.POSITIVE_INFINITY): StreamState => ({
   messages: 1,

@@ -2,9 +2,9 @@ import type { Binding, Queue } from "@amqp/topology";
 import { antichain, FilterIndex, isFault, toFilters } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { ConsumerState } from "../../../src/core/ports/jetstream.ts";
-import { wantedBy } from "../../../src/core/retention/removable.ts";
-import type { QueueBindings } from "../../../src/core/storage/stream-search.ts";
+import type { ConsumerState } from "../../src/ports/jetstream.ts";
+import { wantedBy } from "../../src/retention/removable.ts";
+import type { QueueBindings } from "../../src/storage/stream-search.ts";
 
 const END = 40;
 const KEYS = ["a", "a.b", "b.b", ""] as const;

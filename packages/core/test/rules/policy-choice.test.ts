@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { effectiveOfQueue } from "../../src/core/policies/effective.ts";
+import { effectiveOfQueue } from "../../src/policies/effective.ts";
 
 const limit = fc.nat(20);
 const policies = fc.uniqueArray(

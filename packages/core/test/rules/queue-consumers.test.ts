@@ -1,8 +1,8 @@
 // Which consumer gets which message, and what a queue makes of the reports of gateways and of earlier owners.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Progress } from "../../src/core/queue/state/progress.ts";
-import { ReadyList } from "../../src/core/queue/state/ready-list.ts";
+import { Progress } from "../../src/queue/state/progress.ts";
+import { ReadyList } from "../../src/queue/state/ready-list.ts";
 import { DEAD_LETTER, settlement, specOf, TestQueue } from "./queue.ts";
 
 const MIB = 2 ** 20;

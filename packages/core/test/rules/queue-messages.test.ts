@@ -1,6 +1,6 @@
 // The rules by which messages leave a queue: length limits, expiry, outcomes, the delivery limit and purges.
 import { describe, expect, it } from "vitest";
-import { delayOf } from "../../src/core/queue/client/delayed-retries.ts";
+import { delayOf } from "../../src/queue/client/delayed-retries.ts";
 import { DEAD_LETTER, settlement, TestQueue } from "./queue.ts";
 
 const sized = (...sizes: number[]) => sizes.map((bytes) => ({ bytes }));

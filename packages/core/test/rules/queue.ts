@@ -1,11 +1,11 @@
 // A queue's state without a server. Messages are numbered from 1, and the effects are recorded as text.
 import type { QueuePolicy } from "@amqp/topology";
-import type { ConsumerSpec, JoinEvent, Message, SettleEvent } from "../../src/core/queue/protocol.ts";
-import type { ConsumerRules } from "../../src/core/queue/state/consumers.ts";
-import { type Entry, Gateway, type Level } from "../../src/core/queue/state/entities.ts";
-import type { Progress } from "../../src/core/queue/state/progress.ts";
-import { QueueState } from "../../src/core/queue/state/queue-state.ts";
-import { RecentAcks } from "../../src/core/queue/state/recent-acks.ts";
+import type { ConsumerSpec, JoinEvent, Message, SettleEvent } from "../../src/queue/protocol.ts";
+import type { ConsumerRules } from "../../src/queue/state/consumers.ts";
+import { type Entry, Gateway, type Level } from "../../src/queue/state/entities.ts";
+import type { Progress } from "../../src/queue/state/progress.ts";
+import { QueueState } from "../../src/queue/state/queue-state.ts";
+import { RecentAcks } from "../../src/queue/state/recent-acks.ts";
 
 export const DEAD_LETTER = { deadLetter: { exchange: "dead" } } as const;
 

@@ -1,6 +1,6 @@
 // The bytes of a queue's newest messages, from a bounded summary of all that were routed to it.
 import { expect, it } from "vitest";
-import { SizeRuns } from "../../src/core/monitoring/size-runs.ts";
+import { SizeRuns } from "../../src/monitoring/size-runs.ts";
 
 const scattered = (index: number): number => (Math.imul(index, 2_654_435_761) >>> 8) % 2_000;
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { formerTtlsAfter, MAX_FORMER_TTLS, type TtlHistory, ttlAt } from "../../src/core/policies/ttl-history.ts";
+import { formerTtlsAfter, MAX_FORMER_TTLS, type TtlHistory, ttlAt } from "../../src/policies/ttl-history.ts";
 
 const FIRST = { upTo: 5, ttl: 1 };
 

@@ -21,13 +21,21 @@ import {
   PROTOCOL_HEADER,
   parseProtocolHeader,
 } from "@amqp/codec";
+import {
+  type Client,
+  type Delivery,
+  isRefusal,
+  type PublishOutcome,
+  type Refusal,
+  refuse,
+  STREAM_FULL,
+  serves,
+  type Traffic,
+  toRefusal,
+  UNCONFIRMED_LOSS,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { atMost, atMostUntil, free } from "@amqp/jetstream/util";
-import { serves } from "../core/ports/behaviours.ts";
-import type { PublishOutcome } from "../core/ports/jetstream.ts";
-import type { Delivery } from "../core/ports/message.ts";
-import { type Client, STREAM_FULL, type VirtualHost } from "../core/ports/virtual-host.ts";
-import { toRefusal } from "../nats-limits.ts";
-import { isRefusal, type Refusal, refuse, UNCONFIRMED_LOSS } from "../refusals.ts";
 import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
@@ -36,7 +44,6 @@ import { certificateUser, Login, type LoginOwner, offersExternal } from "../serv
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
-import type { Traffic } from "../traffic.ts";
 import { AckTimeout } from "./channel/ack-timeout.ts";
 import { Channel, type ChannelConnection } from "./channel/channel.ts";
 import { InboundLimits, type Outcome } from "./channel/command-queue.ts";

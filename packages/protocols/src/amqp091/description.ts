@@ -1,12 +1,16 @@
 /** The fields of an AMQP 0-9-1 connection that the management API shows. */
 
 import type { FieldTable } from "@amqp/codec";
-import type { DescribedConnection, VirtualHost } from "../core/ports/virtual-host.ts";
+import {
+  type DescribedConnection,
+  type Refusal,
+  readFlow,
+  refuseByOperator,
+  type Traffic,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { tableToJson } from "../message/json.ts";
-import { type Refusal, refuseByOperator } from "../refusals.ts";
 import type { Transport } from "../server/transport.ts";
-import type { Traffic } from "../traffic.ts";
-import { readFlow } from "../util/meter.ts";
 import type { Channel } from "./channel/channel.ts";
 import type { Tuning } from "./handshake.ts";
 

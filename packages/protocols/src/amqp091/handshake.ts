@@ -8,10 +8,9 @@
  */
 
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
+import { type Refusal, refuse, serves } from "@amqp/core/ports";
 import { Deadline } from "@amqp/jetstream/util";
 import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import { type Refusal, refuse } from "../refusals.ts";
 import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
 import { allowedMechanisms, type Login, NO_CERTIFICATE } from "../server/login.ts";
 import type { Services } from "../server/protocol.ts";

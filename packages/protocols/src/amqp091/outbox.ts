@@ -3,8 +3,7 @@
  * it contains deliveries and this replica has lost its lease. It also tracks the unsent bytes and the socket's credit.
  */
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
-import type { Credit } from "../core/ports/credit.ts";
-import type { Delivery } from "../core/ports/message.ts";
+import type { Credit, Delivery } from "@amqp/core/ports";
 import { contentOf } from "../message/content.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";

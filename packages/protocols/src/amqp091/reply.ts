@@ -3,7 +3,7 @@
  * text that starts with the code's name as in RabbitMQ (`NOT_FOUND - no queue 'q' in vhost '/'`).
  */
 import { CodecError, METHODS, type MethodName, ReplyCode, truncateShortstr } from "@amqp/codec";
-import { type Refusal, textIn } from "../refusals.ts";
+import { type Refusal, textIn } from "@amqp/core/ports";
 
 /** The fields of a channel.close or connection.close. */
 export interface CloseReason {

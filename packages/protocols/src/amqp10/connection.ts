@@ -4,16 +4,24 @@
 
 import { createHash } from "node:crypto";
 import { fields, lookup, type Open, SaslCode, type Value } from "@amqp/codec10";
+import {
+  type Client,
+  type Credit,
+  Discarded,
+  type FullTarget,
+  MAX_TRANSACTION_MESSAGES,
+  type Refusal,
+  refuse,
+  refuseByOperator,
+  serves,
+  type Traffic,
+  textIn,
+  toRefusal,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import { atMostUntil, Deadline, nextTurn } from "@amqp/jetstream/util";
 import type { Credentials } from "../auth/authenticator.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import type { Credit } from "../core/ports/credit.ts";
-import { Discarded, MAX_TRANSACTION_MESSAGES } from "../core/ports/jetstream.ts";
-import type { FullTarget } from "../core/ports/reports.ts";
-import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
-import { toRefusal } from "../nats-limits.ts";
-import { type Refusal, refuse, refuseByOperator, textIn } from "../refusals.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
@@ -21,7 +29,6 @@ import { allowedMechanisms, certificateUser, Login, type LoginOwner, NO_CERTIFIC
 import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
-import type { Traffic } from "../traffic.ts";
 import { describing } from "./description.ts";
 import { ofLink, toError } from "./errors.ts";
 import { HeldInput, type HeldTotal } from "./held-input.ts";

@@ -2,12 +2,10 @@
 // consumers.
 
 import { typed } from "@amqp/codec10";
+import { type ConnectionDescription, type DescribedConnection, flowOf, readFlow, type Traffic } from "@amqp/core/ports";
 import type { Engine, Sender, Session } from "@amqp/engine10";
-import type { ConnectionDescription, DescribedConnection } from "../core/ports/virtual-host.ts";
 import { toField } from "../message/convert.ts";
 import { tableToJson } from "../message/json.ts";
-import type { Traffic } from "../traffic.ts";
-import { flowOf, readFlow } from "../util/meter.ts";
 import type { OutgoingLink } from "./link-connection.ts";
 import { Consumer } from "./links/consumer.ts";
 

@@ -1,7 +1,7 @@
 // Refusals of the core as errors of AMQP 1.0: a condition and the sentence that names the remedy (AMQP 2.8.14).
 import { type ErrorCondition as Condition, ErrorCondition } from "@amqp/codec10";
+import { type Refusal, type RefusalName, refuse, textIn } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
-import { type Refusal, type RefusalName, refuse, textIn } from "../refusals.ts";
 
 /** By the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
 const BY_CODE: ReadonlyMap<number, Condition> = new Map<number, Condition>([

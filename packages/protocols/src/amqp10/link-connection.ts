@@ -1,13 +1,9 @@
 // The interfaces between a connection and its links.
 
 import type { Value } from "@amqp/codec10";
+import type { Client, Credit, FullTarget, Refusal, Traffic, VirtualHost } from "@amqp/core/ports";
 import type { DetachEvent, IncomingDelivery, Link, OutcomeEvent } from "@amqp/engine10";
-import type { Credit } from "../core/ports/credit.ts";
-import type { FullTarget } from "../core/ports/reports.ts";
-import type { Client, VirtualHost } from "../core/ports/virtual-host.ts";
-import type { Refusal } from "../refusals.ts";
 import type { Quota } from "../server/quota.ts";
-import type { Traffic } from "../traffic.ts";
 import type { HeldInput } from "./held-input.ts";
 import type { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
 import type { Transactions } from "./transactions/transactions.ts";

@@ -1,17 +1,20 @@
 /** Applies the table of arguments to queue, exchange and consumer declarations. */
 
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
-import { type QueuePolicy, toQueuePolicy } from "@amqp/topology";
-import { isFault, toWord } from "@amqp/translator";
-import { serves } from "../core/ports/behaviours.ts";
 import {
   checkExchangeKind,
   DELAYED_KIND,
   type ExchangeSpec,
+  isRefusal,
   type QueueSpec,
+  type Refusal,
+  refuse,
+  refuseFault,
+  serves,
   type VirtualHost,
-} from "../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
+} from "@amqp/core/ports";
+import { type QueuePolicy, toQueuePolicy } from "@amqp/topology";
+import { isFault, toWord } from "@amqp/translator";
 import { canonical, toText } from "./canonical.ts";
 import {
   type ConsumerSettings,

@@ -1,8 +1,8 @@
 /** The forms of `x-stream-offset` that are text, in either protocol. */
 
+import type { StreamOffset } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
 import { parseAge } from "@amqp/topology";
-import type { StreamOffset } from "../core/ports/virtual-host.ts";
 
 export const OFFSET_FORMS = "use first, last, next, an offset, a timestamp, or an age such as 10m";
 

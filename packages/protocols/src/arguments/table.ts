@@ -4,6 +4,7 @@
  */
 
 import type { FieldValue } from "@amqp/codec";
+import { type Profile, type StreamOffset, serves } from "@amqp/core/ports";
 import {
   parseAge,
   QUEUE_SETTINGS,
@@ -12,8 +13,6 @@ import {
   type SettingValue,
   toStoredSetting,
 } from "@amqp/topology";
-import { serves } from "../core/ports/behaviours.ts";
-import type { Profile, StreamOffset } from "../core/ports/virtual-host.ts";
 import { toText } from "./canonical.ts";
 import { offsetAt, offsetAtTime, parseOffset } from "./stream-offset.ts";
 

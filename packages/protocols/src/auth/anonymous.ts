@@ -4,7 +4,7 @@
  * only on loopback unless configured otherwise.
  */
 
-import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
+import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import {
   type AuthenticatedUser,
   type Authenticator,

@@ -3,8 +3,8 @@
  * independently of the protocol, because the decision belongs to NATS or a token issuer (HIP, Security Considerations). A
  * connection reaches nothing but the virtual host that it is given.
  */
-import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
-import { isLocal } from "../util/is-local.ts";
+import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
+import { isLocal } from "@amqp/core/ports";
 import type { User } from "./users/user.ts";
 
 /** What a client logs in with. `password` is a secret: it is never logged and never sent back. */

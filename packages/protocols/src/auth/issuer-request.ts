@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
 import { checkServerIdentity, getCACertificates } from "node:tls";
-import { isWithinDepth } from "../util/chain-depth.ts";
+import { isWithinDepth } from "@amqp/core/ports";
 
 const MAX_DOCUMENT_BYTES = 1024 * 1024;
 

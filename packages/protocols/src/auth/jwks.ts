@@ -3,8 +3,8 @@
  * unknown key (rotation).
  */
 import { readFile, stat } from "node:fs/promises";
+import type { Log } from "@amqp/core/ports";
 import type { JSONWebKeySet, JWTVerifyGetKey } from "jose";
-import type { Log } from "../logger.ts";
 import { type IssuerTrust, requestJson } from "./issuer-request.ts";
 
 /** Keys from a URL are fetched again at this age. */

@@ -5,10 +5,10 @@
  * `jose` checks signature, algorithm, issuer, audience and times. All connections of an organisation share one virtual host.
  * Nothing of a token is logged except the names of its claims.
  */
+
+import { type Health, type Namespace, toNamespace } from "@amqp/core";
+import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import type { JWTPayload, JWTVerifyGetKey } from "jose";
-import type { Health } from "../core/host/health.ts";
-import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
-import { type Namespace, toNamespace } from "../core/storage/namespace.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Reference, type Resource } from "./ref-counted.ts";
 

@@ -1,5 +1,5 @@
 /** Refuses every login. Only Service Bus clients are served, which prove their keys after they have connected. */
-import type { VirtualHost } from "../core/ports/virtual-host.ts";
+import type { VirtualHost } from "@amqp/core/ports";
 import type { Authenticator } from "./authenticator.ts";
 
 export function keysOnly(root: VirtualHost): Authenticator {

@@ -5,13 +5,11 @@
  * The account is verified by a secret message from inside it. All connections with one login share a virtual host.
  */
 import { createHash, randomBytes } from "node:crypto";
+import type { Health } from "@amqp/core";
+import type { FrontEnd, JetStreamFailure, Principal, VirtualHost } from "@amqp/core/ports";
 import { isAuthorizationError, PeerWatch, permissionViolationIn } from "@amqp/jetstream/internal";
 import { atMostUntil, Lifetime } from "@amqp/jetstream/util";
 import { createInbox, type NatsConnection } from "@nats-io/nats-core";
-import type { Health } from "../core/host/health.ts";
-import type { JetStreamFailure } from "../core/ports/jetstream.ts";
-import type { Principal } from "../core/ports/needs.ts";
-import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";
 

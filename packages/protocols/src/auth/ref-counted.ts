@@ -5,7 +5,7 @@
  *   opening ──► open, in use ⇄ open, unused ── a while, and nothing would be lost ──► closing ──► (none)
  *      └─ it cannot be opened: all who wait for it are refused, and the next one tries again
  */
-import type { JetStreamFailure } from "../core/ports/jetstream.ts";
+import type { JetStreamFailure } from "@amqp/core/ports";
 
 export interface Resource {
   /** Whether closing it while it is unused would lose something. */

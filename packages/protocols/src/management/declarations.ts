@@ -1,12 +1,18 @@
 /** Converts declarations of exchanges, queues and bindings, with arguments as JSON, into the core's specs. */
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
+import {
+  type BindingSpec,
+  type ExchangeBindingSpec,
+  type ExchangeSpec,
+  isRefusal,
+  type QueueReport,
+  type QueueSpec,
+  type Refusal,
+} from "@amqp/core/ports";
 import { toName } from "@amqp/translator";
 import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
-import type { QueueReport } from "../core/ports/reports.ts";
-import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../core/ports/specs.ts";
 import type { JsonObject } from "../message/json.ts";
-import { isRefusal, type Refusal } from "../refusals.ts";
 
 /** What an exchange is declared with; what is absent has the default of AMQP. */
 export interface ExchangeDeclaration {

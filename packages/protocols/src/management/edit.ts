@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { decodeProperties, encodeProperties, getField } from "@amqp/codec";
 import { type Entries, lookup, type Message, textOf, type Value } from "@amqp/codec10";
-import type { Delivery } from "../core/ports/message.ts";
+import type { Delivery } from "@amqp/core/ports";
 import { contentOf } from "../message/content.ts";
 import { nestedHeaderAnnotation, toAmqp10 } from "../message/convert.ts";
 import { type Changes, changesTo, type MessageEdit, withChanges } from "../message/edit.ts";

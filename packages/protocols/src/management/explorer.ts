@@ -9,17 +9,20 @@
  */
 
 import { peekProperty } from "@amqp/codec";
-import { toName } from "@amqp/translator";
-import { serves } from "../core/ports/behaviours.ts";
-import type { PublishOutcome } from "../core/ports/jetstream.ts";
-import { checkSize, type Delivery } from "../core/ports/message.ts";
 import {
   type Client,
   type CommitOutcome,
+  checkSize,
+  type Delivery,
+  isRefusal,
+  type PublishOutcome,
   permittedRoute,
+  type Refusal,
   type RoutedMessage,
+  serves,
   type VirtualHost,
-} from "../core/ports/virtual-host.ts";
+} from "@amqp/core/ports";
+import { toName } from "@amqp/translator";
 import { contentOf } from "../message/content.ts";
 import type { MessageEdit } from "../message/edit.ts";
 import { checkExpiration } from "../message/expiration.ts";
@@ -37,7 +40,6 @@ import {
 } from "../message/explorer.ts";
 import type { JsonObject } from "../message/json.ts";
 import { asMoved } from "../message/x-death.ts";
-import { isRefusal, type Refusal } from "../refusals.ts";
 import { applyEdit, type StoredContent } from "./edit.ts";
 import { propertiesToJson, typedHeadersOf } from "./properties.ts";
 import { shownRoute } from "./shown-route.ts";

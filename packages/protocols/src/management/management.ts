@@ -4,40 +4,41 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Settings } from "@amqp/topology";
-import { toWord } from "@amqp/translator";
-import { serves } from "../core/ports/behaviours.ts";
-import { Credit } from "../core/ports/credit.ts";
-import type { PublishOutcome } from "../core/ports/jetstream.ts";
-import { checkSize, type Delivery } from "../core/ports/message.ts";
-import type {
-  DelayedQuery,
-  DelayedReport,
-  ExchangeReport,
-  Gathered,
-  Inspector,
-  QueueDetails,
-  QueueReport,
-} from "../core/ports/reports.ts";
 import {
   type BindingSpec,
   type Client,
+  Credit,
   changeExchangeBinding,
+  checkSize,
+  type DelayedQuery,
+  type DelayedReport,
+  type Delivery,
   type ExchangeBindingSpec,
+  type ExchangeReport,
+  type Gathered,
+  type Inspector,
+  isRefusal,
   type Published,
+  type PublishOutcome,
   permittedRoute,
   type QueueCounts,
+  type QueueDetails,
+  type QueueReport,
+  type Refusal,
+  refuse,
   refuseDenied,
   type SettingsChange,
   type Subscriber,
+  serves,
   type VirtualHost,
   withSignal,
-} from "../core/ports/virtual-host.ts";
+} from "@amqp/core/ports";
+import type { Settings } from "@amqp/topology";
+import { toWord } from "@amqp/translator";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import type { QueueExplorer } from "../message/explorer.ts";
 import { canonicalToJson, type JsonObject } from "../message/json.ts";
-import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import {
   type BindingDeclaration,
   type ExchangeBindingDeclaration,

@@ -3,21 +3,29 @@
  * It compares with the topology as it was when the previewer was created.
  */
 
-import type { QueuePolicy } from "@amqp/topology";
-import { isFault } from "@amqp/translator";
-import { type Profile, serves } from "../core/ports/behaviours.ts";
-import { comparedArguments, firstDifference } from "../core/ports/difference.ts";
-import type { ExchangeReport, Inspector, QueueReport } from "../core/ports/reports.ts";
 import {
   type BindingSpec,
+  checkExchangeKind,
   checkQuorum,
+  comparedArguments,
   type ExchangeBindingSpec,
+  type ExchangeReport,
   type ExchangeSpec,
+  firstDifference,
+  type Inspector,
+  isRefusal,
+  type Profile,
+  type QueueReport,
   type QueueSpec,
+  type Refusal,
+  refuse,
+  refuseFault,
+  serves,
   toRoutedPlace,
-} from "../core/ports/specs.ts";
-import { checkExchangeKind, type VirtualHost } from "../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
+  type VirtualHost,
+} from "@amqp/core/ports";
+import type { QueuePolicy } from "@amqp/topology";
+import { isFault } from "@amqp/translator";
 import {
   type BindingDeclaration,
   type ExchangeBindingDeclaration,

@@ -1,23 +1,25 @@
 /** This broker's end of a shovel or a migration: takes and stores messages with their encoded AMQP 0-9-1 properties unchanged. */
 import { decodeProperties, encodeProperties, getField, peekProperty } from "@amqp/codec";
-import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
-import { Credit } from "../core/ports/credit.ts";
-import type { PublishOutcome } from "../core/ports/jetstream.ts";
-import { checkSize, type Delivery } from "../core/ports/message.ts";
 import {
   type Client,
   type CommitOutcome,
   type ConsumerReport,
+  Credit,
+  checkSize,
+  type Delivery,
+  isRefusal,
+  type PublishOutcome,
   permittedRoute,
+  type Refusal,
   type RoutedMessage,
   type Subscriber,
   type VirtualHost,
-} from "../core/ports/virtual-host.ts";
+} from "@amqp/core/ports";
+import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
 import { contentOf } from "../message/content.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import type { JsonObject } from "../message/json.ts";
 import { byFilterValue } from "../message/stream-filter.ts";
-import { isRefusal, type Refusal } from "../refusals.ts";
 import { toTable } from "./declarations.ts";
 import { propertiesFromJson } from "./properties.ts";
 import { shownRoute } from "./shown-route.ts";

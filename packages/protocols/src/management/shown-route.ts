@@ -1,5 +1,4 @@
-import type { Published, Route, VirtualHost } from "../core/ports/virtual-host.ts";
-import { isRefusal } from "../refusals.ts";
+import { isRefusal, type Published, type Route, type VirtualHost } from "@amqp/core/ports";
 
 /** The route that consumers see of a message that is moved by the route `taken`. Its key stays even if its exchange is gone. */
 export function shownRoute(

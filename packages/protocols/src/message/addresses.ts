@@ -11,9 +11,8 @@
 // /amq/queue/<queue>, /queue/<queue>, /queue, /exchange/<exchange>[/<key>] and /topic/<key>.
 
 import { ErrorCondition } from "@amqp/codec10";
+import { type Profile, serves, type VirtualHost } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import { serves } from "../core/ports/behaviours.ts";
-import type { Profile, VirtualHost } from "../core/ports/virtual-host.ts";
 
 export type Address =
   /** `declares`: a link creates the queue if it is missing. */

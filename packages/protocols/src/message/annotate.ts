@@ -7,7 +7,7 @@ import {
   PROFILE_PROPERTIES_MAX_BYTES,
   type Properties,
   type PropertyCodec,
-} from "../core/ports/message.ts";
+} from "@amqp/core/ports";
 import { toTable } from "./convert.ts";
 import { headerOf, openStored } from "./stored-message.ts";
 

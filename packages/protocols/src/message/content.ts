@@ -1,6 +1,6 @@
 /** A stored message as AMQP 0-9-1 content. */
 import { checkProperties, NO_PROPERTIES } from "@amqp/codec";
-import type { Delivery } from "../core/ports/message.ts";
+import type { Delivery } from "@amqp/core/ports";
 import { type Content, toAmqp091 } from "./convert.ts";
 
 /** The properties that were checked last: consecutive deliveries often have the same. */

@@ -1,6 +1,6 @@
 /** The `expiration` property of AMQP 0-9-1. */
 import { peekProperty } from "@amqp/codec";
-import { type Refusal, refuse } from "../refusals.ts";
+import { type Refusal, refuse } from "@amqp/core/ports";
 
 const MAX_EXPIRATION_MS = 315_360_000_000;
 const INTEGER = /^([+-]?\d+)(.*)$/su;

@@ -1,6 +1,6 @@
 /** Reads the priority of a message in either format. */
 import { peekProperty } from "@amqp/codec";
-import type { MessageContent } from "../core/ports/message.ts";
+import type { MessageContent } from "@amqp/core/ports";
 import { headerOf } from "./stored-message.ts";
 
 const LIST8 = 0xc0;

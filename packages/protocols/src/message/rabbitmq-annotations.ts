@@ -1,7 +1,7 @@
 /** The annotations that RabbitMQ adds to each AMQP 1.0 delivery: its route, its further routing keys, and its deaths. */
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import { arrayOf, type Entries, fields, lookup, symbol, textOf, typed, type Value } from "@amqp/codec10";
-import type { Delivery } from "../core/ports/message.ts";
+import type { Delivery } from "@amqp/core/ports";
 import { COPIES, EXCHANGE, nestedHeaderAnnotation, ROUTING_KEY, toField } from "./convert.ts";
 
 /** They replace the message's own annotations of those names. */

@@ -1,5 +1,5 @@
 /** RabbitMQ's filter by `x-stream-filter-value`. It is exact here, where RabbitMQ may also deliver other messages. */
-import type { Published } from "../core/ports/virtual-host.ts";
+import type { Published } from "@amqp/core/ports";
 import { routingFields } from "./routing-fields.ts";
 
 export function byFilterValue(values: readonly string[], matchesUnfiltered: boolean): (message: Published) => boolean {

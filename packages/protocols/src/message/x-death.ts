@@ -11,7 +11,7 @@ import {
   getField,
 } from "@amqp/codec";
 import { fields } from "@amqp/codec10";
-import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "../core/ports/message.ts";
+import type { DeadLetter, Death, MessageFormat, PastDeath, Properties, PropertyCodec } from "@amqp/core/ports";
 import { annotate } from "./annotate.ts";
 import { type Annotated, COPIES, toAnnotated } from "./convert.ts";
 

@@ -6,10 +6,8 @@
  * The statistics have no port of their own (HIP §7): they are logged, and the program that runs the broker can read them.
  */
 
+import { type Log, type Refusal, type RefusalName, refuse, Traffic, type TrafficCounts } from "@amqp/core/ports";
 import { Lifetime } from "@amqp/jetstream/util";
-import type { Log } from "../logger.ts";
-import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
-import { Traffic, type TrafficCounts } from "../traffic.ts";
 import type { Limits } from "./limits.ts";
 
 export interface RegisteredConnection {

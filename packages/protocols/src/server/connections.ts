@@ -3,12 +3,8 @@
  * socket, so connections can be tested without one.
  */
 
+import { type Log, type Profile, type Refusal, type RefusalName, refuse, serves, type Traffic } from "@amqp/core/ports";
 import type { Authenticator } from "../auth/authenticator.ts";
-import { serves } from "../core/ports/behaviours.ts";
-import type { Profile } from "../core/ports/virtual-host.ts";
-import type { Log } from "../logger.ts";
-import { type Refusal, type RefusalName, refuse } from "../refusals.ts";
-import type { Traffic } from "../traffic.ts";
 import type { CertificateLogin } from "./certificate-name.ts";
 import {
   type ConnectionRegistry,

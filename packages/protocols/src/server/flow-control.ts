@@ -1,5 +1,5 @@
 /** Flow control of a socket, for any protocol: pauses of reading, and the credit for deliveries. */
-import { Credit } from "../core/ports/credit.ts";
+import { Credit } from "@amqp/core/ports";
 import type { Transport } from "./transport.ts";
 
 /**

@@ -8,6 +8,7 @@
  * relays the virtual host's health. It may end before its connection, and a connection may end before it logs in.
  */
 
+import { type FrontEnd, type Refusal, refuse, type VirtualHost } from "@amqp/core/ports";
 import { sleep } from "@amqp/jetstream/util";
 import {
   type AuthenticatedUser,
@@ -17,8 +18,6 @@ import {
   type LoginRefused,
 } from "../auth/authenticator.ts";
 import { InvalidUser } from "../auth/users/user.ts";
-import type { FrontEnd, VirtualHost } from "../core/ports/virtual-host.ts";
-import { type Refusal, refuse } from "../refusals.ts";
 import { namesIn } from "./certificate-name.ts";
 import { isGuessable } from "./login-rate-limiter.ts";
 import type { Services } from "./protocol.ts";

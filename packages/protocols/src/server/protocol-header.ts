@@ -6,8 +6,8 @@
  * unknown header with its own.
  */
 
+import type { Refusal } from "@amqp/core/ports";
 import { Deadline } from "@amqp/jetstream/util";
-import type { Refusal } from "../refusals.ts";
 import type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 

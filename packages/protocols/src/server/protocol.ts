@@ -10,11 +10,8 @@
  * over the octets read so far by `receive`.
  */
 
+import type { Log, Profile, Refusal, RefusalName, Traffic } from "@amqp/core/ports";
 import type { Authenticator } from "../auth/authenticator.ts";
-import type { Profile } from "../core/ports/virtual-host.ts";
-import type { Log } from "../logger.ts";
-import type { Refusal, RefusalName } from "../refusals.ts";
-import type { Traffic } from "../traffic.ts";
 import type { CertificateLogin } from "./certificate-name.ts";
 import type { ProtocolName } from "./connection-registry.ts";
 import type { Limits } from "./limits.ts";

@@ -6,9 +6,7 @@
  * bindings. At a limit those are discounted first, so a connection can declare temporary queues indefinitely.
  */
 
-import type { VirtualHost } from "../core/ports/virtual-host.ts";
-import { type Refusal, refuse } from "../refusals.ts";
-import type { Traffic } from "../traffic.ts";
+import { type Refusal, refuse, type Traffic, type VirtualHost } from "@amqp/core/ports";
 import type { Limits } from "./limits.ts";
 
 export class Quota {

@@ -6,6 +6,7 @@
  */
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
+import type { FrontEnd, Log, Profile, TrafficCounts } from "@amqp/core/ports";
 import { sleep, untilDone } from "@amqp/jetstream/util";
 import {
   type AuthenticatedUser,
@@ -14,9 +15,6 @@ import {
   isLoginRefused,
   type LoginRefused,
 } from "../auth/authenticator.ts";
-import type { FrontEnd, Profile } from "../core/ports/virtual-host.ts";
-import type { Log } from "../logger.ts";
-import type { TrafficCounts } from "../traffic.ts";
 import type { CertificateLogin } from "./certificate-name.ts";
 import {
   ConnectionRegistry,

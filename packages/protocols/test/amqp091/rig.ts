@@ -1,11 +1,11 @@
 // A connection without a socket: a transport that keeps what is written, and verbs that find nothing.
 // For what a connection does with a peer's octets. What queues do is tested on a real NATS server.
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
+import type { Inspector } from "../../../core/src/ports/reports.ts";
+import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
+import { refuse } from "../../../core/src/refusals.ts";
 import { amqp091, type Connection } from "../../src/amqp091/connection.ts";
 import { AnonymousAuthenticator, type FindVirtualHost } from "../../src/auth/anonymous.ts";
-import type { Inspector } from "../../src/core/ports/reports.ts";
-import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
-import { refuse } from "../../src/refusals.ts";
 import { ConnectionRegistry } from "../../src/server/connection-registry.ts";
 import { Connections } from "../../src/server/connections.ts";
 import { DEFAULT_LIMITS, type Limits } from "../../src/server/limits.ts";

@@ -2,7 +2,7 @@
 import { encodeShortstr, methodFrame } from "@amqp/codec";
 import { describe, expect, it } from "vitest";
 import { standStill } from "../../../../e2e/harness/still.ts";
-import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
+import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "./rig.ts";
 
 const OPENED = ["connection.start", "connection.tune", "connection.open-ok"];

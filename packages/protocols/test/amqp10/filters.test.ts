@@ -2,8 +2,8 @@
 import { encodeProperties } from "@amqp/codec";
 import { type Entries, encodeMessage, Message, symbol, typed, type Value } from "@amqp/codec10";
 import { describe, expect, it } from "vitest";
+import type { Published } from "../../../core/src/ports/virtual-host.ts";
 import { type Filters, readFilters, toAccepts, toFilters } from "../../src/amqp10/links/filters.ts";
-import type { Published } from "../../src/core/ports/virtual-host.ts";
 import { toStored } from "../../src/message/stored-message.ts";
 
 const described = (descriptor: Value, value: Value): Value => ({ type: "described", descriptor, value });

@@ -3,8 +3,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { OutcomeEvent } from "@amqp/engine10";
 import { afterEach, expect, it, vi } from "vitest";
+import type { CommitOutcome } from "../../../core/src/ports/virtual-host.ts";
 import { IN_DOUBT, type TransactionalState, Transactions } from "../../src/amqp10/transactions/transactions.ts";
-import type { CommitOutcome } from "../../src/core/ports/virtual-host.ts";
 
 /** A delivery that notes how it ended, and its transfer. */
 class Sent {

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exportSPKI, importJWK, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { Log } from "../../../core/src/logger.ts";
 import { type Issuers, openKeys } from "../../src/auth/jwks.ts";
 import { ALGORITHMS, type TokenRules, Tokens } from "../../src/auth/jwt.ts";
-import type { Log } from "../../src/logger.ts";
 import { AUDIENCE, ISSUER, KeyServer, now, type Signing, signing, token } from "./issuer.ts";
 
 const quiet = (): void => undefined;

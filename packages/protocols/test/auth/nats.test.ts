@@ -1,8 +1,8 @@
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { Health } from "../../../core/src/host/health.ts";
 import { type Account, NatsAuthenticator, type NatsLogin } from "../../src/auth/nats.ts";
-import { Health } from "../../src/core/host/health.ts";
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 

@@ -2,8 +2,8 @@ import { encodeProperties } from "@amqp/codec";
 import { type Body, encodeMessage, fields, Message, type MessageInput } from "@amqp/codec10";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { Delivery } from "../../../core/src/ports/message.ts";
 import { DeliveryEncoder } from "../../src/amqp10/links/delivered.ts";
-import type { Delivery } from "../../src/core/ports/message.ts";
 import { fromStored, headerOf, toStored } from "../../src/message/stored-message.ts";
 
 const octets = fc.uint8Array({ maxLength: 300 }).map((each) => Buffer.from(each));

@@ -6,9 +6,9 @@ import { openBucket } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { isTransientMessage, withSyncedWrites } from "../../../core/src/nats/persistence.ts";
+import { bytes, NONE, Outcomes, open, until } from "../../../core/test/nats/harness.ts";
 import { toStored } from "../../src/message/stored-message.ts";
-import { isTransientMessage, withSyncedWrites } from "../../src/nats/persistence.ts";
-import { bytes, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";
 const PERSISTENT = encodeProperties({ deliveryMode: 2 });

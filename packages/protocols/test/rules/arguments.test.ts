@@ -1,6 +1,8 @@
 // Every argument of queues, exchanges and consumers: its effect, its range, and the profiles and queue types that have it.
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { describe, expect, it } from "vitest";
+import { firstDifference } from "../../../core/src/ports/difference.ts";
+import { isRefusal } from "../../../core/src/refusals.ts";
 import {
   checkConsumerArguments,
   consumerArguments,
@@ -8,8 +10,6 @@ import {
   queueArguments,
   rulesFor,
 } from "../../src/arguments/arguments.ts";
-import { firstDifference } from "../../src/core/ports/difference.ts";
-import { isRefusal } from "../../src/refusals.ts";
 
 const RABBITMQ = { profile: "rabbitmq" } as const;
 const TEN_YEARS_MS = 315_360_000_000;

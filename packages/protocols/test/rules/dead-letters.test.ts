@@ -2,12 +2,12 @@
 import { decodeProperties, encodeProperties, fromPlain, type PlainTable, toPlain } from "@amqp/codec";
 import type { DeadLetterPolicy, QueuePolicy, Topology } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
-import type { PublishOutcome } from "../../src/core/ports/jetstream.ts";
-import type { DeathReason, PropertyCodec } from "../../src/core/ports/message.ts";
-import { DeadLetterPublisher } from "../../src/core/queue/owner/dead-letter-publisher.ts";
-import type { Publish, Routing } from "../../src/core/routing/routing.ts";
+import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
+import type { DeathReason, PropertyCodec } from "../../../core/src/ports/message.ts";
+import { DeadLetterPublisher } from "../../../core/src/queue/owner/dead-letter-publisher.ts";
+import type { Publish, Routing } from "../../../core/src/routing/routing.ts";
+import { Lines } from "../../../core/test/nats/harness.ts";
 import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/x-death.ts";
-import { Lines } from "../nats/harness.ts";
 
 function messageOf(headers: PlainTable = {}, more = {}) {
   const properties: Uint8Array = encodeProperties({ headers: fromPlain(headers), ...more });

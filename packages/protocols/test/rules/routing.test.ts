@@ -4,16 +4,16 @@ import { encodeMessage } from "@amqp/codec10";
 import type { Queue, RoutedPlace, Topology } from "@amqp/topology";
 import type { ExchangeKind } from "@amqp/translator";
 import { describe, expect, it } from "vitest";
+import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
+import { Admission, type Load, rejectsPublishes } from "../../../core/src/routing/admission.ts";
+import { Levels } from "../../../core/src/routing/levels.ts";
+import { bindingError, toMatcher } from "../../../core/src/routing/matchers.ts";
+import { RoutedCopies } from "../../../core/src/routing/routed-copies.ts";
+import { type ExchangeNode, walk } from "../../../core/src/routing/walk.ts";
+import { Lines } from "../../../core/test/nats/harness.ts";
 import { canonical } from "../../src/arguments/canonical.ts";
-import type { PublishOutcome } from "../../src/core/ports/jetstream.ts";
-import { Admission, type Load, rejectsPublishes } from "../../src/core/routing/admission.ts";
-import { Levels } from "../../src/core/routing/levels.ts";
-import { bindingError, toMatcher } from "../../src/core/routing/matchers.ts";
-import { RoutedCopies } from "../../src/core/routing/routed-copies.ts";
-import { type ExchangeNode, walk } from "../../src/core/routing/walk.ts";
 import { priorityOf } from "../../src/message/priority.ts";
 import { routingFields } from "../../src/message/routing-fields.ts";
-import { Lines } from "../nats/harness.ts";
 
 const fieldsOf = (headers: PlainTable, more: Properties = {}) => {
   const properties = encodeProperties({ headers: fromPlain(headers), ...more });

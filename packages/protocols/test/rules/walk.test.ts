@@ -4,9 +4,9 @@ import type { RoutedPlace } from "@amqp/topology";
 import { type ExchangeKind, isFault, matches, toFilters, toSubject } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { toMatcher } from "../../../core/src/routing/matchers.ts";
+import { type ExchangeNode, walk } from "../../../core/src/routing/walk.ts";
 import { canonical } from "../../src/arguments/canonical.ts";
-import { toMatcher } from "../../src/core/routing/matchers.ts";
-import { type ExchangeNode, walk } from "../../src/core/routing/walk.ts";
 import { routingFields } from "../../src/message/routing-fields.ts";
 
 const fieldsOf = (headers: FieldTable) => () => routingFields({ properties: encodeProperties({ headers }), body: [] });

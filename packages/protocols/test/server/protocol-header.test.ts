@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { refuse } from "../../src/refusals.ts";
+import { refuse } from "../../../core/src/refusals.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
 import type { Protocol, ProtocolConnection, Services } from "../../src/server/protocol.ts";
 import { byProtocolHeader } from "../../src/server/protocol-header.ts";

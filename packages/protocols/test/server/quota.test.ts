@@ -1,9 +1,9 @@
 // What one connection may have: refused beyond the limit, and not for what is gone.
 import { describe, expect, it } from "vitest";
-import type { VirtualHost } from "../../src/core/ports/virtual-host.ts";
+import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
+import { Traffic } from "../../../core/src/traffic.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
 import { Quota } from "../../src/server/quota.ts";
-import { Traffic } from "../../src/traffic.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
 
 /** Verbs to which those queues are there, in a namespace of that size. */

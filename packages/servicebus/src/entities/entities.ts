@@ -3,7 +3,7 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
-import { toSelects } from "../../amqp10/links/filters.ts";
+import { toSelects } from "@amqp/protocols/shared";
 import {
   pathOf,
   splitSubscription,

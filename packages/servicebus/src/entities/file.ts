@@ -1,7 +1,8 @@
 // Parses the entity file, which is the unchanged Config.json of Microsoft's emulator. Keys may have any case, and null means
 // absent. Each unknown key yields a warning; an invalid value is an error.
+
+import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
 import { SelectorError } from "@amqp/selector";
-import { type JsonFile, parseJsonFile } from "../../util/json-file.ts";
 import { pathOf, splitSubscription, subscriptionPath } from "../descriptions/addresses.ts";
 import {
   checkLimits,

@@ -4,8 +4,9 @@
 //
 // Once a minute, and when it stops, every replica stores which entities it has served. Before a deletion it asks the others and reads
 // the stored use. A replica that has vanished may have used any entity until its lease ended. So an entity is never deleted early.
+
+import type { Log } from "@amqp/core/ports";
 import { toNatsTime } from "@amqp/jetstream/util";
-import type { Log } from "../../logger.ts";
 import type { Store } from "../nats/store.ts";
 import { deleteEntity } from "./deletion.ts";
 import type { Entities } from "./entities.ts";

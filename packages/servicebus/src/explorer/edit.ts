@@ -2,9 +2,15 @@
 
 import { lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
-import { toField, toValue } from "../../message/convert.ts";
-import { changesTo, inTypeOf, type MessageEdit, withChanges } from "../../message/edit.ts";
-import type { JsonObject } from "../../message/json.ts";
+import {
+  changesTo,
+  inTypeOf,
+  type JsonObject,
+  type MessageEdit,
+  toField,
+  toValue,
+  withChanges,
+} from "@amqp/protocols/shared";
 import {
   isSessionId,
   MAX_EXPIRY_MS,

@@ -2,7 +2,7 @@
 
 import { CodecError, type Message } from "@amqp/codec10";
 import { forEachConcurrently, natsNow } from "@amqp/jetstream/util";
-import { ExplorerError, type QueueExplorer } from "../../message/explorer.ts";
+import { ExplorerError, type QueueExplorer } from "@amqp/protocols/shared";
 import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../descriptions/addresses.ts";
 import { type EntityDescription, wholeProperties } from "../descriptions/description.ts";
 import { compileRule } from "../descriptions/rule.ts";

@@ -14,7 +14,7 @@ import {
   MoveTally,
   type MoveTarget,
   type QueueExplorer,
-} from "../../message/explorer.ts";
+} from "@amqp/protocols/shared";
 import { MessageState } from "../annotations.ts";
 import { inNamespace, namespaceOf, pathOf } from "../descriptions/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";

@@ -2,11 +2,10 @@
 // their dead-letter copies. The answer waits for the cleanup after that; if it fails, a message's next delivery completes it.
 
 import { ErrorCondition } from "@amqp/codec10";
+import { isUnanswered, type Log } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { limitIn } from "@amqp/jetstream/internal";
-import type { Commit } from "../../amqp10/transactions/transactions.ts";
-import { isUnanswered } from "../../core/ports/jetstream.ts";
-import type { Log } from "../../logger.ts";
+import type { Commit } from "@amqp/protocols/shared";
 import { TEMPORARY_PREFIX, tokenIn } from "../descriptions/addresses.ts";
 import { type Entities, missing } from "../entities/entities.ts";
 import type { NewMessage, Terms } from "../nats/batches.ts";

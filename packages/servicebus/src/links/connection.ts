@@ -2,13 +2,19 @@
 // link's handler.
 
 import { ErrorCondition, fields, lookup, ReceiverSettleMode, TerminusExpiryPolicy } from "@amqp/codec10";
+import type { Log } from "@amqp/core/ports";
 import { errorOf, type Receiver, type Sender } from "@amqp/engine10";
 import { toNatsTime } from "@amqp/jetstream/util";
-import { toError } from "../../amqp10/errors.ts";
-import { hasSelector, readFilters, toSelects } from "../../amqp10/links/filters.ts";
-import { type ConnectionNodes, DELAYED_DELIVERY, type NodeConnection } from "../../amqp10/nodes.ts";
-import { Coordinator } from "../../amqp10/transactions/coordinator.ts";
-import type { Log } from "../../logger.ts";
+import {
+  type ConnectionNodes,
+  Coordinator,
+  DELAYED_DELIVERY,
+  hasSelector,
+  type NodeConnection,
+  readFilters,
+  toError,
+  toSelects,
+} from "@amqp/protocols/shared";
 import { Authorizations } from "../auth/authorizations.ts";
 import type { Authorization } from "../auth/sas.ts";
 import {

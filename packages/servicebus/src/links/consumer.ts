@@ -2,6 +2,7 @@
 // applies the client's outcomes. In receive-and-delete mode a message is deleted before it is sent.
 
 import { ACCEPTED, type DeliveryState, type Outcome } from "@amqp/codec10";
+import { type Flow, flowOf, refuse } from "@amqp/core/ports";
 import {
   type DetachEvent,
   type ErrorInput,
@@ -13,12 +14,13 @@ import {
 } from "@amqp/engine10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { atMost } from "@amqp/jetstream/util";
-import { toError } from "../../amqp10/errors.ts";
-import type { OutgoingLink } from "../../amqp10/link-connection.ts";
-import type { NodeConnection } from "../../amqp10/nodes.ts";
-import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
-import { refuse } from "../../refusals.ts";
-import { type Flow, flowOf } from "../../util/meter.ts";
+import {
+  inTransaction,
+  type NodeConnection,
+  type OutgoingLink,
+  type TransactionalState,
+  toError,
+} from "@amqp/protocols/shared";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";

@@ -5,17 +5,18 @@ import { createHash, randomUUID } from "node:crypto";
 import { ErrorCondition, lookup, TerminusExpiryPolicy } from "@amqp/codec10";
 import { type DetachEvent, type ErrorInput, errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
 import { natsNow } from "@amqp/jetstream/util";
-import { toError } from "../../amqp10/errors.ts";
-import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
-import { readFilters } from "../../amqp10/links/filters.ts";
 import {
   DYNAMIC,
+  type IncomingLink,
   type NodeConnection,
+  type OutgoingLink,
   planSubscription,
+  readFilters,
   type Subscription,
   type SubscriptionPlan,
   type SubscriptionRequest,
-} from "../../amqp10/nodes.ts";
+  toError,
+} from "@amqp/protocols/shared";
 import type { Authorizations } from "../auth/authorizations.ts";
 import {
   inNamespace,

@@ -1,8 +1,8 @@
 // The node $management of an entity: its operations, by their names.
 import { CodecError, ErrorCondition } from "@amqp/codec10";
+import type { Log } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
-import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { Log } from "../../logger.ts";
+import type { NodeConnection } from "@amqp/protocols/shared";
 import type { Authorizations } from "../auth/authorizations.ts";
 import { inNamespace } from "../descriptions/addresses.ts";
 import { allows, DISABLED, disabled, missing, type Node } from "../entities/entities.ts";

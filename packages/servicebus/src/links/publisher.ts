@@ -2,14 +2,17 @@
 // credit replaced, only when JetStream has stored all of its messages.
 
 import { CodecError, ErrorCondition } from "@amqp/codec10";
+import { type Flow, flowOf, type PublishSink, refuse } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver, type StateInput } from "@amqp/engine10";
-import type { IncomingLink } from "../../amqp10/link-connection.ts";
-import { ACCEPTED, Confirms, type NotStored, RELEASED } from "../../amqp10/links/confirms.ts";
-import type { NodeConnection } from "../../amqp10/nodes.ts";
-import type { TransactionalState } from "../../amqp10/transactions/transactions.ts";
-import type { PublishSink } from "../../core/ports/jetstream.ts";
-import { refuse } from "../../refusals.ts";
-import { type Flow, flowOf } from "../../util/meter.ts";
+import {
+  ACCEPTED,
+  Confirms,
+  type IncomingLink,
+  type NodeConnection,
+  type NotStored,
+  RELEASED,
+  type TransactionalState,
+} from "@amqp/protocols/shared";
 import type { Revocable } from "../entities/links.ts";
 import { messagesOf } from "../message.ts";
 import { storedBytes } from "../nats/admission.ts";

@@ -4,10 +4,14 @@
 
 import { type Entries, encodeMessage, Message, type MessageId, symbol, typed, type Value } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender } from "@amqp/engine10";
-import type { IncomingLink, OutgoingLink } from "../../amqp10/link-connection.ts";
-import { Answers } from "../../amqp10/management-node/answers.ts";
-import type { NodeConnection } from "../../amqp10/nodes.ts";
-import { inTransaction, type TransactionalState } from "../../amqp10/transactions/transactions.ts";
+import {
+  Answers,
+  type IncomingLink,
+  inTransaction,
+  type NodeConnection,
+  type OutgoingLink,
+  type TransactionalState,
+} from "@amqp/protocols/shared";
 import type { Answer } from "../operations/operation.ts";
 
 const MAX_PENDING_REQUESTS = 100;

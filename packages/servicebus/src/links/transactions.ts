@@ -3,8 +3,7 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import type { Transactor } from "../../amqp10/transactions/coordinator.ts";
-import { type TransactionalState, Transactions } from "../../amqp10/transactions/transactions.ts";
+import { type TransactionalState, Transactions, type Transactor } from "@amqp/protocols/shared";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import { type SentMessage, toCopies, type Write } from "../sending.ts";

@@ -4,10 +4,9 @@
 // A question has three answers: yes, no and unknown. Silence is unknown until the gateway's lease has ended, and then for the question's
 // grace period: a pause of a few seconds ends a lease, but not the locks and links of that gateway's clients.
 import { randomBytes } from "node:crypto";
+import type { Gateways, Log } from "@amqp/core/ports";
 import { atMost } from "@amqp/jetstream/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
-import type { Gateways } from "../../core/ports/gateways.ts";
-import type { Log } from "../../logger.ts";
 
 /** The operations of Azure Service Bus's REST interface on a locked message. */
 export type LockAction = "complete" | "unlock" | "renew";

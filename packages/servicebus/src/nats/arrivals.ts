@@ -1,5 +1,7 @@
 // Reports new messages of sessions to those who wait for them. One cursor serves all sessions of the stream, and exists only while
 // somebody waits. A report is only a hint: its listener reads the message from the stream's leader.
+
+import type { Log } from "@amqp/core/ports";
 import {
   type Delivery,
   type Pulls,
@@ -9,7 +11,6 @@ import {
   type Stream,
 } from "@amqp/jetstream/internal";
 import { Lifetime, untilDone } from "@amqp/jetstream/util";
-import type { Log } from "../../logger.ts";
 
 const FOLLOW_MS = 60_000;
 const WINDOW_BYTES: number = 256 * 1024;

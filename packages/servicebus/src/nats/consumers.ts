@@ -1,6 +1,7 @@
 // The JetStream consumers of the Service Bus stream, one per queue: creation, repair, pulls and
 // acknowledgements. A consumer's ack wait is the lock of last resort, for messages held by a replica that died.
 import { createHash } from "node:crypto";
+import type { Log } from "@amqp/core/ports";
 import type { ConsumerInfo, DeliverySink } from "@amqp/jetstream/internal";
 import {
   type BriefPull,
@@ -12,7 +13,6 @@ import {
   toAckSubject,
   toFilters,
 } from "@amqp/jetstream/internal";
-import type { Log } from "../../logger.ts";
 
 /** The timeout of a request, and the expiry of a pull. */
 export const REQUEST_TIMEOUT_MS = 2_500;

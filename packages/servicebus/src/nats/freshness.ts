@@ -1,8 +1,9 @@
 // Knows whether this gateway's cached records include every confirmed change. A change waits for each gateway that has a lease, so
 // they do if they were read under the present lease, and every change since then was applied.
+
+import type { Gateways } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
 import { atMost, atMostUntil } from "@amqp/jetstream/util";
-import type { Gateways } from "../../core/ports/gateways.ts";
 
 /** A gateway that needs longer for a change stops routing, so that the change need not wait for it. */
 const APPLY_TIMEOUT_MS = 2_500;

@@ -3,10 +3,10 @@
 // the cursor on condition that nobody else has. So any replica can finish the write, and each copy is stored once and in order.
 
 import { randomBytes } from "node:crypto";
+import { isUnanswered } from "@amqp/core/ports";
 import type { StoredMessage } from "@amqp/jetstream";
 import { JetStreamError } from "@amqp/jetstream";
 import { natsNow, retry } from "@amqp/jetstream/util";
-import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { storedBytes } from "./admission.ts";
 import { isConditional, MAX_BATCH_MESSAGES, type NewMessage, replacing, type Terms } from "./batches.ts";
 import { decodeJournal, encodeJournal } from "./journal-format.ts";

@@ -1,8 +1,8 @@
 // Finds the namespaces that have their own stream, by the subjects of the streams.
 
+import { NAMESPACE_ROOT } from "@amqp/core/nats";
 import { clientRequests, listStreams } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { NAMESPACE_ROOT } from "../../nats/provision/specs.ts";
 import { pathFromToken } from "../descriptions/addresses.ts";
 
 /** Each namespace with the name of its stream and the prefix of its subjects. */

@@ -1,6 +1,24 @@
 // The stream that stores the messages of all Service Bus entities: writes, reads and deletions. It has limits retention and
 // a message leaves it only by deletion, so every stored message is still unsettled.
 
+import {
+  provisionStream,
+  provisionTenantStream,
+  SERVICE_BUS_ROOT,
+  type SyncStream,
+  serviceBusSpec,
+  syncOf,
+  WatchedStream,
+} from "@amqp/core/nats";
+import type {
+  Gateways,
+  Log,
+  PublishOutcome,
+  PublishSink,
+  Receiver,
+  ReplicatedQueues,
+  StreamState,
+} from "@amqp/core/ports";
 import type { Deleted, Deployment, MessageQuery, StreamSpec } from "@amqp/jetstream/internal";
 import {
   BootError,
@@ -25,15 +43,6 @@ import {
 } from "@amqp/jetstream/internal";
 import { isLiteralSubject, Lifetime, Limiter, reportRefusedPurge } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
-import type { Gateways } from "../../core/ports/gateways.ts";
-import type { PublishOutcome, PublishSink, StreamState } from "../../core/ports/jetstream.ts";
-import type { ReplicatedQueues } from "../../core/ports/replicated-queues.ts";
-import type { Log } from "../../logger.ts";
-import { type SyncStream, syncOf } from "../../nats/persistence.ts";
-import { provisionStream, provisionTenantStream } from "../../nats/provision/deployment.ts";
-import { SERVICE_BUS_ROOT, serviceBusSpec } from "../../nats/provision/specs.ts";
-import { WatchedStream } from "../../nats/watched-stream.ts";
-import type { Receiver } from "../../util/stalls.ts";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest, type QuestionTerms } from "./announcements.ts";
 import { SessionArrivals } from "./arrivals.ts";

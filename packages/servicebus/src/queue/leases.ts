@@ -3,10 +3,9 @@
 // Its payload is a token of its holder, by which a write whose answer was lost is recognised.
 
 import { randomBytes } from "node:crypto";
+import { isUnanswered, KeyedMutex } from "@amqp/core/ports";
 import type { StoredMessage } from "@amqp/jetstream";
 import { backoffMs, TaskStatus } from "@amqp/jetstream/util";
-import { isUnanswered } from "../../core/ports/jetstream.ts";
-import { KeyedMutex } from "../../util/keyed-mutex.ts";
 import { type NewMessage, replacing, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 

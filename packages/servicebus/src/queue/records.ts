@@ -6,8 +6,8 @@
 // stores an intent, and the batch expects exactly that record. The next holder overwrites an intent before it delivers the message.
 
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
+import { isUnanswered } from "@amqp/core/ports";
 import { sleep } from "@amqp/jetstream/util";
-import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { type NewMessage, replacing, type Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 

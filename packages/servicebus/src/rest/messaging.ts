@@ -2,9 +2,9 @@
 // next request may reach another replica, which then relays it.
 
 import { CodecError, Message } from "@amqp/codec10";
+import { isUnanswered } from "@amqp/core/ports";
 import { Code, type Delivery, Fetch, JetStreamError, tooLarge } from "@amqp/jetstream/internal";
 import { natsNow } from "@amqp/jetstream/util";
-import { isUnanswered } from "../../core/ports/jetstream.ts";
 import { withoutNamespace } from "../descriptions/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import { applyTo, findOrRelay } from "../lock-requests.ts";

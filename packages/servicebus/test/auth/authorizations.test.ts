@@ -1,6 +1,6 @@
 import type { Link } from "@amqp/engine10";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Authorizations } from "../../../src/servicebus/auth/authorizations.ts";
+import { Authorizations } from "../../src/auth/authorizations.ts";
 
 describe("the rights of tokens", () => {
   let authorizations: Authorizations;

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { authorize, covers, type SharedAccessKey } from "../../../src/servicebus/auth/sas.ts";
+import { authorize, covers, type SharedAccessKey } from "../../src/auth/sas.ts";
 
 const KEY: SharedAccessKey = { name: "sender", key: "c2VjcmV0", rights: ["Send"] };
 const NOW = 1_700_000_000_000;

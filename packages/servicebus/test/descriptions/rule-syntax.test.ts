@@ -1,7 +1,7 @@
 // The statements of Azure's articles on the syntax of SQL filters and SQL actions, in their order.
 import { encodeMessage, lookup, Message, typed, type Value } from "@amqp/codec10";
 import { describe, expect, it } from "vitest";
-import { checkRule, compileRule } from "../../../src/servicebus/descriptions/rule.ts";
+import { checkRule, compileRule } from "../../src/descriptions/rule.ts";
 
 const MESSAGE = new Message(
   encodeMessage({

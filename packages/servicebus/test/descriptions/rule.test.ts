@@ -11,10 +11,10 @@ import {
 import { EvaluationError } from "@amqp/selector";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { DescriptionError } from "../../../src/servicebus/descriptions/description-error.ts";
-import { type CorrelationFilter, checkRule, compileRule } from "../../../src/servicebus/descriptions/rule.ts";
-import { toComparable, toPropertyValue } from "../../../src/servicebus/descriptions/rule-values.ts";
-import { timeToLive } from "../../../src/servicebus/message.ts";
+import { DescriptionError } from "../../src/descriptions/description-error.ts";
+import { type CorrelationFilter, checkRule, compileRule } from "../../src/descriptions/rule.ts";
+import { toComparable, toPropertyValue } from "../../src/descriptions/rule-values.ts";
+import { timeToLive } from "../../src/message.ts";
 
 const MESSAGE: Omit<MessageInput, "body"> = {
   messageAnnotations: fields({ "x-opt-partition-key": "p" }),

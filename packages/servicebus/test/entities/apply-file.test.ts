@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { EntityDescription } from "../../../src/servicebus/descriptions/description.ts";
-import { changesOf } from "../../../src/servicebus/entities/apply-file.ts";
-import { parseEntityFile } from "../../../src/servicebus/entities/file.ts";
-import type { EntityRecord } from "../../../src/servicebus/entities/records.ts";
+import type { EntityDescription } from "../../src/descriptions/description.ts";
+import { changesOf } from "../../src/entities/apply-file.ts";
+import { parseEntityFile } from "../../src/entities/file.ts";
+import type { EntityRecord } from "../../src/entities/records.ts";
 
 function read(entity: object, kind: "Queues" | "Topics" = "Queues"): readonly EntityDescription[] {
   const namespace = { Name: "n", Queues: [], Topics: [], [kind]: [entity] };

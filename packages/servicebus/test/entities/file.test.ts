@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
-import { parseDuration } from "../../../src/servicebus/descriptions/duration.ts";
-import { EntityFileError, parseEntityFile } from "../../../src/servicebus/entities/file.ts";
+import { readOptions } from "../../src/descriptions/description.ts";
+import { parseDuration } from "../../src/descriptions/duration.ts";
+import { EntityFileError, parseEntityFile } from "../../src/entities/file.ts";
 
 function fileOf(...queues: readonly object[]): string {
   return JSON.stringify({ UserConfig: { Namespaces: [{ Name: "sbemulatorns", Queues: queues, Topics: [] }] } });

@@ -1,11 +1,11 @@
 // AutoDeleteOnIdle in whole gateways, with an idle limit of a few seconds and sweeps on demand.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { connect } from "../../../../../e2e/harness/servicebus/namespace.ts";
-import { openReplica } from "../../../../../e2e/harness/servicebus/replica.ts";
-import { Entities } from "../../../src/servicebus/entities/entities.ts";
-import { EntityStream } from "../../../src/servicebus/entity-stream.ts";
+import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { connect } from "../../../../e2e/harness/servicebus/namespace.ts";
+import { openReplica } from "../../../../e2e/harness/servicebus/replica.ts";
+import { Entities } from "../../src/entities/entities.ts";
+import { EntityStream } from "../../src/entity-stream.ts";
 
 const LIMIT_MS = 2_000;
 

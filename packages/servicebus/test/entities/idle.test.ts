@@ -2,14 +2,14 @@
 import type { Link } from "@amqp/engine10";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../../../e2e/harness/owned.ts";
-import type { Gateways } from "../../../src/core/ports/gateways.ts";
-import { pathOf } from "../../../src/servicebus/descriptions/addresses.ts";
-import { Entities } from "../../../src/servicebus/entities/entities.ts";
-import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../../src/servicebus/entities/idle.ts";
-import { type EntityRecord, EntityRecords } from "../../../src/servicebus/entities/records.ts";
-import { Store } from "../../../src/servicebus/nats/store.ts";
+import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { releaseAll } from "../../../../e2e/harness/owned.ts";
+import type { Gateways } from "../../../core/src/ports/gateways.ts";
+import { pathOf } from "../../src/descriptions/addresses.ts";
+import { Entities } from "../../src/entities/entities.ts";
+import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../src/entities/idle.ts";
+import { type EntityRecord, EntityRecords } from "../../src/entities/records.ts";
+import { Store } from "../../src/nats/store.ts";
 
 const log = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
 

@@ -1,9 +1,9 @@
 import { encodeMessage, Message, typed, type Value } from "@amqp/codec10";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
-import { compileRule, type Rule, type RuleDescription } from "../../../src/servicebus/descriptions/rule.ts";
-import type { Subscription } from "../../../src/servicebus/entities/subscription.ts";
-import { Subscriptions } from "../../../src/servicebus/entities/subscriptions.ts";
+import { compileRule, type Rule, type RuleDescription } from "../../src/descriptions/rule.ts";
+import type { Subscription } from "../../src/entities/subscription.ts";
+import { Subscriptions } from "../../src/entities/subscriptions.ts";
 
 const compile = (filter: RuleDescription["filter"]): Rule => compileRule({ name: "r", filter, createdAt: 0 });
 

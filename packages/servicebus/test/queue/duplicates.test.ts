@@ -2,13 +2,13 @@
 import { encodeMessage, fields, Message } from "@amqp/codec10";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
 import { beforeAll, expect, it } from "vitest";
-import { LARGE_PAYLOADS, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
-import type { NewMessage } from "../../../src/servicebus/nats/batches.ts";
-import { marked, toMark } from "../../../src/servicebus/nats/marks.ts";
-import { Store } from "../../../src/servicebus/nats/store.ts";
-import { Duplicates } from "../../../src/servicebus/queue/duplicates.ts";
-import { Lines } from "../../nats/harness.ts";
+import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
+import { Lines } from "../../../core/test/nats/harness.ts";
+import type { NewMessage } from "../../src/nats/batches.ts";
+import { marked, toMark } from "../../src/nats/marks.ts";
+import { Store } from "../../src/nats/store.ts";
+import { Duplicates } from "../../src/queue/duplicates.ts";
 
 let store: Store;
 let publishing: NatsConnection;

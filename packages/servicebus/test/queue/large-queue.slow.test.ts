@@ -1,12 +1,12 @@
 // What calls ask of NATS when a queue has many sessions and deferred messages.
 import { encodeMessage, Message } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { LARGE_PAYLOADS, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
-import { Store } from "../../../src/servicebus/nats/store.ts";
-import { Queue } from "../../../src/servicebus/queue/queue.ts";
-import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
-import { Lines } from "../../nats/harness.ts";
+import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { Lines } from "../../../core/test/nats/harness.ts";
+import { readOptions } from "../../src/descriptions/description.ts";
+import { Store } from "../../src/nats/store.ts";
+import { Queue } from "../../src/queue/queue.ts";
+import { Sessions } from "../../src/queue/sessions.ts";
 
 const SESSIONS = 1_200;
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Locks, newToken } from "../../../src/servicebus/queue/locks.ts";
+import { Locks, newToken } from "../../src/queue/locks.ts";
 
 interface Held {
   readonly token: Buffer;

@@ -7,15 +7,15 @@ import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import type { Delivery } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import { needs } from "../../../../../e2e/harness/platform.ts";
-import { readOptions } from "../../../src/servicebus/descriptions/description.ts";
-import { Consumer } from "../../../src/servicebus/links/consumer.ts";
-import { Store } from "../../../src/servicebus/nats/store.ts";
-import type { HeldMessage, Taken } from "../../../src/servicebus/queue/held-message.ts";
-import { Queue, type QueueContext } from "../../../src/servicebus/queue/queue.ts";
-import { Sessions } from "../../../src/servicebus/queue/sessions.ts";
-import { Lines, until } from "../../nats/harness.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { needs } from "../../../../e2e/harness/platform.ts";
+import { Lines, until } from "../../../core/test/nats/harness.ts";
+import { readOptions } from "../../src/descriptions/description.ts";
+import { Consumer } from "../../src/links/consumer.ts";
+import { Store } from "../../src/nats/store.ts";
+import type { HeldMessage, Taken } from "../../src/queue/held-message.ts";
+import { Queue, type QueueContext } from "../../src/queue/queue.ts";
+import { Sessions } from "../../src/queue/sessions.ts";
 
 const ABANDONED: Outcome = {
   type: "modified",

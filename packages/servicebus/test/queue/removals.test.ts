@@ -4,12 +4,12 @@ import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../../e2e/harness/nats-server.ts";
-import type { Pull } from "../../../src/core/ports/jetstream.ts";
-import { SERVICE_BUS_ROOT as ROOT } from "../../../src/nats/provision/specs.ts";
-import { Store } from "../../../src/servicebus/nats/store.ts";
-import { Removals } from "../../../src/servicebus/queue/removals.ts";
-import { Lines, until } from "../../nats/harness.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
+import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
+import type { Pull } from "../../../core/src/ports/jetstream.ts";
+import { Lines, until } from "../../../core/test/nats/harness.ts";
+import { Store } from "../../src/nats/store.ts";
+import { Removals } from "../../src/queue/removals.ts";
 
 /** Longer than any test waits: what the server forgets does not come again. */
 const ACK_WAIT = 3_600_000;

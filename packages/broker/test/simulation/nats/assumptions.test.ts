@@ -2,8 +2,8 @@
 import { type Bucket, openBucket } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
 import { randomOf } from "../../../../../e2e/random/torture/random.ts";
-import type { JetStream, TrimmedStream } from "../../../src/core/ports/jetstream.ts";
-import { Site } from "../../core/queue/site.ts";
+import type { JetStream, TrimmedStream } from "../../../../core/src/ports/jetstream.ts";
+import { Site } from "../../../../core/test/queue/site.ts";
 import { jetstreamOf } from "./jetstream.ts";
 import type { Link } from "./link.ts";
 import { bucketOf } from "./peers.ts";

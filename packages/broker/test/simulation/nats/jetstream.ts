@@ -9,7 +9,7 @@ import type {
   PullSink,
   SideStreams,
   TrimmedStream,
-} from "../../../src/core/ports/jetstream.ts";
+} from "../../../../core/src/ports/jetstream.ts";
 import { at, time } from "../time.ts";
 import { type Find, readsBehindLeaf } from "./leaf.ts";
 import { type Link, NATS_TIMEOUT_MS } from "./link.ts";

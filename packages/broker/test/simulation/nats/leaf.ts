@@ -1,7 +1,8 @@
 // Reads single messages as a gateway behind a leaf node does: through the real client's direct gets, which a mirror may answer.
+
+import type { WholeMessage } from "../../../../core/src/ports/jetstream.ts";
 import { requestWithinPayload } from "../../../../jetstream/src/api/leaf.ts";
 import type { RequestConnection } from "../../../../jetstream/src/connection/connection.ts";
-import type { WholeMessage } from "../../../src/core/ports/jetstream.ts";
 import { random } from "../time.ts";
 import { type Link, NATS_TIMEOUT_MS } from "./link.ts";
 import type { Nats, Server } from "./server.ts";

@@ -1,7 +1,7 @@
 // One gateway's two connections to the model of NATS. Each keeps its order, and loses what is on its way when it breaks.
-import { JetStreamListeners } from "../../../src/core/host/health.ts";
-import { JetStreamUnavailable } from "../../../src/core/ports/jetstream.ts";
-import type { RpcHandler } from "../../../src/core/replicas/rpc.ts";
+import { JetStreamListeners } from "../../../../core/src/host/health.ts";
+import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
+import type { RpcHandler } from "../../../../core/src/replicas/rpc.ts";
 import { at, Process, random, time } from "../time.ts";
 
 export const NATS_TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 // The bucket, and the calls between replicas, on the model of NATS.
 import type { Bucket, Entry } from "@amqp/topology";
-import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../src/core/replicas/rpc.ts";
+import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../../core/src/replicas/rpc.ts";
 import { at, time } from "../time.ts";
 import type { Link } from "./link.ts";
 import type { Nats } from "./server.ts";

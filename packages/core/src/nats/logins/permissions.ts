@@ -17,7 +17,7 @@ import {
 import { fittedName, nextTurn, retry } from "@amqp/jetstream/util";
 import { intersects, isSubset } from "@amqp/translator";
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import type { Permissions } from "../../core/ports/jetstream.ts";
+import type { Permissions } from "../../ports/jetstream.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
 const IMPOSSIBLE_SEQUENCE = "18446744073709551615";

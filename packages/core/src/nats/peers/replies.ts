@@ -6,8 +6,8 @@
  */
 import { Buffer } from "node:buffer";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
-import type { MessageFormat } from "../../core/ports/message.ts";
-import type { Reply, ReplyReceiver, ReplyTransport } from "../../core/replicas/rpc.ts";
+import type { MessageFormat } from "../../ports/message.ts";
+import type { Reply, ReplyReceiver, ReplyTransport } from "../../replicas/rpc.ts";
 import { HEADER_NAMES, NO_PROPERTIES } from "../headers.ts";
 
 /** How long a gateway may take to answer. */

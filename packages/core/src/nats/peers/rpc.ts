@@ -9,7 +9,7 @@
 import { Buffer } from "node:buffer";
 import { type Connection, isNoResponders, isTimeout, sharedBy } from "@amqp/jetstream/internal";
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
-import type { Held, JetStreamListener } from "../../core/ports/jetstream.ts";
+import type { Held, JetStreamListener } from "../../ports/jetstream.ts";
 import {
   type CallStamp,
   NoSuchReplica,
@@ -17,7 +17,7 @@ import {
   type ReplicaRpc,
   type RpcHandler,
   RpcTimeout,
-} from "../../core/replicas/rpc.ts";
+} from "../../replicas/rpc.ts";
 
 interface Call {
   readonly question: string;

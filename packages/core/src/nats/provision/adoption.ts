@@ -16,7 +16,7 @@ import {
 } from "@amqp/jetstream";
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import { FLEET_KEY } from "@amqp/topology";
-import { isJetStreamFailure } from "../../core/ports/jetstream.ts";
+import { isJetStreamFailure } from "../../ports/jetstream.ts";
 
 /** No queue has `$` in its consumer's name. */
 const LOCK_CONSUMER = "$adoption";

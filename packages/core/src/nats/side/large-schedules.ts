@@ -6,7 +6,7 @@
  */
 
 import type { Stream } from "@amqp/jetstream/internal";
-import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
+import type { PublishOutcome, PublishSink } from "../../ports/jetstream.ts";
 
 /** The part of the quota from which a write is large. */
 const LARGE_RATIO: number = 1 / 16;

@@ -26,7 +26,7 @@ import type {
   QueueStream,
   SideReader,
   SideStreams,
-} from "../../core/ports/jetstream.ts";
+} from "../../ports/jetstream.ts";
 import { PropsHeader, toPayload } from "../headers.ts";
 import { isTransientMessage } from "../persistence.ts";
 import { withOwnFolder } from "../store-names.ts";

@@ -2,8 +2,8 @@
 
 import type { Publisher, PublisherOptions } from "@amqp/jetstream/internal";
 import { type Stream, StreamWriter } from "@amqp/jetstream/internal";
-import type { PublishSink } from "../../core/ports/jetstream.ts";
-import { SinkWrapper } from "../../core/ports/sink-wrapper.ts";
+import type { PublishSink } from "../../ports/jetstream.ts";
+import { SinkWrapper } from "../../ports/sink-wrapper.ts";
 import { type SyncStream, syncOf } from "../persistence.ts";
 import { LargeSchedules } from "./large-schedules.ts";
 

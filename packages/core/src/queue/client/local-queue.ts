@@ -4,11 +4,11 @@
  * It lives as long as the queue, because a new owner needs to know what was settled here lately.
  */
 import type { Queue } from "@amqp/topology";
-import type { Receiver } from "../../../util/stalls.ts";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { ConsumerActivity } from "../../ports/reports.ts";
 import { usesReader } from "../../ports/specs.ts";
 import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
+import type { Receiver } from "../../util/stalls.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
 import type { DeliverEvent, JoinEvent, OwnerOperations, Size } from "../protocol.ts";

@@ -10,7 +10,7 @@
 import { natsNow, sleep, untilDone } from "@amqp/jetstream/util";
 import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
-import type { Log } from "../../../logger.ts";
+import type { Log } from "../../logger.ts";
 import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";

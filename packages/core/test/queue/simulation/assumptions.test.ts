@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Fetch } from "@amqp/jetstream/internal";
 import { expect, it } from "vitest";
-import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
-import type { ConsumerState, PulledMessage } from "../../../../src/core/ports/jetstream.ts";
+import { randomOf } from "../../../../../e2e/random/torture/random.ts";
+import type { ConsumerState, PulledMessage } from "../../../src/ports/jetstream.ts";
 import { setStage } from "../stage.ts";
 import { VirtualTime } from "./clock.ts";
 import { ModelConsumer, ModelStream } from "./jetstream.ts";

@@ -1,5 +1,5 @@
 // A model of a stream and its pull consumers. `assumptions.test.ts` checks its rules against a real nats-server.
-import type { ConsumerState, PulledMessage, PullSink, WholeMessage } from "../../../../src/core/ports/jetstream.ts";
+import type { ConsumerState, PulledMessage, PullSink, WholeMessage } from "../../../src/ports/jetstream.ts";
 import type { VirtualTime } from "./clock.ts";
 
 const PULL_EXPIRY_MS = 2_500;

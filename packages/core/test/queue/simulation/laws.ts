@@ -1,5 +1,5 @@
 // The torture test's laws for one queue, judged at each delivery and at the end.
-import type { Delivery } from "../../../../src/core/ports/message.ts";
+import type { Delivery } from "../../../src/ports/message.ts";
 import type { Gateway } from "./cluster.ts";
 
 interface Fate {

@@ -1,4 +1,4 @@
-// Runs many seeds, or prints the trace of one: node packages/broker/test/core/queue/simulation/main.ts FIRST [COUNT]
+// Runs many seeds, or prints the trace of one: node packages/core/test/queue/simulation/main.ts FIRST [COUNT]
 import { simulate } from "./run.ts";
 
 const [first = 1, count = 1] = process.argv.slice(2).map(Number);

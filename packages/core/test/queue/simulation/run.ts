@@ -1,8 +1,8 @@
 // One seeded run: random clients and faults on several gateways, then a quiet end in which every message is accounted for.
 import type { Queue, QueuePolicy } from "@amqp/topology";
-import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
-import { Credit } from "../../../../src/core/ports/credit.ts";
-import type { Delivery, Outcome } from "../../../../src/core/ports/message.ts";
+import { randomOf } from "../../../../../e2e/random/torture/random.ts";
+import { Credit } from "../../../src/ports/credit.ts";
+import type { Delivery, Outcome } from "../../../src/ports/message.ts";
 import { Cluster, type Gateway, subjectOf } from "./cluster.ts";
 import { Laws } from "./laws.ts";
 

@@ -1,9 +1,9 @@
 // Single situations on the simulated cluster, with the fault at every moment of an operation.
 import type { Queue } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
-import { randomOf } from "../../../../../../e2e/random/torture/random.ts";
-import { Credit } from "../../../../src/core/ports/credit.ts";
-import type { Delivery } from "../../../../src/core/ports/message.ts";
+import { randomOf } from "../../../../../e2e/random/torture/random.ts";
+import { Credit } from "../../../src/ports/credit.ts";
+import type { Delivery } from "../../../src/ports/message.ts";
 import { Cluster, type Gateway, subjectOf } from "./cluster.ts";
 
 const MOMENTS = Array.from({ length: 60 }, (_, index) => index / 4);

@@ -1,13 +1,13 @@
 // The real state machine, takeover and forwarding on a virtual clock. `main.ts` runs more seeds, or prints the trace of one.
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Claim } from "../../../../src/core/queue/claim.ts";
-import { Link } from "../../../../src/core/queue/link.ts";
-import { CheckpointWriter } from "../../../../src/core/queue/owner/checkpoint-writer.ts";
-import { ConsumerStorage } from "../../../../src/core/queue/owner/consumer/consumer-storage.ts";
-import { Gateways } from "../../../../src/core/queue/owner/gateways.ts";
-import { Owner } from "../../../../src/core/queue/owner/owner.ts";
-import { Progress } from "../../../../src/core/queue/state/progress.ts";
-import { RecentAcks } from "../../../../src/core/queue/state/recent-acks.ts";
+import { Claim } from "../../../src/queue/claim.ts";
+import { Link } from "../../../src/queue/link.ts";
+import { CheckpointWriter } from "../../../src/queue/owner/checkpoint-writer.ts";
+import { ConsumerStorage } from "../../../src/queue/owner/consumer/consumer-storage.ts";
+import { Gateways } from "../../../src/queue/owner/gateways.ts";
+import { Owner } from "../../../src/queue/owner/owner.ts";
+import { Progress } from "../../../src/queue/state/progress.ts";
+import { RecentAcks } from "../../../src/queue/state/recent-acks.ts";
 import { simulate } from "./run.ts";
 
 const SEEDS = 1_000;

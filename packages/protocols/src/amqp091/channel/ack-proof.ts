@@ -1,7 +1,6 @@
 /** AMQP 0-9-1 has no reply to an acknowledgement, so the answer to a passive declare vouches for the channel's earlier ones. */
-import type { Delivery } from "../../core/ports/message.ts";
-import type { QueueCounts } from "../../core/ports/virtual-host.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
+import type { Delivery } from "@amqp/core/ports";
+import { type QueueCounts, type Refusal, refuse } from "@amqp/core/ports";
 
 const NOT_STORED =
   "NATS has no room to store the acknowledgements, so a restart may repeat their messages; connect again";

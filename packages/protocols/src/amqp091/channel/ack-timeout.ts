@@ -3,7 +3,7 @@
  *
  * Deliveries have no timers. The first poll that sees a delivery unacknowledged gives it a deadline, counted in polls.
  */
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse } from "@amqp/core/ports";
 import type { UnackedDelivery } from "./consumer.ts";
 import type { Unacked } from "./unacked.ts";
 

@@ -15,15 +15,21 @@ import {
   type MethodOf,
   methodName,
 } from "@amqp/codec";
+import {
+  type Delivery,
+  type Flow,
+  flowOf,
+  isRefusal,
+  type Refusal,
+  refuse,
+  refuseDenied,
+  type Traffic,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { atMost } from "@amqp/jetstream/util";
-import type { Delivery } from "../../core/ports/message.ts";
-import { refuseDenied, type VirtualHost } from "../../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Admission } from "../../server/admission.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";
-import type { Traffic } from "../../traffic.ts";
-import { type Flow, flowOf } from "../../util/meter.ts";
 import type { Outbox } from "../outbox.ts";
 import { toCloseReason } from "../reply.ts";
 import { AckProof } from "./ack-proof.ts";

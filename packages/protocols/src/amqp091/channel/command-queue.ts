@@ -2,7 +2,7 @@
  * The command queue of a channel, and the limits on waiting commands across a connection. Commands stay in order while an earlier
  * one waits for JetStream, and run synchronously otherwise. Other channels have their own queues and continue.
  */
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse } from "@amqp/core/ports";
 import type { ReadPauses } from "../../server/flow-control.ts";
 import type { Limits } from "../../server/limits.ts";
 

@@ -2,7 +2,7 @@
  * Numbers a channel's publishes, outside confirm mode too, and confirms each once, in order, with one ack per message (HIP §4.1).
  * Commands that must follow the publishes can wait until JetStream has answered all of them.
  */
-import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
+import type { PublishOutcome, PublishSink } from "@amqp/core/ports";
 
 const PENDING = 0;
 const ACK = 1;

@@ -7,11 +7,7 @@
  */
 
 import { encodeShortstr } from "@amqp/codec";
-import type { Credit } from "../../core/ports/credit.ts";
-import type { Delivery } from "../../core/ports/message.ts";
-import type { ConsumerReport, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
-import type { Traffic } from "../../traffic.ts";
-import type { Flow } from "../../util/meter.ts";
+import type { ConsumerReport, Credit, Delivery, Flow, Subscriber, Subscription, Traffic } from "@amqp/core/ports";
 import type { Outbox } from "../outbox.ts";
 import { Prefetch } from "./prefetch.ts";
 import type { Unacked } from "./unacked.ts";

@@ -3,7 +3,7 @@
  * consume-ok, and may change while deliveries are out (basic.qos with `global`). Invariant: out + left = limit, in any order of
  * calls.
  */
-import { Credit } from "../../core/ports/credit.ts";
+import { Credit } from "@amqp/core/ports";
 
 /** Stands for no limit, leaving only the socket's credit. Far above any real count, far below the largest safe integer. */
 const UNLIMITED = 2 ** 50;

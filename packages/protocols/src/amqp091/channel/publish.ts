@@ -14,24 +14,26 @@ import {
   peekProperty,
   replaceProperty,
 } from "@amqp/codec";
-import { MIN_FREED_BYTES, sleep } from "@amqp/jetstream/util";
-import { serves } from "../../core/ports/behaviours.ts";
-import type { PublishOutcome } from "../../core/ports/jetstream.ts";
-import { checkSize } from "../../core/ports/message.ts";
 import {
   type Client,
+  checkSize,
   checkUserId,
+  type Flow,
+  freeing,
+  isRefusal,
+  type PublishOutcome,
   permittedRoute,
   REPLY_TO,
+  type Refusal,
   type Route,
+  refuse,
+  serves,
+  type Traffic,
   type VirtualHost,
-} from "../../core/ports/virtual-host.ts";
-import { freeing } from "../../free.ts";
+} from "@amqp/core/ports";
+import { MIN_FREED_BYTES, sleep } from "@amqp/jetstream/util";
 import { checkExpiration } from "../../message/expiration.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Limits } from "../../server/limits.ts";
-import type { Traffic } from "../../traffic.ts";
-import type { Flow } from "../../util/meter.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Content, Outcome } from "./command-queue.ts";
 import type { Confirms } from "./confirms.ts";

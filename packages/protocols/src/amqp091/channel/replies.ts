@@ -4,9 +4,8 @@
  * A reply follows the confirms of the channel's earlier publishes. JetStream can deliver a request before the gateway has its
  * confirm, and the RPC client of rabbitmq-client discards a reply that arrives before the confirm.
  */
-import type { Delivery } from "../../core/ports/message.ts";
-import { REPLY_TO, type Subscriber } from "../../core/ports/virtual-host.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
+import type { Delivery } from "@amqp/core/ports";
+import { REPLY_TO, type Refusal, refuse, type Subscriber } from "@amqp/core/ports";
 import type { Channel } from "./channel.ts";
 import { Consumer } from "./consumer.ts";
 

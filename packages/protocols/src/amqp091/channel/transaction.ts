@@ -3,9 +3,7 @@
  * and only then settles. As in RabbitMQ, a commit that fails may have stored some messages.
  */
 import type { FieldsOf } from "@amqp/codec";
-import type { PublishOutcome } from "../../core/ports/jetstream.ts";
-import type { Outcome } from "../../core/ports/message.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Outcome, type PublishOutcome, type Refusal, refuse } from "@amqp/core/ports";
 import type { Content, InboundLimits } from "./command-queue.ts";
 
 /** The memory of a buffered publish beside its content. */

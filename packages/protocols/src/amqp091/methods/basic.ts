@@ -2,14 +2,19 @@
 
 import { randomBytes } from "node:crypto";
 import type { FieldsOf } from "@amqp/codec";
+import {
+  isRefusal,
+  REPLY_TO,
+  type Refusal,
+  refuse,
+  type Outcome as SettleOutcome,
+  type SubscribeOptions,
+  serves,
+} from "@amqp/core/ports";
 import { toWord } from "@amqp/translator";
 import { checkConsumerArguments, consumerArguments } from "../../arguments/arguments.ts";
-import { serves } from "../../core/ports/behaviours.ts";
-import type { Outcome as SettleOutcome } from "../../core/ports/message.ts";
-import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
 import { tableToJson } from "../../message/json.ts";
 import { byFilterValue } from "../../message/stream-filter.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Channel } from "../channel/channel.ts";
 import type { Content } from "../channel/command-queue.ts";
 import { Consumer, type UnackedDelivery } from "../channel/consumer.ts";

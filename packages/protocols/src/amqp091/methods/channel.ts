@@ -1,5 +1,5 @@
 /** Classes channel (20), access (30) and confirm (85) on an open channel; opening one is the connection's. */
-import { refuse } from "../../refusals.ts";
+import { refuse } from "@amqp/core/ports";
 import type { Handlers } from "./handlers.ts";
 
 export const CHANNEL: Handlers<"channel"> = {

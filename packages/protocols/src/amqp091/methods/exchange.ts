@@ -1,10 +1,9 @@
 /** Class exchange (40). Each method waits for the channel's publishes before it changes where they go. */
 
 import type { FieldsOf } from "@amqp/codec";
+import { changeExchangeBinding, isRefusal, type Refusal } from "@amqp/core/ports";
 import { exchangeArguments } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
-import { changeExchangeBinding } from "../../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
 import { type Handlers, withoutLineBreaks } from "./handlers.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { ClassName, ContentMethodName, FieldsOf, MethodName, MethodsOf } from "@amqp/codec";
-import { serves } from "../../core/ports/behaviours.ts";
+import { serves } from "@amqp/core/ports";
 import type { Channel } from "../channel/channel.ts";
 import type { Content, Outcome } from "../channel/command-queue.ts";
 

@@ -2,12 +2,19 @@
  * Class queue (50). Each method waits for the channel's publishes first, so that they are counted, routed and purged in order.
  */
 import type { FieldsOf } from "@amqp/codec";
+import {
+  type BindingSpec,
+  isRefusal,
+  isReplyAddress,
+  limitIn,
+  type QueueCounts,
+  REPLY_TO,
+  type Refusal,
+  refuse,
+} from "@amqp/core/ports";
 import { toWord } from "@amqp/translator";
 import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
-import { type BindingSpec, isReplyAddress, type QueueCounts, REPLY_TO } from "../../core/ports/virtual-host.ts";
-import { limitIn } from "../../nats-limits.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { deletionOf } from "../../server/audit.ts";
 import type { Channel } from "../channel/channel.ts";
 import { type Handlers, withoutLineBreaks } from "./handlers.ts";

@@ -1,6 +1,6 @@
 /** Dispatches a channel's methods to the handlers of all classes. */
 import type { ClassName, Method } from "@amqp/codec";
-import { refuse } from "../../refusals.ts";
+import { refuse } from "@amqp/core/ports";
 import type { Channel } from "../channel/channel.ts";
 import type { Content, Outcome } from "../channel/command-queue.ts";
 import { BASIC } from "./basic.ts";

@@ -1,6 +1,5 @@
 /** Class tx (90). HIP §4 refuses it; the RabbitMQ profile serves it. */
-import { serves } from "../../core/ports/behaviours.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
+import { type Refusal, refuse, serves } from "@amqp/core/ports";
 import type { Channel } from "../channel/channel.ts";
 import { Transaction } from "../channel/transaction.ts";
 import { settle } from "./basic.ts";

@@ -3,12 +3,10 @@
 // without a terminus, then a detach with the error.
 
 import { ErrorCondition, type FieldsOf, type Source, StdDistMode, TerminusExpiryPolicy, textOf } from "@amqp/codec10";
+import { isRefusal, REPLY_TO, type Refusal, refuse, type SubscribeOptions, serves } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type Receiver, type Sender } from "@amqp/engine10";
-import { serves } from "../../core/ports/behaviours.ts";
-import { REPLY_TO, type SubscribeOptions } from "../../core/ports/virtual-host.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection } from "../link-connection.ts";
 import { Requests, Responses } from "../management-node/management.ts";

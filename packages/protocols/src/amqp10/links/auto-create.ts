@@ -1,8 +1,8 @@
 // Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The node is
 // declared through the connection's own virtual host, so the login's rights and limits apply.
 import type { Source, Target } from "@amqp/codec10";
+import { isRefusal, type Refusal } from "@amqp/core/ports";
 import type { Address } from "../../message/addresses.ts";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
 /** The names of temporary queues and topics, which must not return as durable ones when a late reply is sent to them. */

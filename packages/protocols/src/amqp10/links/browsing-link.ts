@@ -1,8 +1,8 @@
 // A link that browses a queue (distribution-mode copy): it sends ready messages without removing them, including later arrivals,
 // until the client drains or detaches it. Outcomes have no effect.
+
+import type { Browser, Delivery } from "@amqp/core/ports";
 import { type DetachEvent, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
-import type { Delivery } from "../../core/ports/message.ts";
-import type { Browser } from "../../core/ports/virtual-host.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { DeliveryEncoder, detachIfOversized } from "./delivered.ts";

@@ -2,10 +2,8 @@
 // its credit returned.
 
 import { fields, symbol } from "@amqp/codec10";
+import { type FullTarget, type PublishOutcome, type PublishSink, refuse, UNCONFIRMED_LOSS } from "@amqp/core/ports";
 import type { ErrorInput, IncomingDelivery, Receiver, StateInput } from "@amqp/engine10";
-import type { PublishOutcome, PublishSink } from "../../core/ports/jetstream.ts";
-import type { FullTarget } from "../../core/ports/reports.ts";
-import { refuse, UNCONFIRMED_LOSS } from "../../refusals.ts";
 import { mayReject } from "../errors.ts";
 import type { LinkConnection } from "../link-connection.ts";
 import { inTransaction } from "../transactions/transactions.ts";

@@ -2,13 +2,20 @@
 // consumers of AMQP 0-9-1 beside them, share the queue fairly.
 
 import { ACCEPTED, type DeliveryState, fields } from "@amqp/codec10";
+import {
+  type ConsumerActivity,
+  Credit,
+  type Delivery,
+  type Flow,
+  flowOf,
+  type Outcome,
+  type Refusal,
+  type Retry,
+  type Subscriber,
+  type Subscription,
+  serves,
+} from "@amqp/core/ports";
 import { type DetachEvent, type ErrorInput, errorOf, type OutcomeEvent, type Sender } from "@amqp/engine10";
-import { serves } from "../../core/ports/behaviours.ts";
-import { Credit } from "../../core/ports/credit.ts";
-import type { Delivery, Outcome } from "../../core/ports/message.ts";
-import type { ConsumerActivity, Retry, Subscriber, Subscription } from "../../core/ports/virtual-host.ts";
-import type { Refusal } from "../../refusals.ts";
-import { type Flow, flowOf } from "../../util/meter.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { retryTimeOf } from "./delay.ts";

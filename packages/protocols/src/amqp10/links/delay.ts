@@ -1,10 +1,9 @@
 // The annotations by which a client asks for a later delivery: of a message that it sends, or in the outcome `modified`.
 
 import { CodecError, type DeliveryState, type Entries, ErrorCondition, lookup, type Message } from "@amqp/codec10";
+import { serves, type VirtualHost } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { natsNow } from "@amqp/jetstream/util";
-import { serves } from "../../core/ports/behaviours.ts";
-import type { VirtualHost } from "../../core/ports/virtual-host.ts";
 import { toOperand } from "./filters.ts";
 
 /** The capability without which JMS clients refuse a delivery delay. */

@@ -2,11 +2,9 @@
 // (AMQP 3.2.1). The body is passed on unchanged.
 
 import { dataSectionHead, type Entries, ErrorCondition, encodeMessage, type Header, Message } from "@amqp/codec10";
+import { type Delivery, type Profile, serves } from "@amqp/core/ports";
 import { errorOf, type Sender } from "@amqp/engine10";
 import { natsNow } from "@amqp/jetstream/util";
-import { serves } from "../../core/ports/behaviours.ts";
-import type { Delivery } from "../../core/ports/message.ts";
-import type { Profile } from "../../core/ports/profile.ts";
 import { toAmqp10 } from "../../message/convert.ts";
 import { withRabbitMqAnnotations } from "../../message/rabbitmq-annotations.ts";
 import { type OpenedMessage, openStored } from "../../message/stored-message.ts";

@@ -4,9 +4,8 @@
 // gateway dies, the topology leader deletes that queue, and the exchange goes with its last binding.
 import { randomUUID } from "node:crypto";
 import { ErrorCondition, type FieldsOf, fields, lookup, toDescribed } from "@amqp/codec10";
+import { isRefusal, type Refusal, withSignal } from "@amqp/core/ports";
 import { errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
-import { withSignal } from "../../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 import type { LinkConnection } from "../link-connection.ts";
 import { is, isDescribed } from "./filters.ts";
 

@@ -16,10 +16,10 @@ import {
   typed,
   type Value,
 } from "@amqp/codec10";
+import type { Published } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { compileSelector, SelectorError } from "@amqp/selector";
 import type { ExchangeKind } from "@amqp/translator";
-import type { Published } from "../../core/ports/virtual-host.ts";
 import { toAmqp10 } from "../../message/convert.ts";
 import { openStored, publisherOf } from "../../message/stored-message.ts";
 import type { Terms } from "../subscriptions/subscriptions.ts";

@@ -1,12 +1,10 @@
 // The annotation `x-cc`, by which a message names further routing keys, as the header `CC` does in AMQP 0-9-1.
 
 import { CodecError, ErrorCondition, lookup, type Message } from "@amqp/codec10";
+import { isRefusal, permittedRoute, type Refusal, type Route, serves, type VirtualHost } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
 import { toName } from "@amqp/translator";
-import { serves } from "../../core/ports/behaviours.ts";
-import { permittedRoute, type Route, type VirtualHost } from "../../core/ports/virtual-host.ts";
 import { COPIES, toField } from "../../message/convert.ts";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 
 /** The result for a message without the annotation. */
 export const NO_ROUTES: Route[] = [];

@@ -1,6 +1,6 @@
 // Merges the annotations of a `modified` outcome into a stored message's properties (AMQP 3.4.5).
 import type { DeliveryState } from "@amqp/codec10";
-import { checkSize, type Delivery, type Properties } from "../../core/ports/message.ts";
+import { checkSize, type Delivery, type Properties } from "@amqp/core/ports";
 import { annotate } from "../../message/annotate.ts";
 import type { LinkConnection } from "../link-connection.ts";
 

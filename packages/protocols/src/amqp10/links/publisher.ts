@@ -3,16 +3,25 @@
 // message that is still unroutable after a topology sync is released.
 
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
+import {
+  checkSize,
+  checkUserId,
+  type Flow,
+  flowOf,
+  freeing,
+  isRefusal,
+  permittedRoute,
+  type Refusal,
+  type Route,
+  refuse,
+  refuseDenied,
+  serves,
+  textIn,
+} from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
-import { serves } from "../../core/ports/behaviours.ts";
-import { checkSize } from "../../core/ports/message.ts";
-import { checkUserId, permittedRoute, type Route, refuseDenied } from "../../core/ports/virtual-host.ts";
-import { freeing } from "../../free.ts";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
-import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
-import { type Flow, flowOf } from "../../util/meter.ts";
 import { toError } from "../errors.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { createIfMissing } from "./auto-create.ts";

@@ -3,20 +3,23 @@
 import { createHash } from "node:crypto";
 import type { FieldTable } from "@amqp/codec";
 import { arrayOf, type Entries, textOf, typed, type Value } from "@amqp/codec10";
-import { exchangeArguments, queueArguments, rulesFor } from "../../arguments/arguments.ts";
-import { canonical } from "../../arguments/canonical.ts";
-import { serves } from "../../core/ports/behaviours.ts";
 import {
   type BindingSpec,
   changeExchangeBinding,
   type ExchangeBindingSpec,
+  isRefusal,
   isReplyAddress,
   type QueueCounts,
   type QueueDescription,
-} from "../../core/ports/virtual-host.ts";
+  type Refusal,
+  refuse,
+  serves,
+  textIn,
+} from "@amqp/core/ports";
+import { exchangeArguments, queueArguments, rulesFor } from "../../arguments/arguments.ts";
+import { canonical } from "../../arguments/canonical.ts";
 import { queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
-import { isRefusal, type Refusal, refuse, textIn } from "../../refusals.ts";
 import { NODE_NAME } from "../../server/identity.ts";
 import type { LinkConnection } from "../link-connection.ts";
 

@@ -15,6 +15,16 @@ import {
   TerminusExpiryPolicy,
 } from "@amqp/codec10";
 import {
+  type Delivery,
+  isRefusal,
+  type QueueSpec,
+  type Subscription as QueueSubscription,
+  type Refusal,
+  type SubscribeOptions,
+  type Subscriber,
+  withSignal,
+} from "@amqp/core/ports";
+import {
   type DetachEvent,
   type ErrorInput,
   errorOf,
@@ -23,15 +33,6 @@ import {
   type Session,
 } from "@amqp/engine10";
 import type { ExchangeKind } from "@amqp/translator";
-import type { Delivery } from "../../core/ports/message.ts";
-import {
-  type QueueSpec,
-  type Subscription as QueueSubscription,
-  type SubscribeOptions,
-  type Subscriber,
-  withSignal,
-} from "../../core/ports/virtual-host.ts";
-import { isRefusal, type Refusal } from "../../refusals.ts";
 import { toError } from "../errors.ts";
 import type { LinkConnection, OutgoingLink } from "../link-connection.ts";
 import { Consumer } from "../links/consumer.ts";

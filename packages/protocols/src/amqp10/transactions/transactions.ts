@@ -9,9 +9,8 @@
 // that is idle for too long gives back both.
 import { randomBytes } from "node:crypto";
 import { type DeliveryState, ErrorCondition, type Outcome as Stated } from "@amqp/codec10";
+import type { CommitOutcome, Delivery, Outcome, RoutedMessage } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type OutcomeEvent, type StateInput } from "@amqp/engine10";
-import type { Delivery, Outcome } from "../../core/ports/message.ts";
-import type { CommitOutcome, RoutedMessage } from "../../core/ports/virtual-host.ts";
 
 export type TransactionalState = Extract<DeliveryState, { readonly type: "transactional-state" }>;
 

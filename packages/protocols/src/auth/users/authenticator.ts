@@ -1,7 +1,7 @@
 /** Logins by password, certificate or token. Establishes the identity and the virtual host, and applies changes of a user to its logins. */
 import { isDeepStrictEqual } from "node:util";
-import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
-import type { FrontEnd, VirtualHost } from "../../core/ports/virtual-host.ts";
+import type { LocalVirtualHost } from "@amqp/core";
+import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import {
   type AuthenticatedUser,
   type Authenticator,

@@ -6,14 +6,22 @@
  * one, and permits nothing until it has a lease again.
  */
 
+import { type LocalVirtualHost, uniqueId } from "@amqp/core";
+import {
+  type FrontEnd,
+  isRefusal,
+  JetStreamUnavailable,
+  type Need,
+  type PublishSink,
+  type Refusal,
+  type Route,
+  refuse,
+  refuseAccess,
+  type UserRights,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import { atMost } from "@amqp/jetstream/util";
 import { type Named, toName } from "@amqp/translator";
-import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
-import { JetStreamUnavailable, type PublishSink } from "../../core/ports/jetstream.ts";
-import { type Need, refuseAccess } from "../../core/ports/needs.ts";
-import type { FrontEnd, Route, UserRights, VirtualHost } from "../../core/ports/virtual-host.ts";
-import { uniqueId } from "../../core/replicas/replica-lease.ts";
-import { isRefusal, type Refusal, refuse } from "../../refusals.ts";
 import type { Rights } from "./rights.ts";
 import type { Usage } from "./usage.ts";
 

@@ -2,7 +2,7 @@
  * Matches names against a permission's regular expression as RabbitMQ's PCRE does: unanchored, on the bytes of UTF-8. Answers are
  * cached, and a pattern that can backtrack runs under a time limit.
  */
-import { compilePattern, firstMatch, PatternTooSlow } from "../../core/policies/patterns.ts";
+import { compilePattern, firstMatch, PatternTooSlow } from "@amqp/core";
 
 const MAX_PATTERN_CHARS = 65_536;
 const MAX_CACHED_NAMES = 1_024;

@@ -1,6 +1,7 @@
 /** RabbitMQ's permissions and topic permissions of one user in one virtual host, as of one version of the user's record. */
-import { type Need, permissionName, refuseAccess, refuseTopic } from "../../core/ports/needs.ts";
-import type { Refusal } from "../../refusals.ts";
+
+import type { Refusal } from "@amqp/core/ports";
+import { type Need, permissionName, refuseAccess, refuseTopic } from "@amqp/core/ports";
 import { escapePattern, Matcher } from "./matcher.ts";
 import { permissionIn, type User, type UserPermission } from "./user.ts";
 

@@ -3,8 +3,8 @@
  * holds its lease knows every change that was answered.
  */
 import { isDeepStrictEqual } from "node:util";
+import type { LocalVirtualHost } from "@amqp/core";
 import type { Bucket, Entry } from "@amqp/topology";
-import type { LocalVirtualHost } from "../../core/host/local-virtual-host.ts";
 import { checkEnforceable, type Enforcer } from "./enforcement.ts";
 import { InvalidUser, type User } from "./user.ts";
 

@@ -1,9 +1,9 @@
 /** Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right. */
 
+import type { Namespace } from "@amqp/core";
+import type { Permissions } from "@amqp/core/ports";
 import { fittedName } from "@amqp/jetstream/util";
 import { type Named, ROOT, toName, toWord } from "@amqp/translator";
-import type { Permissions } from "../../core/ports/jetstream.ts";
-import type { Namespace } from "../../core/storage/namespace.ts";
 import { namesMatching } from "./patterns.ts";
 import type { UserPermission } from "./user.ts";
 

@@ -1,9 +1,8 @@
 /** Counts the connections and channels of users over all gateways, for their limits `max-connections` and `max-channels`. */
-import type { Inspector } from "../../core/ports/reports.ts";
-import type { ConnectionLimits } from "../../core/ports/virtual-host.ts";
-import { uniqueId } from "../../core/replicas/replica-lease.ts";
-import { type Refusal, refuse } from "../../refusals.ts";
-import type { TrafficCounts } from "../../traffic.ts";
+
+import { uniqueId } from "@amqp/core";
+import type { Inspector } from "@amqp/core/ports";
+import { type ConnectionLimits, type Refusal, refuse, type TrafficCounts } from "@amqp/core/ports";
 import type { User } from "./user.ts";
 
 const TOPIC = "user-usage";

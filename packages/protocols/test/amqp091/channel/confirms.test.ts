@@ -1,8 +1,8 @@
 // Confirms: whatever the order of JetStream's answers, each is sent once and in order.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { PublishOutcome } from "../../../../core/src/ports/jetstream.ts";
 import { Confirms } from "../../../src/amqp091/channel/confirms.ts";
-import type { PublishOutcome } from "../../../src/core/ports/jetstream.ts";
 
 function recorded(): {
   confirms: Confirms;

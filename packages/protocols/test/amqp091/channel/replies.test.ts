@@ -1,7 +1,7 @@
 // The order of direct replies and the confirms of their channel.
 import { encodeProperties, FrameType, frame, methodFrame } from "@amqp/codec";
 import { expect, it } from "vitest";
-import { REPLY_TO, type Subscriber } from "../../../src/core/ports/virtual-host.ts";
+import { REPLY_TO, type Subscriber } from "../../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "../rig.ts";
 
 const MAX_UNSENT = 10_000;

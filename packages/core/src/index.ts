@@ -1,0 +1,20 @@
+/** `@amqp/core`: virtual hosts, and the parts that compose one. Any release may change these exports. */
+
+export { Health, JetStreamListeners } from "./host/health.ts";
+export { LocalVirtualHost, type LocalVirtualHostOptions } from "./host/local-virtual-host.ts";
+export { queueChurn } from "./monitoring/queue-churn.ts";
+export { processResources } from "./monitoring/resources.ts";
+export { type TracedMessage, type Tracer } from "./monitoring/tracer.ts";
+export { checkSettingsChange, isPlacementKey } from "./policies/changes.ts";
+export { overruledSettings } from "./policies/effective.ts";
+export { allMatches, compilePattern, firstMatch, PatternTooSlow } from "./policies/patterns.ts";
+export { SYSTEM_CLOCK } from "./queue/clock.ts";
+export { RenewalPace } from "./queue/renewal-pace.ts";
+export { Sorter } from "./reader/sorter.ts";
+export { PROFILE_NAMES, uniqueId } from "./replicas/replica-lease.ts";
+export { TenantLeases } from "./replicas/tenant-leases.ts";
+export { type Keep } from "./retention/trim-pace.ts";
+export { isCheckpointSubject } from "./storage/checkpoints.ts";
+export { HeaderScan } from "./storage/header-scan.ts";
+export { type Namespace, NamespacedJetStream, rpcScope, toNamespace, withOwnStream } from "./storage/namespace.ts";
+export { withSharedWatch } from "./storage/shared-watch.ts";

@@ -1,0 +1,135 @@
+/** `@amqp/core/ports`: the interfaces, refusals and helpers through which a front end uses a virtual host. Any release may change these exports. */
+
+export { freeing } from "./free.ts";
+export { childLogger, type Log, type LogLine } from "./logger.ts";
+export { limitIn, toRefusal } from "./nats-limits.ts";
+export { type Behaviour, serves } from "./ports/behaviours.ts";
+export { type Settlement } from "./ports/commit.ts";
+export { Credit, type CreditWaiter } from "./ports/credit.ts";
+export { comparedArguments, firstDifference } from "./ports/difference.ts";
+export { type Gateways } from "./ports/gateways.ts";
+export {
+  Discarded,
+  isUnanswered,
+  type JetStreamFailure,
+  JetStreamUnavailable,
+  MAX_TRANSACTION_MESSAGES,
+  type Permissions,
+  type PublishOutcome,
+  type PublishSink,
+  type Pull,
+  type StreamState,
+  splitConsumerName,
+} from "./ports/jetstream.ts";
+export {
+  checkSize,
+  type DeadLetter,
+  type Death,
+  type Delivery,
+  type MessageContent,
+  type MessageFormat,
+  type Outcome,
+  type PastDeath,
+  PROFILE_PROPERTIES_MAX_BYTES,
+  type Properties,
+  type PropertyCodec,
+  type RoutingFields,
+} from "./ports/message.ts";
+export {
+  type NatsPrincipal,
+  type Need,
+  type Principal,
+  permissionName,
+  refuseAccess,
+  refuseTopic,
+} from "./ports/needs.ts";
+export { type Profile, SettingsMismatch } from "./ports/profile.ts";
+export { ReplicatedQueues } from "./ports/replicated-queues.ts";
+export {
+  type BlockedPublisher,
+  type ChannelReport,
+  type ConnectionReport,
+  type DelayedQuery,
+  type DelayedReport,
+  type ExchangeReport,
+  type FullTarget,
+  type GatewayReport,
+  type Gathered,
+  type HeldReport,
+  type Inspector,
+  type QueueCounters,
+  type QueueDetails,
+  type QueueLength,
+  type QueueListOptions,
+  type QueueReport,
+  type QueueSize,
+  type RefusalReport,
+  type StorageUse,
+  type WaitingMessage,
+} from "./ports/reports.ts";
+export { type PolicyKind, type SettingsChange } from "./ports/settings-change.ts";
+export { checkQuorum, toRoutedPlace } from "./ports/specs.ts";
+export {
+  type BindingSpec,
+  type Browser,
+  type Client,
+  type CommitOutcome,
+  type ConnectionDescription,
+  type ConnectionLimits,
+  type ConsumerActivity,
+  type ConsumerReport,
+  changeExchangeBinding,
+  checkExchangeKind,
+  checkUserId,
+  DELAYED_KIND,
+  type DescribedConnection,
+  type ExchangeBindingSpec,
+  type ExchangeSpec,
+  type FrontEnd,
+  isReplyAddress,
+  type Published,
+  permittedRoute,
+  type QueueCounts,
+  type QueueDescription,
+  type QueueSpec,
+  REPLY_TO,
+  type Retry,
+  type Route,
+  type RoutedMessage,
+  refuseDenied,
+  STREAM_FULL,
+  type StreamOffset,
+  type SubscribeOptions,
+  type Subscriber,
+  type Subscription,
+  type UserRights,
+  type VirtualHost,
+  type Watcher,
+  withSignal,
+} from "./ports/virtual-host.ts";
+export {
+  isRefusal,
+  type NotImplemented,
+  notImplemented,
+  REFUSALS,
+  type Refusal,
+  type RefusalName,
+  type RefusalRow,
+  refuse,
+  refuseByOperator,
+  refuseFault,
+  type Scope,
+  textIn,
+  UNCONFIRMED_LOSS,
+} from "./refusals.ts";
+export { Traffic, type TrafficCounts } from "./traffic.ts";
+export { ALARM_AFTER_MS, type Alarm, type AlarmLabels, AlarmWatch, followAlarms } from "./util/alarms.ts";
+export { isWithinDepth } from "./util/chain-depth.ts";
+export { watchClock } from "./util/clock-watch.ts";
+export { isLocal } from "./util/is-local.ts";
+export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
+export { KeyedMutex } from "./util/keyed-mutex.ts";
+export { logWait } from "./util/log-wait.ts";
+export { type Flow, type FlowReport, flowOf, type Metered, readFlow } from "./util/meter.ts";
+export { type Receiver, Stalls } from "./util/stalls.ts";
+export { BOOT_WAIT_MS, openEventually } from "./util/tenant-opening.ts";

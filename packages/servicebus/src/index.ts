@@ -1,0 +1,34 @@
+/** `@amqp/servicebus`: Azure Service Bus entities, their links and their administration. Any release may change these exports. */
+
+export {
+  type AdministeredEntity,
+  AdministrationError,
+  type AdministrationFailure,
+  type Page,
+  type RuntimeCounts,
+  type ServiceBusAdministration,
+} from "./administration.ts";
+export { type Authorize, type Identity, identify } from "./auth/identities.ts";
+export { emulatorToken, isEmulatorKey, type SharedAccessKey } from "./auth/sas.ts";
+export { splitSubscription, subscriptionPath } from "./descriptions/addresses.ts";
+export { type AuthorizationRule, RIGHTS, type Right } from "./descriptions/authorization-rules.ts";
+export { type EntityDescription, type EntityKind, type Properties, SEND_DEFAULTS } from "./descriptions/description.ts";
+export { type CorrelationFilter, type RuleDescription } from "./descriptions/rule.ts";
+export { type Parameters, type PropertyValue, type TypedText } from "./descriptions/rule-values.ts";
+export { type EntityStatus, type MessageCounts } from "./entities/counts.ts";
+export { type EntityFile, EntityFileError, parseEntityFile } from "./entities/file.ts";
+export { EntityStream } from "./entity-stream.ts";
+export {
+  type ExploredEntity,
+  type ExploredSession,
+  type ServiceBusExplorer,
+  type SubscriptionMatch,
+} from "./explorer/explorer.ts";
+export { visitEntities } from "./explorer/visit.ts";
+export { type NamespaceStreamsOptions } from "./namespace-streams.ts";
+export { type LockAction } from "./nats/announcements.ts";
+export { type EntityUse } from "./queue/use.ts";
+export { RestError } from "./rest/errors.ts";
+export { type RestMessage, type RestValue } from "./rest/message.ts";
+export { type RestMessaging } from "./rest/messaging.ts";
+export { ServiceBus } from "./service-bus.ts";
