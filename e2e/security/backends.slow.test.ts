@@ -150,9 +150,11 @@ describe.each(isFullRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (
     [{ sub: "app" }, false],
   ])("only the chosen claim permits a user-id: %j", async (claims, isPermitted) => {
     const connection = await login(port, { password: token({ ...claims, scope: "mq.write:*/*" }) });
-    expect(await may(connection, (channel) => publish(channel, "amq.direct", "k", "m", { userId: "app" }))).toBe(
-      isPermitted,
-    );
+    const publishesAsApp = (channel: ConfirmChannel): Promise<void> => {
+      channel.publish("amq.direct", "k", Buffer.from("m"), { userId: "app" });
+      return channel.waitForConfirms();
+    };
+    expect(await may(connection, publishesAsApp)).toBe(isPermitted);
   });
 
   it("gives a token's tags and rights over HTTP", async () => {
