@@ -27,7 +27,10 @@ it("does not count a message that the SDK returns after it has given up the sess
   await other.createSender(SESSIONS).sendMessages({ messageId: entry.id, body: entry.id, sessionId: "a" });
 
   // The message and the answer to the drain are delayed, so the SDK closes its link.
-  const accepted = vi.spyOn(ledger, "accepted").mockImplementation(() => proxy.stall(["to-client"]));
+  const accepted = vi.spyOn(ledger, "accepted").mockImplementation(() => {
+    proxy.stall(["to-client"]);
+    return () => undefined;
+  });
   const stopping = new AbortController();
   const place = { gateway: 0, port: proxy.port, keyName: undefined, ledger, stop: stopping.signal };
   const working = receiveSessions(slow, place).catch(() => undefined);
