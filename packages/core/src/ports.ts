@@ -4,10 +4,10 @@ export { freeing } from "./free.ts";
 export { childLogger, type Log, type LogLine } from "./logger.ts";
 export { limitIn, toRefusal } from "./nats-limits.ts";
 export { type Behaviour, serves } from "./ports/behaviours.ts";
-export { type Settlement } from "./ports/commit.ts";
+export type { Settlement } from "./ports/commit.ts";
 export { Credit, type CreditWaiter } from "./ports/credit.ts";
 export { comparedArguments, firstDifference } from "./ports/difference.ts";
-export { type Gateways } from "./ports/gateways.ts";
+export type { Gateways } from "./ports/gateways.ts";
 export {
   Discarded,
   isUnanswered,
@@ -45,29 +45,29 @@ export {
 } from "./ports/needs.ts";
 export { type Profile, SettingsMismatch } from "./ports/profile.ts";
 export { ReplicatedQueues } from "./ports/replicated-queues.ts";
-export {
-  type BlockedPublisher,
-  type ChannelReport,
-  type ConnectionReport,
-  type DelayedQuery,
-  type DelayedReport,
-  type ExchangeReport,
-  type FullTarget,
-  type GatewayReport,
-  type Gathered,
-  type HeldReport,
-  type Inspector,
-  type QueueCounters,
-  type QueueDetails,
-  type QueueLength,
-  type QueueListOptions,
-  type QueueReport,
-  type QueueSize,
-  type RefusalReport,
-  type StorageUse,
-  type WaitingMessage,
+export type {
+  BlockedPublisher,
+  ChannelReport,
+  ConnectionReport,
+  DelayedQuery,
+  DelayedReport,
+  ExchangeReport,
+  FullTarget,
+  GatewayReport,
+  Gathered,
+  HeldReport,
+  Inspector,
+  QueueCounters,
+  QueueDetails,
+  QueueLength,
+  QueueListOptions,
+  QueueReport,
+  QueueSize,
+  RefusalReport,
+  StorageUse,
+  WaitingMessage,
 } from "./ports/reports.ts";
-export { type PolicyKind, type SettingsChange } from "./ports/settings-change.ts";
+export type { PolicyKind, SettingsChange } from "./ports/settings-change.ts";
 export { checkQuorum, toRoutedPlace } from "./ports/specs.ts";
 export {
   type BindingSpec,

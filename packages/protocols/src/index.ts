@@ -40,7 +40,7 @@ export { GuardedVirtualHost } from "./auth/users/guarded-virtual-host.ts";
 export { discoveryUrlOf, type OAuthOptions, openTokens } from "./auth/users/oauth.ts";
 export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";
 export { checkRight, Rights } from "./auth/users/rights.ts";
-export { type Scopes } from "./auth/users/scopes.ts";
+export type { Scopes } from "./auth/users/scopes.ts";
 export { UserStore, type Users } from "./auth/users/store.ts";
 export { permittedSubjects, userPermissions } from "./auth/users/subjects.ts";
 export { Usage } from "./auth/users/usage.ts";
@@ -87,7 +87,7 @@ export {
 } from "./management/relay.ts";
 export { fromRequeuedCopy, toRequeuedCopy } from "./management/requeued-copy.ts";
 export { offsetWriter, withElapsedDelay } from "./message/annotate.ts";
-export { type MessageEdit } from "./message/edit.ts";
+export type { MessageEdit } from "./message/edit.ts";
 export { expirationOf } from "./message/expiration.ts";
 export {
   type BrowsedMessage,
@@ -105,17 +105,17 @@ export {
   repairMessage,
   type SearchOptions,
 } from "./message/explorer.ts";
-export { type JsonObject } from "./message/json.ts";
+export type { JsonObject } from "./message/json.ts";
 export { priorityOf } from "./message/priority.ts";
 export { type ReadableBody, toReadable } from "./message/readable-body.ts";
 export { routingFields } from "./message/routing-fields.ts";
 export { ttlOf } from "./message/stored-message.ts";
 export { toDeadLetter, withDeliveryCount } from "./message/x-death.ts";
-export { type CertificateLogin } from "./server/certificate-name.ts";
-export { type ConnectionStatistics, type ProtocolName } from "./server/connection-registry.ts";
+export type { CertificateLogin } from "./server/certificate-name.ts";
+export type { ConnectionStatistics, ProtocolName } from "./server/connection-registry.ts";
 export { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "./server/identity.ts";
 export { DEFAULT_LIMITS, type Limits } from "./server/limits.ts";
-export { type Protocol, type ProtocolConnection, type Services, type SharedProtocol } from "./server/protocol.ts";
+export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { byProtocolHeader } from "./server/protocol-header.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort, type Listening, type ListenOptions, Server } from "./server/server.ts";

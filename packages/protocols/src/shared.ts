@@ -1,7 +1,7 @@
 /** `@amqp/protocols/shared`: the links, transactions and message formats that Service Bus shares with AMQP 1.0. Any release may change these exports. */
 
 export { toError } from "./amqp10/errors.ts";
-export { type IncomingLink, type OutgoingLink } from "./amqp10/link-connection.ts";
+export type { IncomingLink, OutgoingLink } from "./amqp10/link-connection.ts";
 export { ACCEPTED, Confirms, type NotStored, RELEASED } from "./amqp10/links/confirms.ts";
 export { DeliveryEncoder } from "./amqp10/links/delivered.ts";
 export { hasSelector, readFilters, toSelects } from "./amqp10/links/filters.ts";
@@ -38,4 +38,4 @@ export {
   type MoveTarget,
   type QueueExplorer,
 } from "./message/explorer.ts";
-export { type JsonObject } from "./message/json.ts";
+export type { JsonObject } from "./message/json.ts";

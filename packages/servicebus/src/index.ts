@@ -13,22 +13,22 @@ export { emulatorToken, isEmulatorKey, type SharedAccessKey } from "./auth/sas.t
 export { splitSubscription, subscriptionPath } from "./descriptions/addresses.ts";
 export { type AuthorizationRule, RIGHTS, type Right } from "./descriptions/authorization-rules.ts";
 export { type EntityDescription, type EntityKind, type Properties, SEND_DEFAULTS } from "./descriptions/description.ts";
-export { type CorrelationFilter, type RuleDescription } from "./descriptions/rule.ts";
-export { type Parameters, type PropertyValue, type TypedText } from "./descriptions/rule-values.ts";
-export { type EntityStatus, type MessageCounts } from "./entities/counts.ts";
+export type { CorrelationFilter, RuleDescription } from "./descriptions/rule.ts";
+export type { Parameters, PropertyValue, TypedText } from "./descriptions/rule-values.ts";
+export type { EntityStatus, MessageCounts } from "./entities/counts.ts";
 export { type EntityFile, EntityFileError, parseEntityFile } from "./entities/file.ts";
 export { EntityStream } from "./entity-stream.ts";
-export {
-  type ExploredEntity,
-  type ExploredSession,
-  type ServiceBusExplorer,
-  type SubscriptionMatch,
+export type {
+  ExploredEntity,
+  ExploredSession,
+  ServiceBusExplorer,
+  SubscriptionMatch,
 } from "./explorer/explorer.ts";
 export { visitEntities } from "./explorer/visit.ts";
-export { type NamespaceStreamsOptions } from "./namespace-streams.ts";
-export { type LockAction } from "./nats/announcements.ts";
-export { type EntityUse } from "./queue/use.ts";
+export type { NamespaceStreamsOptions } from "./namespace-streams.ts";
+export type { LockAction } from "./nats/announcements.ts";
+export type { EntityUse } from "./queue/use.ts";
 export { RestError } from "./rest/errors.ts";
-export { type RestMessage, type RestValue } from "./rest/message.ts";
-export { type RestMessaging } from "./rest/messaging.ts";
+export type { RestMessage, RestValue } from "./rest/message.ts";
+export type { RestMessaging } from "./rest/messaging.ts";
 export { ServiceBus } from "./service-bus.ts";
