@@ -78,6 +78,8 @@ async function run(operation: Operation, armed?: Request & { readonly fault: Fau
       : error instanceof SureFailure
         ? [before]
         : [before, operation.done, operation.between];
+  const afterCrash = armed?.fault === "dies" ? operation.afterCrash : undefined;
+  if (afterCrash !== undefined && !(error instanceof SureFailure)) allowed.push(afterCrash.repeated);
   let found = await read();
   // The deliveries of a dead gateway return after its lease.
   for (
@@ -100,7 +102,8 @@ async function run(operation: Operation, armed?: Request & { readonly fault: Fau
   site.release();
   await sleep(3 * AFTERMATH_MS);
   found = await read();
-  if (!operation.kept.test(found)) broken ??= `told "${told}", and found "${found}" after a later change`;
+  if (!(afterCrash ?? operation).kept.test(found))
+    broken ??= `told "${told}", and found "${found}" after a later change`;
   await patiently(async () => await operation.consume?.(second)).catch(({ message }: Error) => {
     broken ??= `told "${told}", and the next client: ${message}`;
   });

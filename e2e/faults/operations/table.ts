@@ -202,6 +202,8 @@ export interface Operation extends Thing {
   readonly done: string;
   /** What it may also find if the client was told no outcome. */
   readonly between?: string;
+  /** If a gateway dies: what `read` finds when another has repeated the work, and what replaces {@link kept}. */
+  readonly afterCrash?: { readonly repeated: string; readonly kept: RegExp };
   /** After a failure the client repeats it, and must then find `done`. */
   readonly isRepeated?: true;
   /** The next change of the same thing. */
@@ -545,6 +547,7 @@ function queueOperations(suffix: string, plain: object, ranked: object): Record<
       run: settling("reject"),
       done: "b|a",
       between: "a b|a",
+      afterCrash: { repeated: "b|a a", kept: /^(a b later\|a|b later\|a( a)?)$/ },
       kept: /^b later\|a( a)?$/,
     },
   };
