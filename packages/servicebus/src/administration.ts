@@ -498,7 +498,8 @@ export class Administration implements ServiceBusAdministration {
 function changed(present: EntityRecord, properties: Properties): EntityRecord {
   const now = natsNow();
   const record: EntityRecord = { ...present, properties, updatedAt: now };
-  const [before, after] = [wholeProperties(present), wholeProperties(record)];
+  const before = wholeProperties(present);
+  const after = wholeProperties(record);
   const fixed = IMMUTABLE_PROPERTIES.find((name) => before[name]?.toLowerCase() !== after[name]?.toLowerCase());
   if (fixed !== undefined) {
     const kind = present.kind.replace(/^./, (first) => first.toUpperCase());
@@ -510,7 +511,8 @@ function changed(present: EntityRecord, properties: Properties): EntityRecord {
     const text = `${azure}. ${fixed} of '${withoutNamespace(present.path)}' cannot be changed: delete it, and create it again`;
     throw new AdministrationError("invalid", text);
   }
-  const [{ lockDuration: duration }, { lockDuration }] = [readOptions(present), readOptions(record)];
+  const { lockDuration: duration } = readOptions(present);
+  const { lockDuration } = readOptions(record);
   return duration <= lockDuration ? record : { ...record, longerLocks: { duration, until: now + duration } };
 }
 

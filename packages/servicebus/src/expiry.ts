@@ -74,7 +74,11 @@ export class Expiry {
   async #sweep(): Promise<void> {
     const { lastSequence } = await this.#store.state();
     const version = `${this.#entities.expiryVersion} ${this.#store.restarts}`;
-    if (version !== this.#version) [this.#ranges, this.#readUpTo, this.#version] = [[], 0, version];
+    if (version !== this.#version) {
+      this.#ranges = [];
+      this.#readUpTo = 0;
+      this.#version = version;
+    }
     this.#failure = undefined;
     const ranges: Range[] = [];
     for (const range of this.#ranges) {
@@ -148,12 +152,14 @@ export class Expiry {
 
 /** The messages that may expire together. */
 function* inGroups(messages: readonly Listed[]): Generator<readonly Listed[]> {
-  let [group, bytes]: [Listed[], number] = [[], 0];
+  let group: Listed[] = [];
+  let bytes = 0;
   for (const each of messages) {
     const { bytes: length } = each;
     if (group.length === CONCURRENT_EXPIRIES || (group.length > 0 && bytes + length > CONCURRENT_BYTES)) {
       yield group;
-      [group, bytes] = [[], 0];
+      group = [];
+      bytes = 0;
     }
     group.push(each);
     bytes += length;

@@ -120,7 +120,8 @@ export class ServiceBus implements Nodes {
         (await streams.open(namespace)).namespaces.open(namespace);
       for (const { name } of options.entities?.otherNamespaces ?? []) await open(name.toLowerCase());
       const count = (of: EntityKind): number => records.all.filter(({ kind }) => kind === of).length;
-      const [queues, topics] = [count("queue"), count("topic")];
+      const queues = count("queue");
+      const topics = count("topic");
       log.info({ queues, topics }, `serving Azure Service Bus: ${queues} queues, ${topics} topics`);
       if (keys?.some(isEmulatorKey) === true) {
         log.warn({}, "the emulator's well-known key is accepted from everywhere: whoever reaches the port may use it");

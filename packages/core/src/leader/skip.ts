@@ -87,7 +87,8 @@ export class BacklogSkip {
   /** The consumer is parked. */
   async #moveToEnd(queue: Queue, state: ConsumerState, { upTo, at }: Request, counted: number): Promise<number> {
     const { topology, jetstream, replicas } = this.#context;
-    let [end, messages] = [upTo, counted];
+    let end = upTo;
+    let messages = counted;
     const recordUpToEnd = async (earlier?: Pick<Queue, "purged">): Promise<void> => {
       const last = await jetstream.lastSequence();
       if (last > end) messages += await this.#count(queue, state, end, last);

@@ -51,7 +51,8 @@ async function withStoredSubjects(
   queues: readonly Queue[],
 ): Promise<ReadonlySet<Queue>> {
   const subjects = new Set(await jetstream.subjectsOn(`${topology.root}.>`));
-  const [found, index] = [new Set<Queue>(), new FilterIndex<Queue>()];
+  const found = new Set<Queue>();
+  const index = new FilterIndex<Queue>();
   for (const queue of queues)
     for (const filter of topology.filters(queue.name))
       if (/[*>]/.test(filter)) index.add(filter, queue);

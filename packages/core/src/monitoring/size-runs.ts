@@ -58,7 +58,11 @@ export class SizeRuns {
 
   /** The newest `count` messages. If fewer were scanned, the others count as their average. Undefined without any. */
   newest(count: number): Measured | undefined {
-    let [left, bytes, overheadBytes, from, most] = [count, 0, 0, 0, -1];
+    let left = count;
+    let bytes = 0;
+    let overheadBytes = 0;
+    let from = 0;
+    let most = -1;
     let bulk: StoredMessage | undefined;
     for (const run of this.#runs.toReversed()) {
       if (left === 0) break;
@@ -88,15 +92,21 @@ export class SizeRuns {
   /** Joins the two neighbours whose common average misplaces the fewest bytes, relative to all bytes from there on. */
   #joinClosest(): void {
     const runs = this.#runs;
-    let [best, least, newerBytes] = [1, Number.POSITIVE_INFINITY, 1];
+    let best = 1;
+    let least = Number.POSITIVE_INFINITY;
+    let newerBytes = 1;
     for (let index = runs.length - 1; index > 0; index--) {
       const older = runs[index - 1] as Run;
       const newer = runs[index] as Run;
       newerBytes += newer.bytes;
       const misplaced = Math.abs(older.bytes * newer.count - newer.bytes * older.count) / (older.count + newer.count);
-      if (misplaced / newerBytes < least) [best, least] = [index, misplaced / newerBytes];
+      if (misplaced / newerBytes < least) {
+        best = index;
+        least = misplaced / newerBytes;
+      }
     }
-    const [older, newer] = [runs[best - 1] as Run, runs.splice(best, 1)[0] as Run];
+    const older = runs[best - 1] as Run;
+    const newer = runs.splice(best, 1)[0] as Run;
     if (newer.bytes > older.bytes) older.subject = newer.subject;
     older.last = newer.last;
     older.count += newer.count;

@@ -178,7 +178,8 @@ export class SizeScan {
     const { topology } = this.#context;
     const revision = topology.lastChange?.revision;
     if (this.#index !== undefined && this.#index.revision === revision) return this.#index.targets;
-    const [targets, kept] = [new FilterIndex<Target>(), new Map<number | string, SizeRuns>()];
+    const targets = new FilterIndex<Target>();
+    const kept = new Map<number | string, SizeRuns>();
     const add = (
       key: number | string,
       filters: readonly string[],

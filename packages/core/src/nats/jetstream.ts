@@ -399,7 +399,8 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
 
   async list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]> {
     return (await this.stream.consumers.list(filters, above, count)).map(({ subject, sequence, headers }) => {
-      let [bytes, overheadBytes] = [0, RECORD_OVERHEAD_BYTES + subject.length];
+      let bytes = 0;
+      let overheadBytes = RECORD_OVERHEAD_BYTES + subject.length;
       for (const [name, values] of headers ?? []) {
         if (name === "Nats-Msg-Size") bytes = Number(values.at(-1));
         else for (const value of values) overheadBytes += name.length + value.length + ": \r\n".length;

@@ -63,7 +63,8 @@ export function overruledSettings(
   definition: Readonly<Record<string, unknown>>,
 ): readonly string[] {
   return [...queueSettings(type)].flatMap(([, { key, merge: rule }]) => {
-    const [own, set] = [args[`x-${key}`], definition[key]];
+    const own = args[`x-${key}`];
+    const set = definition[key];
     if (own === undefined || set === undefined) return [];
     const isPolicyUsed =
       rule === "policy" || (type === "quorum" && key === "overflow") || (rule === "lower" && lower(own, set) !== own);
@@ -75,7 +76,8 @@ function merge(queue: DeclaredQueue, declared: QueuePolicy | undefined, definiti
   const settings: Partial<Record<keyof QueueSettings, unknown>> = toQueueSettings(declared);
   const isDeclared = (key: string): boolean => hasArgument(queue.arguments, `x-${key}`);
   for (const [field, row] of queueSettings(queue.type)) {
-    const [own, set] = [settings[field], toStoredSetting(row.value, definition[row.key])];
+    const own = settings[field];
+    const set = toStoredSetting(row.value, definition[row.key]);
     if (row.merge === "lower") settings[field] = lower(own, set);
     if (row.merge === "policy") settings[field] = set ?? own;
     if (row.merge === "argument" && !isDeclared(row.key)) settings[field] = own ?? set;

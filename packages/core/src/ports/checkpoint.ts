@@ -47,7 +47,8 @@ export function isSettled(checkpoint: Pick<Checkpoint, "settled">, sequence: num
 
 /** Whether a sequence above `above`, up to `until`, is settled. */
 export function isAnySettled({ settled }: Pick<Checkpoint, "settled">, above: number, until: number): boolean {
-  let [low, high] = [0, settled.length];
+  let low = 0;
+  let high = settled.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((settled[middle] as Range)[1] <= above) low = middle + 1;

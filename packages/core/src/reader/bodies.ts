@@ -98,11 +98,13 @@ export class Bodies {
   }
 
   #open(above: number): Reader<PulledMessage> | undefined {
-    const [sorter, { sequences, owner }] = [this.#sorter, this.#feed];
+    const sorter = this.#sorter;
+    const { sequences, owner } = this.#feed;
     if (sequences.length < BATCH_MESSAGES || sorter.backlogCursors >= MAX_CURSORS) return undefined;
     const sample = sequences.head(SAMPLE_MESSAGES);
     const spacing = ((sample.at(-1) as number) - above) / sample.length;
-    const [stream, own] = [sorter.facts.latest, owner.topology.filters(owner.name)];
+    const stream = sorter.facts.latest;
+    const own = owner.topology.filters(owner.name);
     const isFiltered = spacing > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
     if (spacing > MAX_SPACING && (!isFiltered || sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE)) return undefined;
     sorter.backlogCursors++;

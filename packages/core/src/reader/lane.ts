@@ -89,7 +89,8 @@ export class Lane<Member> {
   considerFilters(choose: (lane: this) => readonly string[] | undefined): void {
     if (this.#wasted < FILTER_COST_MESSAGES) return;
     const share = this.#useful / (this.#useful + this.#wasted);
-    [this.#useful, this.#wasted] = [0, 0];
+    this.#useful = 0;
+    this.#wasted = 0;
     if (this.#filters !== undefined || this.#filterPauseTicks > 0) return;
     if (share >= MIN_FILTERED_SHARE && share <= MAX_FILTERED_SHARE) this.#setFilters(choose(this));
   }

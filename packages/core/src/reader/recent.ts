@@ -107,7 +107,8 @@ export class RecentMessages {
     // The stream's end often has no gaps.
     if (sequence > this.above && messages[sequence - this.above - 1]?.sequence === sequence)
       return sequence - this.above;
-    let [low, high] = [0, messages.length];
+    let low = 0;
+    let high = messages.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((messages[middle] as PulledMessage).sequence > sequence) high = middle;

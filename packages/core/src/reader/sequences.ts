@@ -57,7 +57,9 @@ export class Sequences {
   remove(ranges: readonly Range[]): void {
     if (!ranges.some(([above, until]) => (this.next(above) ?? until + 1) <= until)) return;
     const bounds = this.#bounds.slice(this.#head);
-    [this.#bounds, this.#head, this.length] = [[], 0, 0];
+    this.#bounds = [];
+    this.#head = 0;
+    this.length = 0;
     for (let index = 0, place = 0; index < bounds.length; index += 2) {
       const last = bounds[index + 1] as number;
       for (let first = bounds[index] as number; first <= last; ) {
@@ -78,7 +80,8 @@ export class Sequences {
 
   /** The index of the first run that ends above that sequence. */
   #runAbove(sequence: number): number {
-    let [low, high] = [this.#head / 2, this.#bounds.length / 2];
+    let low = this.#head / 2;
+    let high = this.#bounds.length / 2;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#at(middle * 2 + 1) > sequence) high = middle;

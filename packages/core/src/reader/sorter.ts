@@ -357,7 +357,8 @@ export class Sorter {
   /** The feeds for which a lane has found nothing for as long as a search takes look for a shortcut. */
   #review(lane: Lane<Feed>): void {
     const { reviewedAt, position, lag = 0 } = lane;
-    [lane.work, lane.reviewedAt] = [0, position];
+    lane.work = 0;
+    lane.reviewedAt = position;
     if (lag < position - reviewedAt) return;
     // The stream's known end may be a second old.
     this.#end = Math.max(this.#end, position + lag);

@@ -99,7 +99,10 @@ function toConsistentHash(args: string, bindings: readonly RoutedPlace[]): Match
     let winner: readonly RoutedPlace[] = [];
     for (const { binding, seed, weight } of nodes.values()) {
       const score = -Math.log((mix(hashed ^ seed) + 0.5) / 2 ** 32) / weight;
-      if (score < lowest) [lowest, winner] = [score, [binding]];
+      if (score < lowest) {
+        lowest = score;
+        winner = [binding];
+      }
     }
     return winner;
   };

@@ -64,7 +64,8 @@ export function encodeCheckpoint(
     if (fits || settled.length + failures.length === 0) return Buffer.from(sign(text, epoch) + text);
     if (failures.length * 2 >= settled.length) failures = failures.slice(0, failures.length >> 1);
     else {
-      [settled, ahead] = [settled.slice(0, (settled.length >> 2) * 2), undefined];
+      settled = settled.slice(0, (settled.length >> 2) * 2);
+      ahead = undefined;
       wasCut?.();
     }
   }
@@ -110,7 +111,8 @@ export async function readCheckpoint(
   const last = await stream.lastOn(subject);
   if (last === undefined || !mayHideOthers(last, epoch)) return last && decodeCheckpoint(last, epoch);
   let checkpoint = decodeCheckpoint(last, epoch);
-  for (let [before, reads] = [await lastBelow(stream, subject, last.sequence), 1]; before !== undefined; reads++) {
+  let before = await lastBelow(stream, subject, last.sequence);
+  for (let reads = 1; before !== undefined; reads++) {
     checkpoint = merged(decodeCheckpoint(before, epoch), checkpoint);
     before =
       reads < MAX_MERGED && mayHideOthers(before, epoch)
@@ -127,10 +129,15 @@ async function lastBelow(
   below: number,
 ): Promise<WholeMessage | undefined> {
   let found: WholeMessage | undefined;
-  for (let [low, high, above] = [0, below - 1, 0]; low < high; above = Math.floor((low + high) / 2)) {
+  let low = 0;
+  let high = below - 1;
+  for (let above = 0; low < high; above = Math.floor((low + high) / 2)) {
     const next = await stream.messageAbove(subject, above);
     if (next === undefined || next.sequence > high) high = above;
-    else [found, low] = [next, next.sequence];
+    else {
+      found = next;
+      low = next.sequence;
+    }
   }
   return found;
 }

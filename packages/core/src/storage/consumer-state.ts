@@ -48,7 +48,8 @@ export async function findConsumer(
   if (queue?.server === undefined) return await jetstream.consumerState(name);
   const { server } = queue;
   if (servers?.hasEnded(server) === true) return undefined;
-  let [isAnswered, isUnserved] = [false, false];
+  let isAnswered = false;
+  let isUnserved = false;
   const reading = jetstream.consumerState(name).finally(() => {
     isAnswered = true;
   });

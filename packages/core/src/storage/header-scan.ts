@@ -126,12 +126,15 @@ export class HeaderScan {
 
   /** Returns the part of the stream that the remaining questions need. */
   #answer(): readonly [above: number, end: number] | undefined {
-    let [start, last] = [Number.POSITIVE_INFINITY, 0];
+    let start = Number.POSITIVE_INFINITY;
+    let last = 0;
     for (const question of this.#questions) {
       const { span, above, end, resolve } = question;
       const match = span.matches.find((sequence) => sequence > above);
-      if (match === undefined && span.upTo < end()) [start, last] = [Math.min(start, span.upTo), Math.max(last, end())];
-      else if (this.#questions.delete(question)) resolve(match);
+      if (match === undefined && span.upTo < end()) {
+        start = Math.min(start, span.upTo);
+        last = Math.max(last, end());
+      } else if (this.#questions.delete(question)) resolve(match);
     }
     return this.#questions.size > 0 ? [start, last] : undefined;
   }

@@ -71,7 +71,8 @@ async function countListed(
   segments: readonly Segment[],
 ): Promise<number> {
   const end = segments.at(-1)?.until ?? (await jetstream.lastSequence());
-  let [count, place] = [0, 0];
+  let count = 0;
+  let place = 0;
   for await (const batch of scan(jetstream, consumerFilters, segments[0]?.above ?? end, end))
     for (const { subject, sequence } of batch) {
       while (sequence > (segments[place]?.until ?? end)) place++;

@@ -13,7 +13,9 @@ const BYTES_PER_SCANNED_MESSAGE: number = 16 * 1024;
 export async function readWaiting(stream: DelayStream, query: DelayedQuery, log: Log): Promise<DelayedReport> {
   const { limit, signal } = query;
   const next: WaitingMessage[] = [];
-  let [count, scanned, cost] = [0, 0, 0];
+  let count = 0;
+  let scanned = 0;
+  let cost = 0;
   if (!(await stream.exists())) return { count, next, scanned, isComplete: true };
   const tail = new Tail(stream.waiting, 0, () => undefined, log);
   const close = (): void => tail.close();

@@ -119,7 +119,8 @@ async function listSubjects(read: StreamRead, request: { readonly offset?: numbe
     const reply = await read.send(JSON.stringify({ ...request, offset }));
     const { total = 0 } = JSON.parse(reply) as { readonly total?: number };
     if (Math.min(offset, total) <= wanted) return reply;
-    const [size, listed] = [Buffer.byteLength(reply), total - offset];
+    const size = Buffer.byteLength(reply);
+    const listed = total - offset;
     const fitting = Math.floor((read.maxReplyBytes - size) / SUBJECT_ENTRY_BYTES);
     const isHopeless = listed >= MIN_SAMPLE_SUBJECTS && (size / listed) * (total - wanted) > read.maxReplyBytes;
     if (fitting < 1 || isHopeless) return refusal("reply");

@@ -50,7 +50,8 @@ function subscriptionCount(client: NatsConnection): number {
 
 async function probe(client: NatsConnection, count: number): Promise<boolean> {
   if (!refusals.has(client)) void countRefusals(client);
-  const [before, inbox] = [refusals.get(client), createInbox()];
+  const before = refusals.get(client);
+  const inbox = createInbox();
   const probes = Array.from({ length: count }, () => client.subscribe(inbox, { callback: () => undefined }));
   for (const each of probes) each.unsubscribe();
   await atMost(PROBE_TIMEOUT_MS, client.flush());

@@ -179,7 +179,8 @@ export class Consumers {
   /** Complete only while no consumer is created or deleted. `missing` names those that do not answer. */
   async listInfos(): Promise<{ readonly infos: readonly ConsumerInfo[]; readonly missing: readonly string[] }> {
     type Page = { total: number; consumers: ConsumerInfo[] | null; missing?: string[] };
-    const [infos, missing]: [ConsumerInfo[], string[]] = [[], []];
+    const infos: ConsumerInfo[] = [];
+    const missing: string[] = [];
     for (;;) {
       const page = await this.#requests.read<Page>(`CONSUMER.LIST.${this.#stream}`, { offset: infos.length });
       infos.push(...(page.consumers ?? []));

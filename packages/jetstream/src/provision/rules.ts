@@ -108,7 +108,8 @@ const ASSUMED_STORAGE_BYTES: number = 2 * 1024 ** 3;
 
 /** The deployment that a stream's metadata names. */
 export function ownerOf({ metadata }: StreamSettings): Deployment | undefined {
-  const [stream, bucket] = [metadata?.[OWNER_STREAM], metadata?.[OWNER_BUCKET]];
+  const stream = metadata?.[OWNER_STREAM];
+  const bucket = metadata?.[OWNER_BUCKET];
   return stream === undefined || bucket === undefined ? undefined : { stream, bucket };
 }
 
@@ -272,7 +273,8 @@ function recreate({ name }: StreamSpec, setting: string): string {
 
 /** The size up to which clients may fill a stream whose limits drop the oldest messages. Undefined: it has none. */
 export function quotaOf({ discard, max_bytes, max_msgs }: StreamSettings): StreamPlan["quota"] {
-  const [bytes, messages] = [limitOf(max_bytes), limitOf(max_msgs)];
+  const bytes = limitOf(max_bytes);
+  const messages = limitOf(max_msgs);
   if (discard === "new" || !Number.isFinite(Math.min(bytes, messages))) return undefined;
   return { bytes: belowReserve(bytes, RESERVE_BYTES), messages: belowReserve(messages, RESERVE_MESSAGES) };
 }

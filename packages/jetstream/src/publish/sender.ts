@@ -194,7 +194,8 @@ export class Sender {
   /** How many of the first waiting publishes fit into one batch. */
   #batchable(): number {
     const { maxPayload } = this.#options.link;
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     for (const each of this.#waiting) {
       if ("run" in each || count === this.#maxMessages || bytes >= BATCH_MAX_BYTES) break;
       if (each.size + BATCH_HEADER_BYTES > maxPayload || each.head.length + BATCH_HEADER_BYTES > HEADER_LIMIT) break;

@@ -104,7 +104,8 @@ export class Snapshots {
       return undefined;
     }
     const { subject, seq, time, hdrs = "", data = "" } = found;
-    const [headers, body] = [Buffer.from(hdrs, "base64"), Buffer.from(data, "base64")];
+    const headers = Buffer.from(hdrs, "base64");
+    const body = Buffer.from(data, "base64");
     return { subject, sequence: seq, time: parseTime(time), headers, body };
   }
 

@@ -69,19 +69,22 @@ async function remoteKeys(source: string, options: KeysOptions): Promise<JWTVeri
   // jose's remote key set would discard old keys during an outage, and repeat a failed fetch for every token.
   let keys: JWTVerifyGetKey | undefined;
   let failure: unknown;
-  let [loadedAt, triedAt] = [0, 0];
+  let loadedAt = 0;
+  let triedAt = 0;
   let reloading: Promise<void> | undefined;
   const load = async (): Promise<void> => {
     try {
       keys = createLocalJWKSet(await fetchKeys(url, options));
-      [loadedAt, failure] = [Date.now(), undefined];
+      loadedAt = Date.now();
+      failure = undefined;
     } catch (error) {
       if (keys !== undefined) warnOfStaleKeys(log, error);
       else if (options.isOptional === true && failure === undefined)
         log.warn({}, unreadable(source, error, "its tokens are refused until it answers").message);
       failure = error;
     }
-    [triedAt, reloading] = [Date.now(), undefined];
+    triedAt = Date.now();
+    reloading = undefined;
   };
   const reload = (): Promise<void> | undefined => {
     if (Date.now() - triedAt >= (keys === undefined ? Math.min(cooldown, FIRST_FETCH_COOLDOWN_MS) : cooldown))

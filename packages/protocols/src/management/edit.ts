@@ -20,7 +20,8 @@ export function applyEdit(stored: StoredContent, edit: MessageEdit): StoredConte
   if (stored.format !== "amqp-1.0") return { format: "amqp-0-9-1", properties, body: edit.body ?? stored.body };
   // The conversion loses fields and types, so only the difference between two conversions is applied.
   const original = fromStored({ head: stored.properties, payload: stored.body });
-  const [before, after] = [convert(shown), convert(properties)];
+  const before = convert(shown);
+  const after = convert(properties);
   const annotations = new Map(diffEntries(before.messageAnnotations, after.messageAnnotations));
   const application = new Map(diffEntries(before.applicationProperties, after.applicationProperties));
   // A header that begins with `x-`, or is nested, converts to an annotation, but may have been an application property.
@@ -78,7 +79,8 @@ function diffEntries(before: Entries | undefined, after: Entries | undefined): C
 }
 
 function diff<T>(before: Named<T>, after: Named<T>): Changes<T> {
-  const [old, wanted] = [new Map(before), new Map(after)];
+  const old = new Map(before);
+  const wanted = new Map(after);
   const names = [...old.keys(), ...wanted.keys()].filter((name) => !isDeepStrictEqual(old.get(name), wanted.get(name)));
   return new Map(names.map((name) => [name, wanted.get(name)]));
 }

@@ -42,7 +42,8 @@ export function fieldLike(replaced: FieldValue | undefined, json: unknown, field
 export function valueLike(replaced: Value | undefined, value: Value): Value {
   if (replaced === undefined) return value;
   if (shownValue(replaced) === shownValue(value) && toField(replaced).type === toField(value).type) return replaced;
-  const [old, wanted] = [toTyped(replaced), toTyped(value)];
+  const old = toTyped(replaced);
+  const wanted = toTyped(value);
   if (old.type === "described") return { ...old, value: valueLike(old.value, value) };
   if (old.type === "ulong" && wanted.type === "long" && wanted.value >= 0n) return typed("ulong", wanted.value);
   if (old.type === "map" && wanted.type === "map") return typed("map", entriesLike(old.value, wanted.value));

@@ -177,7 +177,10 @@ export class AmqpQueueExplorer implements QueueExplorer {
   /** Finds the selected messages without taking any. */
   async #count(plan: Planner, most: number | undefined, tally: MoveTally): Promise<Extent> {
     const { messages: ready } = granted(await this.#virtualHost.checkQueue(this.#client, this.#queue));
-    let [position, span, lastSequence, largestBytes] = [0, 0, 0, 0];
+    let position = 0;
+    let span = 0;
+    let lastSequence = 0;
+    let largestBytes = 0;
     const loads = new Map<string, Load>();
     let first: Step | undefined;
     for await (const delivery of this.#browse()) {
@@ -190,7 +193,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
         continue;
       }
       first ??= step;
-      [span, lastSequence] = [position, Math.max(lastSequence, delivery.sequence)];
+      span = position;
+      lastSequence = Math.max(lastSequence, delivery.sequence);
       for (const queue of (step.copy && this.#virtualHost.queuesReached?.(step.copy.route, step.copy)) ?? []) {
         const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
         loads.set(queue, { messages: messages + 1, bytes: bytes + (step.copy?.body[0]?.length ?? 0) });
@@ -319,7 +323,8 @@ export class AmqpQueueExplorer implements QueueExplorer {
   #edited(delivery: Delivery, edit: MessageEdit): StoredContent {
     const edited = editing(() => applyEdit(delivery, edit));
     const { properties } = contentOf(edited);
-    const [userId, expiration] = [peekProperty(properties, "userId"), peekProperty(properties, "expiration")];
+    const userId = peekProperty(properties, "userId");
+    const expiration = peekProperty(properties, "expiration");
     if (expiration !== undefined) granted(checkExpiration(expiration));
     // Consumers trust that the named user wrote the content.
     if (userId !== undefined && this.#virtualHost.rights?.checkUserId(userId) !== undefined)

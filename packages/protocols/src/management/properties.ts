@@ -47,7 +47,8 @@ export function toPropertyName(name: string): string {
 function restoreTypes(headers: JsonObject, typedHeaders: Uint8Array | undefined): FieldTable {
   if (typedHeaders === undefined) return toTable(headers);
   const typed = decodeTable(typedHeaders);
-  const [before, after] = [asWritten(tableToJson(typed)), asWritten(headers)];
+  const before = asWritten(tableToJson(typed));
+  const after = asWritten(headers);
   const kept = typed.filter(([name]) => Object.hasOwn(after, name) && isDeepStrictEqual(before[name], after[name]));
   const keptNames = new Set(kept.map(([name]) => name));
   return [...kept, ...toTable(headers).filter(([name]) => !keptNames.has(name))];

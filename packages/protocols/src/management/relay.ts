@@ -171,7 +171,8 @@ export class Relay {
     const virtualHost = this.#virtualHost;
     const route = permittedRoute(virtualHost, exchange, routingKey);
     if (isRefusal(route)) return route;
-    const [userId, expiration] = [peekProperty(properties, "userId"), peekProperty(properties, "expiration")];
+    const userId = peekProperty(properties, "userId");
+    const expiration = peekProperty(properties, "expiration");
     const refusal =
       checkSize(virtualHost, properties.length, body.length) ??
       (userId === undefined ? undefined : virtualHost.rights?.checkUserId(userId)) ??

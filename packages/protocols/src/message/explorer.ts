@@ -138,13 +138,18 @@ export async function readPage(
   { onProgress, signal }: SearchOptions = {},
 ): Promise<readonly BrowsedMessage[]> {
   const page: BrowsedMessage[] = [];
-  let [scanned, position, bytes, reported, reportedAt] = [0, 0, 0, 0, performance.now()];
+  let scanned = 0;
+  let position = 0;
+  let bytes = 0;
+  let reported = 0;
+  let reportedAt = performance.now();
   for await (const message of explorer.scan(selection)) {
     if (signal?.aborted === true) break;
     scanned++;
     if (performance.now() - reportedAt >= PROGRESS_INTERVAL_MS) {
       onProgress?.(scanned, page.slice(reported));
-      [reported, reportedAt] = [page.length, performance.now()];
+      reported = page.length;
+      reportedAt = performance.now();
     }
     if (!isSelected(message, selection) || position++ < offset) continue;
     page.push(message);
@@ -205,7 +210,9 @@ export async function groupDeadLetters(
   signal?: AbortSignal,
 ): Promise<DeadLetterGroups> {
   const groups = new Map<string, DeadLetterGroup>();
-  let [scanned, cost, isComplete] = [0, 0, true];
+  let scanned = 0;
+  let cost = 0;
+  let isComplete = true;
   for await (const { death, time, body } of explorer.scan()) {
     if (cost >= limit || signal?.aborted === true) {
       isComplete = false;

@@ -24,7 +24,8 @@ function toDeaths(history: FieldValue, storedAt: number): readonly Entries[] {
   const tables =
     history.type === "array" ? history.value.flatMap((each) => (each.type === "table" ? [each.value] : [])) : [];
   return tables.map((death, at) => {
-    const [count, firstTime] = [integerIn(death, "count"), integerIn(death, "time") * 1000n];
+    const count = integerIn(death, "count");
+    const firstTime = integerIn(death, "time") * 1000n;
     const keys = getField(death, "routing-keys");
     const ttl = getField(death, "original-expiration");
     return fields({

@@ -118,7 +118,8 @@ export function openStored(stored: StoredMessage): OpenedMessage | undefined {
 
 /** The offset in `head` of a body section whose `length` bytes of content are the payload; undefined if there is none. */
 function startOfBody(head: Uint8Array, length: number): number | undefined {
-  const [short, long] = [head.length - DESCRIPTOR_BYTES - 2, head.length - DESCRIPTOR_BYTES - 5];
+  const short = head.length - DESCRIPTOR_BYTES - 2;
+  const long = head.length - DESCRIPTOR_BYTES - 5;
   if (length <= 0xff && short >= 0 && head[head.length - 1] === length && isCut(head, short, 0xa0)) return short;
   if (long < 0 || !isCut(head, long, 0xb0)) return undefined;
   return viewOf(head).getUint32(head.length - 4) === length ? long : undefined;

@@ -12,7 +12,8 @@ export class EntityKeys {
 
   /** Must be called when a record has changed. */
   update(path: string, record: EntityRecord | undefined): void {
-    const [namespace, entity] = [namespaceOf(path), withoutNamespace(path)];
+    const namespace = namespaceOf(path);
+    const entity = withoutNamespace(path);
     const keys = (record?.authorizationRules ?? []).flatMap(({ name, rights, primaryKey, secondaryKey }) =>
       [primaryKey, secondaryKey].map((key) => ({ name, key, rights, namespace, entity })),
     );

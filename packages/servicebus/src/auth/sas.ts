@@ -111,7 +111,8 @@ export function authorize(
 
 /** A token for the whole namespace that a key name selects, signed with the emulator's key. */
 export function emulatorToken(keyName: string, expiresAt: number): string {
-  const [resource, expiry] = [encodeURIComponent("sb://localhost/"), Math.ceil(expiresAt / 1_000)];
+  const resource = encodeURIComponent("sb://localhost/");
+  const expiry = Math.ceil(expiresAt / 1_000);
   const signature = createHmac("sha256", EMULATOR_KEY.key).update(`${resource}\n${expiry}`).digest("base64");
   return `SharedAccessSignature sr=${resource}&sig=${encodeURIComponent(signature)}&se=${expiry}&skn=${encodeURIComponent(keyName)}`;
 }

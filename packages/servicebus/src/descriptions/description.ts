@@ -177,7 +177,8 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
     fail(`UserMetadata has at most ${MAX_METADATA_CHARS} characters`);
   // Must be a valid duration even without duplicate detection.
   const duplicateWindow = duration("DuplicateDetectionHistoryTimeWindow");
-  const [forwardTo, forwardDeadLettersTo] = [target("ForwardTo"), target("ForwardDeadLetteredMessagesTo")];
+  const forwardTo = target("ForwardTo");
+  const forwardDeadLettersTo = target("ForwardDeadLetteredMessagesTo");
   return {
     status,
     idleLimit,

@@ -120,7 +120,8 @@ function readDecimal(octets: Uint8Array, [exponentBits, bias]: readonly [number,
 }
 
 function writeDecimal(units: bigint): Uint8Array {
-  let [coefficient, exponent] = [units < 0n ? -units : units, -DECIMAL_DIGITS];
+  let coefficient = units < 0n ? -units : units;
+  let exponent = -DECIMAL_DIGITS;
   // .NET reads at most 96 bits.
   for (; coefficient >= 2n ** 96n || (exponent < 0 && coefficient % 10n === 0n); exponent++) coefficient /= 10n;
   const bits = (units < 0n ? 1n << 127n : 0n) | (BigInt(exponent + DECIMALS.decimal128[1]) << 113n) | coefficient;

@@ -124,7 +124,8 @@ export function changesOf(
     .filter((name) => was[name] !== is[name])
     .map((name) => `${name} from ${was[name] ?? "none"} to ${is[name] ?? "none"}`);
   if (before.kind !== entity.kind) changes.push(`from a ${before.kind} to a ${entity.kind}`);
-  const [former, latter] = [textOf(before.rules), textOf(entity.rules)];
+  const former = textOf(before.rules);
+  const latter = textOf(entity.rules);
   if (former !== latter) changes.push(`rules from ${former} to ${latter}`);
   return changes;
 }

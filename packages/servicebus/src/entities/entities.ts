@@ -362,7 +362,8 @@ export function missing(path: string): string {
 /** Whether a change affects where messages are stored, so that the served entity must be replaced. */
 function isOther(before: EntityRecord, after: EntityRecord): boolean {
   if (before.kind !== after.kind || before.jms?.subscription.selector !== after.jms?.subscription.selector) return true;
-  const [one, other] = [readOptions(before), readOptions(after)];
+  const one = readOptions(before);
+  const other = readOptions(after);
   return (
     one.requiresSession !== other.requiresSession ||
     (one.duplicateWindow === undefined) !== (other.duplicateWindow === undefined)

@@ -90,7 +90,8 @@ export class Namespaces {
 
   /** Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the entity. */
   async reset(namespace: string, signal?: AbortSignal): Promise<void> {
-    const [records, store] = [this.#records, this.#store];
+    const records = this.#records;
+    const store = this.#store;
     await store.catchUp();
     // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
     await empty((token) => isTokenOf(namespace, token), store, signal);

@@ -37,13 +37,15 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 /** `shown` are the message's properties as they are browsed. @throws RangeError | CodecError */
 export function applyEdit(message: Message, shown: JsonObject, edit: MessageEdit): Message {
   const changes = changesTo(shown, edit.properties);
-  const [header, properties] = [new Map<string, unknown>(), new Map<string, unknown>()];
+  const header = new Map<string, unknown>();
+  const properties = new Map<string, unknown>();
   const messageAnnotations = new Map<string, Value | undefined>();
   for (const [name, value] of changes.properties) {
     if (!EDITABLE.includes(name))
       throw new RangeError(`the property '${name}' cannot be edited: use ${EDITABLE.join(", ")}`);
     if (name === "time_to_live") {
-      const [ttl, now] = [toMilliseconds(value), natsNow()];
+      const ttl = toMilliseconds(value);
+      const now = natsNow();
       header.set("ttl", ttl && Math.min(ttl, MAX_HEADER_TTL_MS));
       properties.set("creationTime", ttl && BigInt(now));
       properties.set("absoluteExpiryTime", ttl && BigInt(Math.min(now + ttl, MAX_EXPIRY_MS)));
@@ -64,7 +66,8 @@ export function applyEdit(message: Message, shown: JsonObject, edit: MessageEdit
 }
 
 function checkSession({ properties, messageAnnotations }: Message): void {
-  const [session, partition] = [properties?.groupId, textOf(lookup(messageAnnotations, PARTITION_KEY))];
+  const session = properties?.groupId;
+  const partition = textOf(lookup(messageAnnotations, PARTITION_KEY));
   if (!isSessionId(session ?? "")) throw new RangeError(SESSION_ID_TOO_LONG);
   if ((session ?? partition) !== (partition ?? session))
     throw new RangeError("session_id and partition_key must be equal");

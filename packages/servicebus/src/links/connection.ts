@@ -274,7 +274,9 @@ export class ServiceBusConnection implements ConnectionNodes {
     }
     this.#firstEntityOf(link, via);
     const { store, records, log } = this.#shared;
-    const [authorizations, transactions, connection] = [this.#authorizations, this.#transactions, this.#connection];
+    const authorizations = this.#authorizations;
+    const transactions = this.#transactions;
+    const connection = this.#connection;
     const management = openManagement({ path, node, store, records, authorizations, transactions, connection, log });
     this.#attachNode(link, { ...management, path: `${via}/$management` });
     node.links.add(link, "Manage");

@@ -168,7 +168,8 @@ export class SendAdmission {
 
   /** If NATS does not answer, the earlier sizes apply, and the send reports the failure. */
   async #measure(): Promise<void> {
-    const [start, pending] = [performance.now(), this.#pendingBytes()];
+    const start = performance.now();
+    const pending = this.#pendingBytes();
     const counters = [...this.entities.values()].flatMap((entity) => this.#admitted.get(entity) ?? []);
     const stored = counters.map((counter) => [counter, counter.all - pending] as const);
     const [{ status }] = await Promise.allSettled([this.#sizes.measure()]);
@@ -287,7 +288,8 @@ export class SendAdmission {
 
   /** Whether the bytes fit, even if all that the stream has gained since the measurement is this entity's. */
   #isAllowed(entity: SizedEntity, bytes: number): boolean {
-    const [maxBytes, { streamBytes }] = [entity.maxBytes(), this.#space];
+    const maxBytes = entity.maxBytes();
+    const { streamBytes } = this.#space;
     if (streamBytes + bytes <= maxBytes) return true;
     const { measured } = this.#sizes;
     const unmeasured = this.#unmeasured(entity);

@@ -66,7 +66,9 @@ export class SessionArrivals {
   }
 
   async #follow(): Promise<void> {
-    const [stream, log, { signal }] = [this.#stream, this.#log, this.#lifetime];
+    const stream = this.#stream;
+    const log = this.#log;
+    const { signal } = this.#lifetime;
     const task = {
       name: "servicebus-session",
       failure: "a session cannot be read",

@@ -200,7 +200,9 @@ export class Batches {
   }
 
   #next(): readonly Unit[] {
-    let [units, count, octets] = [0, 0, 0];
+    let units = 0;
+    let count = 0;
+    let octets = 0;
     // NATS refuses a batch that has the same mark twice.
     const marked = new Set<string>();
     for (const { messages } of this.#waiting) {

@@ -68,7 +68,8 @@ export class Freshness {
   async #readAll(): Promise<void> {
     while (!this.#isFresh) {
       await atMostUntil(this.#timeoutMs, () => this.#isClosed || this.#gateways.lease !== undefined);
-      const [{ lease }, invalidations] = [this.#gateways, this.#invalidations];
+      const { lease } = this.#gateways;
+      const invalidations = this.#invalidations;
       if (lease === undefined || this.#isClosed)
         throw new JetStreamError("this gateway has no lease", { code: Code.noResponders, timeout: false });
       await this.#read(undefined);

@@ -16,11 +16,9 @@ const LENGTH_BYTES = 4;
 const EMPTY = new Uint8Array(0);
 
 export function encodeJournal(messages: readonly NewMessage[]): Buffer {
-  const [subjects, payloads, marks] = [
-    new Map<string, number>(),
-    new Map<Uint8Array, number>(),
-    new Map<NewMessage, number>(),
-  ];
+  const subjects = new Map<string, number>();
+  const payloads = new Map<Uint8Array, number>();
+  const marks = new Map<NewMessage, number>();
   const rows = messages.map(({ subject, payload, marks: own = [] }): Index["messages"][number] => [
     positionIn(subjects, subject),
     positionIn(payloads, payload),

@@ -100,7 +100,10 @@ export class Sizes {
   async #measure(lastSequence: number): Promise<void> {
     const counts = await this.#countAll();
     // A stream that has lost data uses sequences again.
-    if (lastSequence < this.#listedUpTo) [this.#pages, this.#listedUpTo] = [[], 0];
+    if (lastSequence < this.#listedUpTo) {
+      this.#pages = [];
+      this.#listedUpTo = 0;
+    }
     const added = await this.#list({ above: this.#listedUpTo, upTo: lastSequence });
     const totals = sum([...this.#pages, ...added]);
     const pages: Page[] = [];

@@ -130,10 +130,15 @@ export class FreeSessions {
 
   async #poll(): Promise<void> {
     const now = performance.now();
-    [this.#polledAt, this.#hasMore, this.#needsRefresh] = [now, false, false];
+    this.#polledAt = now;
+    this.#hasMore = false;
+    this.#needsRefresh = false;
     const pauseMs = Math.max(MIN_RESCAN_INTERVAL_MS, this.#scanCostMs * RESCAN_PAUSE_FACTOR);
-    if (now - this.#scannedAt > Math.min(pauseMs, MAX_RESCAN_INTERVAL_MS))
-      [this.#readUpTo, this.#scannedAt, this.#scanCostMs] = [0, now, 0];
+    if (now - this.#scannedAt > Math.min(pauseMs, MAX_RESCAN_INTERVAL_MS)) {
+      this.#readUpTo = 0;
+      this.#scannedAt = now;
+      this.#scanCostMs = 0;
+    }
     const hasUnread = await this.#readPage();
     if (this.#likely.size + this.#doubtful.size === 0) return;
     const held = await this.#search.heldSubjects();

@@ -151,10 +151,13 @@ export class Removals {
     if (waiting.length < MIN_PURGE_MESSAGES || !this.#isRunAtHead || !this.#store.isAlone) return 0;
     if (this.#suspensions > 0) return 0;
     const wanted = new Set(waiting.filter(({ mayPurge }) => mayPurge).map(({ sequence }) => sequence));
-    let [last, count] = [0, 0];
+    let last = 0;
+    let count = 0;
     for (const [sequence, isGone] of this.#run) {
-      if (wanted.has(sequence)) [last, count] = [sequence, count + 1];
-      else if (!isGone) break;
+      if (wanted.has(sequence)) {
+        last = sequence;
+        count = count + 1;
+      } else if (!isGone) break;
     }
     return count < this.#minPurgeMessages ? 0 : last;
   }

@@ -106,7 +106,8 @@ export class SelectingPull {
     const queue = this.#queue;
     if (this.#run !== queue.run) {
       // A restarted server may use the sequences of lost messages again.
-      [this.#run, this.#readUpTo] = [queue.run, 0];
+      this.#run = queue.run;
+      this.#readUpTo = 0;
       this.#matches.clear();
     }
     const free = await this.#freeAmong(

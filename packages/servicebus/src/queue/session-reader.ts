@@ -161,7 +161,10 @@ export class SessionReader {
   /** A message that cannot be delivered now is read again later. */
   #deliver(messages: readonly StoredMessage[]): void {
     if (messages.length === 0) this.#deliveriesSinceEmpty = 0;
-    else [this.#mayHaveMore, this.#recheckMs] = [true, FIRST_RECHECK_MS];
+    else {
+      this.#mayHaveMore = true;
+      this.#recheckMs = FIRST_RECHECK_MS;
+    }
     for (const message of messages) {
       const { sequence, payload } = message;
       const [demand] = this.#demands;
@@ -201,7 +204,8 @@ export class SessionReader {
     const messages = await this.#read(1);
     const { sequence = 0 } = messages[0] ?? {};
     if (sequence <= this.#position || !(await this.#store.isDeleted(sequence))) return messages;
-    [this.#position, this.#mayHaveMore] = [sequence, true];
+    this.#position = sequence;
+    this.#mayHaveMore = true;
     return [];
   }
 

@@ -46,7 +46,8 @@ export function fromRest(
   const scheduledAt = scheduled === undefined ? undefined : parseUtc(scheduled);
   if (Number.isNaN(scheduledAt))
     throw invalid("ScheduledEnqueueTimeUtc must be a date such as Sun, 06 Nov 1994 08:49:37 GMT");
-  const [session, partition] = [text("SessionId"), text("PartitionKey")];
+  const session = text("SessionId");
+  const partition = text("PartitionKey");
   if ((session ?? partition) !== (partition ?? session)) throw invalid("SessionId and PartitionKey must be equal");
   return encodeMessage({
     header: { durable: true, ttl: ttl && Math.min(ttl, MAX_HEADER_TTL_MS) },
@@ -94,7 +95,8 @@ export function toRest(message: Message, isLocked: boolean): RestMessage {
   };
   const userProperties = new Map<string, RestValue>();
   for (const [key, each] of applicationProperties) {
-    const [name, value] = [textOf(key), toRestValue(each)];
+    const name = textOf(key);
+    const value = toRestValue(each);
     if (name !== undefined && value !== undefined) userProperties.set(name, value);
   }
   return { body: bodyOf(message), contentType: properties?.contentType, brokerProperties, userProperties };

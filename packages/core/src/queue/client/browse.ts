@@ -137,7 +137,8 @@ export class QueueBrowser implements Browser {
 
   /** Which of these messages are in the queue and nobody has. */
   async #ready(messages: readonly PulledMessage[]): Promise<Delivery[]> {
-    const [first, last] = [messages[0], messages.at(-1)];
+    const first = messages[0];
+    const last = messages.at(-1);
     if (first === undefined || last === undefined) return [];
     const { topology, codec, clock } = this.#context;
     const level = this.#name;

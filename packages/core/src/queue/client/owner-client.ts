@@ -251,7 +251,8 @@ export class OwnerClient {
     this.#context.clock.soon(() => {
       this.#flushCredit();
       this.#isScheduled = false;
-      const [session, events] = [this.#session, this.#outbox];
+      const session = this.#session;
+      const events = this.#outbox;
       if (session === undefined) return;
       if (session.link === undefined) this.#confirmed = this.#changes;
       this.#outbox = [];

@@ -101,7 +101,8 @@ export class UnackedDelivery implements Delivery {
   }
 
   dropContent(): void {
-    [this.body, this.properties] = [NO_BYTES, NO_BYTES];
+    this.body = NO_BYTES;
+    this.properties = NO_BYTES;
     this.#settler?.unacked.shrink(this);
   }
 

@@ -103,7 +103,8 @@ export class Membership {
   async seemsUnread(end: number): Promise<boolean> {
     const { jetstream, topology, headerScan, clock } = this.#parts;
     const { name, position } = this.#level;
-    const [stream, queue] = [await jetstream.streamState(ROUTINE_WAIT_MS), topology.queue(name)];
+    const stream = await jetstream.streamState(ROUTINE_WAIT_MS);
+    const queue = topology.queue(name);
     if (queue === undefined || !HeaderScan.reads(stream) || isWidened(topology, queue))
       return await this.hasUnread(end);
     let isFound = false;

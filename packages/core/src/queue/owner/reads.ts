@@ -125,7 +125,8 @@ export class Reads {
     const { level } = storage;
     // The consumers were first with the credit that they have now.
     const owedUpTo = state.delivered + state.consumers.turns.wanted(MAX_CREDIT);
-    let [taken, reserved] = [0, 0];
+    let taken = 0;
+    let reserved = 0;
     const reserve = (messages: number): void => {
       level.reserve(messages - reserved);
       reserved = messages;

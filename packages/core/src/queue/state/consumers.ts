@@ -72,7 +72,8 @@ export class Consumers {
    */
   elect(): void {
     if (!this.#isElected) this.#rank();
-    const [active, best] = [this.#active, this.#best];
+    const active = this.#active;
+    const best = this.#best;
     if (active === best) return;
     if (active !== undefined) {
       active.isEligible = false;

@@ -212,7 +212,8 @@ export class QueueState {
 
   /** The ready messages in memory and in the backlogs. */
   get size(): Size {
-    let [messages, bytes] = [0, 0];
+    let messages = 0;
+    let bytes = 0;
     for (const { ready, backlog } of this.levels) {
       messages += ready.length + backlog.length;
       bytes += ready.bytes + backlog.bytes;
@@ -353,7 +354,9 @@ export class QueueState {
     consumer: Consumer | undefined,
     { count, request, now }: { readonly count: number; readonly request: number; readonly now: number },
   ): { readonly taken: number; readonly blocker: Entry | undefined; readonly isSpent: boolean } {
-    let [taken, index, bytes] = [0, 0, 0];
+    let taken = 0;
+    let index = 0;
+    let bytes = 0;
     let entry = this.#dropDeadAndPeek(level, 0, now);
     for (; taken < count && entry?.isDeliverable === true; entry = this.#dropDeadAndPeek(level, index, now)) {
       if (!isWithinReach(index, bytes)) break;

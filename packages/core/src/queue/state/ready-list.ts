@@ -56,7 +56,8 @@ export class ReadyList<Entry extends Listed> {
   }
 
   countUpTo(sequence: number): number {
-    let [low, high] = [0, this.length];
+    let low = 0;
+    let high = this.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.at(middle) as Entry).sequence <= sequence) low = middle + 1;

@@ -53,10 +53,8 @@ async function changeBinding(
 ): Promise<Refusal | undefined> {
   await channel.published();
   const { routingKey: key, nowait } = fields;
-  const [source, destination] = [
-    withoutLineBreaks(channel, fields.source),
-    withoutLineBreaks(channel, fields.destination),
-  ];
+  const source = withoutLineBreaks(channel, fields.source);
+  const destination = withoutLineBreaks(channel, fields.destination);
   const binding = { source, destination, key, arguments: canonical(fields.arguments) };
   const overQuota = change === "bind" ? channel.connection.quota.forBindings(1) : undefined;
   const refusal =

@@ -272,7 +272,9 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
 
 async function getBindings(connection: LinkConnection, { query }: Request): Promise<Answer | Refusal> {
   const { bindingArguments } = connection;
-  const [source, destination, key] = [query.get("src"), query.get("dste") ?? query.get("dstq"), query.get("key")];
+  const source = query.get("src");
+  const destination = query.get("dste") ?? query.get("dstq");
+  const key = query.get("key");
   if (source === null || destination === null || key === null)
     return badRequest("bindings are asked for by src, dstq and key");
   const asked = await findBindings(connection, query.has("dste"), [source, destination, key]);

@@ -129,7 +129,9 @@ export function readSubscription(args: string): Subscription | null {
   if (!args.includes(PREFIX)) return null;
   const texts = new Map((JSON.parse(args) as [string, [string, string]][]).map(([name, [, text]]) => [name, text]));
   const text = (field: string): string | undefined => texts.get(PREFIX + field);
-  const [name, exchange, keys] = [text("name"), text("exchange"), text("keys")];
+  const name = text("name");
+  const exchange = text("exchange");
+  const keys = text("keys");
   if (name === undefined || exchange === undefined || keys === undefined) return null;
   return {
     container: text("container"),

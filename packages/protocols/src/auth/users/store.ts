@@ -117,7 +117,8 @@ export class UserStore implements Users {
     const key = keyOf(name);
     for (;;) {
       await this.#root.sync();
-      const [existing, revision = 0] = [this.cached(name), this.#root.users.entries.get(key)?.revision];
+      const existing = this.cached(name);
+      const revision = this.#root.users.entries.get(key)?.revision ?? 0;
       const user = update(existing);
       const value = user && Buffer.from(JSON.stringify(user));
       // A repeated request waits for the other gateways too: the first one may have failed before they answered.

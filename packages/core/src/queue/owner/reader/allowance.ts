@@ -92,7 +92,8 @@ export class Allowance {
     if (this.#parts.hasEnded()) return { ahead: doubtful, stored: () => undefined };
     const wanted = Math.min(MAX_AHEAD, Math.max(MIN_AHEAD, (this.#taken - this.#takenBefore) * GROWTH_FACTOR));
     const limit = Math.max(this.#announced, this.#taken + (this.#renewal === "never" ? 0 : wanted));
-    [this.#announced, this.#takenBefore] = [limit, this.#taken];
+    this.#announced = limit;
+    this.#takenBefore = this.#taken;
     return {
       ahead: this.#level.ready.length + this.#dying + Math.max(limit - this.#taken, doubtful),
       stored: () => {
@@ -112,8 +113,10 @@ export class Allowance {
    * The checkpoint follows in its turn, because the stored one may allow far more.
    */
   #adopt(): void {
-    [this.#announced, this.#limit] = [this.#inherited, this.#inherited];
-    [this.#inherited, this.#renewal] = [0, "done"];
+    this.#announced = this.#inherited;
+    this.#limit = this.#inherited;
+    this.#inherited = 0;
+    this.#renewal = "done";
     this.#level.progress.changes++;
   }
 

@@ -97,7 +97,8 @@ export class FeedCount {
     const { sorter } = this.#parts;
     await sorter.facts.read();
     if (this.covers(end) || !(this.#feed.isFull || this.#isCheaperToAsk(end))) return;
-    const [{ position, added }, version] = [this.#feed, this.#version];
+    const { position, added } = this.#feed;
+    const version = this.#version;
     const count = await this.#countBetween(position, end);
     if (version === this.#version && !this.covers(end)) this.#tally = { added: added + count, end };
   }
