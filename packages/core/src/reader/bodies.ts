@@ -11,23 +11,28 @@ import { toPulled } from "./recent.ts";
 import { emptyUpTo, isCheapToSearch } from "./seek.ts";
 import type { Sorter } from "./sorter.ts";
 
+/** Limits a sorter's backlog cursors. A cursor is faster than reads by sequence, but costs a consumer in NATS. */
 const MAX_CURSORS = 128;
-/** A shorter backlog is read by sequence, this many messages at a time. */
+/** The number of messages that are read by sequence at once. A shorter backlog is not worth a cursor. */
 const BATCH_MESSAGES = 32;
+/** The sample that estimates a backlog's spacing: the stream's sequences for each of the queue's messages. */
 const SAMPLE_MESSAGES = 256;
-/** With at most so many sequences for each of its messages, a backlog is read without a filter: always, and where a filter is slow. */
+/** Up to this spacing a cursor has no filter, because the unneeded messages cost less than the filtering. */
 const DENSE_SPACING = 2;
+/** Above this spacing a backlog is sparse: a cursor without a filter would cost more than reads by sequence. */
 const MAX_SPACING = 16;
-/** A sparser backlog gets a cursor only beside fewer others, because each one makes NATS pass over all messages between its own. */
+/** A sparse backlog gets a cursor only while fewer are open, because NATS scans all messages between the queue's own. */
 const MAX_CURSORS_BESIDE_SPARSE = 4;
-/** What all cursors together read ahead, and one of them. */
+/** The read-ahead of all cursors together, and of one. Higher values save round trips and take more memory. */
 const SHARED_BYTES: number = 32 * 1024 * 1024;
 const MAX_BYTES: number = 2 * 1024 * 1024;
-/** A cursor begins with this much and adds what its queue takes, so that one get does not read a backlog. */
+/** A cursor's first read-ahead, which grows as the queue takes messages. It is small, so that one get does not read a backlog. */
 const FIRST_BYTES: number = 32 * 1024;
-/** Messages are requested by the size of earlier ones. If larger ones fill this much, the rest is read again later. */
+/** Closes a cursor whose messages are much larger than expected. That bounds its memory, but the rest is read again. */
 const MAX_LOADED_BYTES: number = 4 * MAX_BYTES;
+/** The estimated memory of a message apart from its body and properties. */
 const MESSAGE_OVERHEAD_BYTES = 1_024;
+/** How long an unused cursor and its messages are kept. A longer time saves reads, and withholds the cursor from other queues. */
 const MAX_IDLE_TICKS = 5;
 
 export class Bodies {
@@ -56,7 +61,7 @@ export class Bodies {
     this.#status = new TaskStatus({ name: "recovery", failure: "a queue's backlog cannot be read", fields, log });
   }
 
-  /** The feed's first message. If it has to be read, the feed's owner hears of its arrival. */
+  /** Returns the feed's first message if it is in memory. Otherwise starts a read, which ends with `FeedOwner.grew`. */
   take(sequence: number): PulledMessage | undefined {
     this.#idleTicks = 0;
     const loaded = this.#loaded.get(sequence);
@@ -72,7 +77,7 @@ export class Bodies {
     return recent;
   }
 
-  /** Once a second. Returns whether it is still in use. */
+  /** Runs once a second, and closes a silent cursor. Returns whether the queue has asked for a message lately. */
   tick(): boolean {
     this.#hasFailed = false;
     if (++this.#silentTicks > MAX_IDLE_TICKS) this.close();
@@ -166,7 +171,7 @@ export class Bodies {
     owner.grew();
   }
 
-  /** Proves that the messages which the stream did not return are deleted, and removes them from the feed. They begin at its head. */
+  /** Verifies that the missing messages are deleted, and removes them from the feed. The first of them is the feed's head. */
   async #dropDeleted(missing: readonly number[]): Promise<void> {
     const { requests, facts } = this.#sorter;
     const { sequences, owner, position } = this.#feed;

@@ -27,7 +27,7 @@ export interface FeedOwner {
   checkpoint(): Checkpoint;
   /** The list has grown. The owner must not change the feed during this call. */
   grew(): void;
-  /** For the trim and for reports, which have read the stream's end. Undefined during a takeover. */
+  /** Returns the position for the trim and for reports, or undefined during a takeover. `end` is the stream's last sequence. */
   report(end: number): ReaderPosition | undefined;
 }
 
@@ -40,12 +40,12 @@ export class Feed {
   lane: Lane<Feed> | undefined;
   filters: readonly string[] = [];
   isWanted: boolean = false;
-  /** For each operation that waits for the feed: whether it has enough. */
+  /** One function for each operation that waits for the feed. It returns true when the wait is over. */
   waiters: readonly (() => boolean)[] = NO_WAITERS;
-  /** False once a search has not paid, until a lane finds nothing for it. */
+  /** Cleared when a search was not worth its cost. Set again when a lane finds no message for the feed. */
   maySeek: boolean = true;
   hasSought: boolean = false;
-  /** It has had no lane since a search filled its list, so its next search is a long one. */
+  /** The last search hit its limit and the feed has joined no lane since, so the next search lists more messages. */
   hasBacklog: boolean = false;
   /** The list takes too much memory, and grows again when the owner has taken most of it. */
   isFull: boolean = false;
@@ -67,7 +67,7 @@ export class Feed {
     return (this.sequences.first ?? this.position + 1) - 1;
   }
 
-  /** Whether it has found no message above that sequence, and has none left. */
+  /** Whether the feed is empty, and has listed no message above that sequence. */
   isStarvingSince(sequence: number): boolean {
     return this.sequences.length === 0 && this.#position <= sequence;
   }
@@ -77,7 +77,7 @@ export class Feed {
     return topology.filters(name).some((filter) => matches(filter, subject));
   }
 
-  /** Gets the messages on its filters, in order. Returns whether it has listed this one. */
+  /** Lists the message if it belongs to the queue, and returns whether it did. Messages must be offered in order. */
   offer(message: StoredMessage): boolean {
     const { sequence, subject } = message;
     if (sequence <= this.#position) return false;
@@ -91,7 +91,7 @@ export class Feed {
     return true;
   }
 
-  /** The stream has nothing more to list up to that sequence. */
+  /** Advances the position. The caller knows that the feed lacks no message up to that sequence. */
   moveTo(sequence: number): void {
     this.#position = Math.max(this.#position, sequence);
   }
@@ -103,7 +103,7 @@ export class Feed {
     );
   }
 
-  /** The messages up to that sequence were purged or deleted. */
+  /** Forgets the messages up to that sequence, which were purged or deleted. */
   dropUpTo(sequence: number): void {
     this.sequences.remove([[0, sequence]]);
     this.moveTo(sequence);

@@ -9,14 +9,17 @@ import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.t
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
 import { RecentMessages, toPulled } from "./recent.ts";
 
+/** How far a lane reads ahead. A larger window saves round trips and takes more memory. */
 const WINDOW_BYTES: number = 4 * 1024 * 1024;
-/** Reading so many bytes costs as much as one more message. */
+/** Reading this many bytes costs as much as one more message. A lower value avoids other queues' large messages sooner. */
 const BYTES_PER_MESSAGE = 4_096;
-/** A filter is considered each time that the lane has read so many small messages in vain. */
+/** The lane considers filters after this many unneeded messages. A lower value saves traffic, and replaces more cursors. */
 const FILTER_COST_MESSAGES = 2_000;
-/** With a smaller share of the messages, the position would lag too far behind the stream's end. */
+/** If the feeds need a smaller share of the messages, a filtered lane would lag too far behind the stream's end. */
 const MIN_FILTERED_SHARE = 0.05;
+/** If they need a larger share, filters save too little traffic to be worth the matching in NATS. */
 const MAX_FILTERED_SHARE = 0.6;
+/** Dropped filters stay off this long. The pause costs traffic, but each change of the filters costs a new cursor. */
 const FILTER_PAUSE_TICKS = 3;
 
 /** The cost of reading, in small messages. */
@@ -31,8 +34,9 @@ export class Lane<Member> {
   readonly reader: Reader<PulledMessage>;
   /** Its feeds have been offered every message up to this sequence. */
   position: number;
-  /** The cost of its reads since its feeds last looked for a shortcut, in small messages, and its position at that time. */
+  /** The cost of the reads since the sorter last reviewed the lane, in small messages. */
   work: number = 0;
+  /** The position at that review. */
   reviewedAt: number;
   /** The ticks since a feed last wanted more. */
   idleTicks: number = 0;
@@ -40,7 +44,7 @@ export class Lane<Member> {
   #filters: readonly string[] | undefined;
   #filteredUpTo = 0;
   #filterPauseTicks = 0;
-  /** The cost of the reads that its feeds have needed lately, and of the others. */
+  /** The cost of the recent messages that a feed has listed, and of those that no feed needed. */
   #useful = 0;
   #wasted = 0;
   #positionAtTick: number | undefined;
@@ -75,17 +79,20 @@ export class Lane<Member> {
     );
   }
 
-  /** How many messages followed the latest one when it was sent. */
+  /** The number of messages that were behind the latest one when NATS sent it. */
   get lag(): number | undefined {
     return this.#latest?.pending;
   }
 
-  /** A feed at this position or above finds all the messages that it lacks among the recent ones. */
+  /** The lowest position from which a feed can join. The lane still has every message above it. */
   get start(): number {
     return Math.max(this.recent.above, this.#filteredUpTo);
   }
 
-  /** Sets the filters of all its feeds if that pays. `choose` returns undefined where NATS would filter slowly. */
+  /**
+   * Filters the cursor if that saves enough traffic. `choose` returns the filters, or undefined if NATS would match
+   * them slowly.
+   */
   considerFilters(choose: (lane: this) => readonly string[] | undefined): void {
     if (this.#wasted < FILTER_COST_MESSAGES) return;
     const share = this.#useful / (this.#useful + this.#wasted);
@@ -100,7 +107,7 @@ export class Lane<Member> {
     this.#setFilters(undefined);
   }
 
-  /** Once a second. */
+  /** Runs once a second. If the lane stands still, drops its filters and checks its cursor. */
   tick(): void {
     this.idleTicks = this.wanting.size > 0 ? 0 : this.idleTicks + 1;
     this.#filterPauseTicks--;

@@ -2,30 +2,31 @@
 import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
 import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
 
+/** How long a lane keeps unused messages, and how many. Higher limits take memory, and save slow queues a second read. */
 const RECENT_TICKS = 5;
 const MAX_MESSAGES = 8_192;
 const MAX_BYTES: number = 32 * 1024 * 1024;
-/** For all lanes of the process together, apart from a minimum for each. */
+/** While all lanes of the process together hold more than this, each is limited to `MIN_BYTES`. */
 const MAX_SHARED_BYTES: number = 96 * 1024 * 1024;
 const MIN_BYTES: number = 1024 * 1024;
-/** A queue has the message itself, and may have freed its body. */
+/** Marks a large message whose original a queue has taken. Its body may be freed already. */
 const TAKEN = -1;
 
 let sharedBytes = 0;
 
-/** A message that came without a cursor. Others may follow it. */
+/** Converts a message that was read without a cursor. `pending` is 1, because more messages may follow. */
 export function toPulled(message: WholeMessage): PulledMessage {
   return { ...message, attempts: 1, deliverySequence: 0, ackSubject: "", pending: 1 };
 }
 
 export class RecentMessages {
-  /** It has every message of a queue above this sequence, up to its lane's position. */
+  /** Every queue message that the lane has read above this sequence is still here. */
   above: number;
   readonly #messages: PulledMessage[] = [];
   readonly #sizes: number[] = [];
   /** How many queues want each large message. A connection frees such a body when it is acknowledged, so all but the last get a copy. */
   readonly #takers: Map<number, number> = new Map();
-  /** For each of the latest ticks. */
+  /** For each recent tick, the sequence up to which no queue took a message. */
   readonly #unusedUpTo: number[] = [];
   #bytes = 0;
   #lowestTaken: number = Number.POSITIVE_INFINITY;
@@ -50,13 +51,13 @@ export class RecentMessages {
     if (bytes >= MIN_FREED_BYTES) this.#takers.set(message.sequence, 0);
   }
 
-  /** One more queue has that message. */
+  /** Records that one more queue is going to take the message. */
   expect(sequence: number): void {
     const takers = this.#takers.get(sequence) ?? TAKEN;
     if (takers !== TAKEN) this.#takers.set(sequence, takers + 1);
   }
 
-  /** The result is valid only in this tick. */
+  /** Returns the message without taking it. Its body may be freed as soon as the caller yields. */
   peek(sequence: number): PulledMessage | undefined {
     if (sequence <= this.above) return undefined;
     const message = this.#messages[this.#countUpTo(sequence) - 1];
@@ -78,8 +79,8 @@ export class RecentMessages {
   }
 
   /**
-   * Once a second, with the lane's position. Drops the messages that have neither arrived nor been taken for some ticks: a broadcast
-   * to thousands of queues takes seconds.
+   * Runs once a second, with the lane's position. Drops the messages that were unused for `RECENT_TICKS`. Taking a
+   * message counts as use, because a broadcast to thousands of queues takes seconds.
    */
   tick(position: number): void {
     this.#unusedUpTo.push(Math.min(position, this.#lowestTaken - 1));

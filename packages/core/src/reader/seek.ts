@@ -1,12 +1,14 @@
-/** Spares a feed that is far behind the reading of other queues' backlogs, where NATS can find its messages cheaply. */
+/** Lets NATS search for the messages of a feed that is far behind, so that the gateway need not read other queues' backlogs. */
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 
+/** A search costs a request for each filter, so a queue with more filters uses a lane. */
 const MAX_SEARCHED_FILTERS = 16;
+/** The messages that a first search lists, and a further one. A longer list saves requests, and delays its first delivery. */
 const FIRST_LIST_MESSAGES = 64;
 const LIST_MESSAGES = 2_000;
-/** With at most so many sequences for each of its messages, a backlog is cheaper to read through a lane. */
+/** A backlog with at most this many sequences for each of its messages is cheaper to read through a lane. */
 const DENSE_SPACING = 8;
 
 export function isCheapToSearch(stream: StreamState, filters: readonly string[]): boolean {
@@ -14,8 +16,8 @@ export function isCheapToSearch(stream: StreamState, filters: readonly string[])
 }
 
 /**
- * Lists the next messages of a feed that has no lane, and resolves to whether another call would pay. `stream` was read before, so
- * later bindings begin above its end.
+ * Lists the next messages of a feed that has no lane, and resolves to whether another search is worth its cost.
+ * `stream` must be read before the call, so that later bindings begin above its end.
  */
 export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed): Promise<boolean> {
   const { owner, position: start, hasBacklog } = feed;
@@ -42,7 +44,7 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   return feed.position - above > listed.length * DENSE_SPACING;
 }
 
-/** The sequence up to which the stream has no message on the filter above `above`. */
+/** Returns the sequence before the filter's next message after `above`: infinity if there is none, and `above` if in doubt. */
 export async function emptyUpTo(jetstream: JetStream, filter: string, above: number): Promise<number> {
   const next = await jetstream.nextAbove(filter, above);
   if (next !== undefined) return next - 1;

@@ -19,7 +19,7 @@ export class Sequences {
     this.#append(sequence, sequence);
   }
 
-  /** Removes the first one. */
+  /** Removes the first sequence. */
   shift(): void {
     const first = this.#at(this.#head);
     this.length--;
@@ -33,13 +33,13 @@ export class Sequences {
     this.#head = 0;
   }
 
-  /** The lowest one above that sequence. */
+  /** Returns the lowest sequence that is higher than `above`. */
   next(above: number): number | undefined {
     const index = this.#runAbove(above);
     return index < this.#bounds.length ? Math.max(above + 1, this.#at(index)) : undefined;
   }
 
-  /** The first `count` of them. */
+  /** Returns the first `count` sequences. */
   head(count: number): number[] {
     const found: number[] = [];
     for (let next = this.first; next !== undefined && found.length < count; next = this.next(next)) found.push(next);
@@ -53,14 +53,15 @@ export class Sequences {
     return count;
   }
 
-  /** The ranges are ascending and do not overlap. */
+  /** Removes the sequences in the ranges, which must be ascending and must not overlap. */
   remove(ranges: readonly Range[]): void {
     if (!ranges.some(([above, until]) => (this.next(above) ?? until + 1) <= until)) return;
     const bounds = this.#bounds.slice(this.#head);
     this.#bounds = [];
     this.#head = 0;
     this.length = 0;
-    for (let index = 0, place = 0; index < bounds.length; index += 2) {
+    let place = 0;
+    for (let index = 0; index < bounds.length; index += 2) {
       const last = bounds[index + 1] as number;
       for (let first = bounds[index] as number; first <= last; ) {
         const [above, until] = ranges[place] ?? [last, last];

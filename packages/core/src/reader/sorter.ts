@@ -14,53 +14,74 @@ import { Lane, workOf } from "./lane.ts";
 import { isCheapToSearch, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
+/** More lanes let more backlogs advance independently, but each costs a cursor and reads the stream again. */
 const MAX_LANES = 8;
-/** A feed waits for a lane that is at most so far behind it. */
+/** A feed waits for a lane that is at most this far behind it. A higher value saves cursors and delays the feed longer. */
 const NEAR_SEQUENCES = 2_000;
-/** A search for a feed's next messages costs as much as reading so many. */
+/** The cost of one search for a feed's next messages. A higher value prefers lanes to searches. */
 const SEEK_COST_MESSAGES = 500;
-/** To list a backlog, NATS passes over the other queues' messages between its own. Further backlogs share a lane, which does that once. */
+/**
+ * Limits the backlogs that are listed at once. For each, NATS scans the other queues' messages too. Further backlogs
+ * share a lane, which transfers those messages, but only once.
+ */
 const MAX_BACKLOG_SEEKS = 2;
+/** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
 const MAX_LANE_FILTERS = 256;
 const TICK_MS = 1_000;
-/** Less than the time after which NATS deletes an unused cursor. */
+/** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
 const MAX_IDLE_TICKS = 20;
-/** The runs of sequences in all feeds together, at 16 bytes each, apart from a minimum for each feed. */
+/**
+ * Limits the memory of all feeds, at 16 bytes for each run of sequences. Above it, long feeds stop growing and read
+ * again later.
+ */
 const MAX_RUNS = 4_000_000;
+/** Each feed may keep this many runs despite that limit, so that other queues' backlogs cannot stall it. */
 const MIN_RUNS = 1_024;
+/** The backoff of `reach` while a lane stands still. Shorter pauses notice deleted messages sooner, and cost more requests. */
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 320;
-/** How long a wait for the stream's end relies on the next message of a lane with filters. */
+/** `reach` drops the filters of a lane that stands still this long. A longer wait keeps more filters, and delays counts. */
 const FILTERED_WAIT_MS = 30;
-/** How long a report waits for the lane at the stream's end. */
+/** How long a report waits for a lane to reach the stream's end. A longer wait gives fresher positions, and delays the trim. */
 const REPORT_WAIT_MS = 500;
+/** The cost of the search that each outdated position in a report causes. A higher value makes idle lanes read further. */
 const REPORT_COST_MESSAGES = 20;
+/** More concurrent requests read backlogs faster, and delay the gateway's other requests to NATS. */
 const REQUEST_CONCURRENCY = 32;
+
+/** Two neighbouring lanes. The front one is nearer to the stream's end. */
+interface LanePair {
+  readonly rear: Lane<Feed>;
+  readonly front: Lane<Feed>;
+}
 
 export class Sorter {
   readonly facts: StreamFacts;
-  /** For the reads and counts of single queues. */
+  /** Limits the concurrent reads and counts of single queues. */
   readonly requests: Limiter = new Limiter(REQUEST_CONCURRENCY);
-  /** The cursors with which single queues read their backlogs. */
+  /** The number of cursors with which single queues read their backlogs. */
   backlogCursors: number = 0;
   readonly feeds: Set<Feed> = new Set();
   readonly #jetstream: JetStream;
   readonly #log: Log;
   readonly #index: FilterIndex<Feed> = new FilterIndex();
-  /** The feeds whose filters have changed, and those that look for a lane. */
+  /** The feeds whose filters in the index are out of date. */
   readonly #unindexed: Set<Feed> = new Set();
+  /** The feeds that wait to be assigned a lane. */
   readonly #unplaced: Set<Feed> = new Set();
   readonly #seeking: Set<Feed> = new Set();
+  /** The conditions of the waiting `reach` calls, which are checked after each step. */
   readonly #checks: Set<() => void> = new Set();
-  /** Ascending after each step. */
+  /** Sorted by position after each step. */
   #lanes: Lane<Feed>[] = [];
+  /** Caches the latest lookup in the index. */
   #matched: { readonly subject: string; readonly feeds: ReadonlySet<Feed> } | undefined;
   /** Ends with the last feed. */
   #lifetime: Lifetime | undefined;
   #isScheduled: boolean = false;
-  /** The highest end that anybody has waited for, or that a lane has heard of. */
+  /** The highest stream end that a caller has waited for, or that a lane has seen. */
   #end = 0;
-  /** The feeds that have begun with a search lately. When thousands begin one after the other, a lane for all is cheaper. */
+  /** Counts the recent first searches of feeds, and halves with each tick. When thousands of feeds start, one lane is cheaper. */
   #firstSeeks = 0;
   #backlogSeeks = 0;
 
@@ -96,7 +117,7 @@ export class Sorter {
     feed.lane?.dropFilters();
   }
 
-  /** Whether the feed's owner would take more messages than the feed has. */
+  /** Records whether the feed's owner wants more messages than the feed has, and if so, makes a lane read for it. */
   want(feed: Feed, isWanted: boolean): void {
     feed.isWanted = isWanted;
     feed.isFull &&= feed.sequences.runs > MIN_RUNS / 2;
@@ -108,7 +129,7 @@ export class Sorter {
     else if (lane.wanting.add(feed).size === 1) lane.reader.resume();
   }
 
-  /** Finds the feed a lane at its position. */
+  /** Takes the feed off its lane. The next step gives it a lane at its position, or starts a search. */
   relocate(feed: Feed): void {
     if (!this.feeds.has(feed) || feed.isFull || this.#seeking.has(feed)) return;
     this.#detach(feed);
@@ -116,7 +137,7 @@ export class Sorter {
     this.#changed();
   }
 
-  /** A recent message. See `RecentMessages`. */
+  /** Returns a message that one of the lanes still has in memory. See `RecentMessages`. */
   find(sequence: number, use: "peek" | "take"): PulledMessage | undefined {
     for (const { recent } of this.#lanes) {
       const message = recent[use](sequence);
@@ -132,17 +153,14 @@ export class Sorter {
     feed.waiters = [...feed.waiters, isOver];
     this.#end = Math.max(this.#end, end);
     try {
-      for (
-        let pauseMs = FIRST_PAUSE_MS, since = performance.now();
-        !isOver();
-        pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)
-      ) {
+      let movedAt = performance.now();
+      for (let pauseMs = FIRST_PAUSE_MS; !isOver(); pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
         this.want(feed, feed.isWanted);
         const before = feed.lane?.position ?? feed.position;
         await this.#until(isOver, pauseMs);
         if (!isOver() && pauseMs > FILTERED_WAIT_MS && before === feed.lane?.position) feed.lane.dropFilters();
-        if (isOver() || before !== (feed.lane?.position ?? feed.position)) since = performance.now();
-        else if (performance.now() - since < this.#jetstream.outageTimeoutMs)
+        if (isOver() || before !== (feed.lane?.position ?? feed.position)) movedAt = performance.now();
+        else if (performance.now() - movedAt < this.#jetstream.outageTimeoutMs)
           await this.facts.search(feed.position, end);
         else throw new JetStreamUnavailable("JetStream does not deliver the stream's messages");
       }
@@ -153,15 +171,9 @@ export class Sorter {
     if (!this.feeds.has(feed)) throw new JetStreamUnavailable("the queue's owner has ended");
   }
 
-  /** The positions of the feeds, by default of all virtual hosts. Those that follow the stream's end have passed `end`. */
+  /** Reports the feeds' positions, by default for all virtual hosts. First waits briefly for the foremost lane to reach `end`. */
   async positions(end: number, root?: string, queue?: string): Promise<ReaderPosition[]> {
-    const front = this.#lanes.at(-1);
-    // Reading a short way for many feeds is cheaper than a search for each.
-    const [
-      leading = [...(front?.feeds ?? this.feeds)].find(
-        ({ position }, _, { length }) => end - position < length * REPORT_COST_MESSAGES,
-      ),
-    ] = front?.wanting ?? [];
+    const leading = this.#leadingFeed(end);
     const deadline = performance.now() + REPORT_WAIT_MS;
     if (leading !== undefined)
       await atMost(
@@ -169,9 +181,20 @@ export class Sorter {
         this.reach(leading, end, () => performance.now() > deadline),
       );
     return [...this.feeds].flatMap(({ owner }) => {
-      const isMeant = (root ?? owner.topology.root) === owner.topology.root && (queue ?? owner.name) === owner.name;
-      return (isMeant && owner.report(end)) || [];
+      const matchesRoot = (root ?? owner.topology.root) === owner.topology.root;
+      const matchesQueue = (queue ?? owner.name) === owner.name;
+      return matchesRoot && matchesQueue ? (owner.report(end) ?? []) : [];
     });
+  }
+
+  /** Chooses the feed whose lane reads up to `end` before a report. Returns undefined if a search for each feed is cheaper. */
+  #leadingFeed(end: number): Feed | undefined {
+    const front = this.#lanes.at(-1);
+    const [alreadyReading] = front?.wanting ?? [];
+    if (alreadyReading !== undefined) return alreadyReading;
+    const feeds = [...(front?.feeds ?? this.feeds)];
+    const isCheaperToRead = ({ position }: Feed): boolean => end - position < feeds.length * REPORT_COST_MESSAGES;
+    return feeds.find(isCheaperToRead);
   }
 
   async #until(condition: () => boolean, timeoutMs: number): Promise<void> {
@@ -184,6 +207,7 @@ export class Sorter {
     this.#checks.delete(check);
   }
 
+  /** Schedules one step, which places feeds, and closes, reviews and merges lanes. */
   #changed(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -192,7 +216,7 @@ export class Sorter {
       if (this.#unplaced.size > 0) this.#place();
       for (const lane of this.#lanes)
         if (lane.feeds.size === 0) this.#close(lane);
-        else if (lane.work > NEAR_SEQUENCES + SEEK_COST_MESSAGES * lane.wanting.size) this.#review(lane);
+        else if (lane.work > seekCost(lane.wanting.size)) this.#review(lane);
       if (this.#lanes.length > 1) this.#merge();
       else this.#lanes[0]?.considerFilters((lane) => this.#filtersOf(lane));
       for (const check of this.#checks) check();
@@ -225,9 +249,10 @@ export class Sorter {
     this.#matched = undefined;
   }
 
+  /** Starts a search or finds a lane for each unplaced feed that wants messages. */
   #place(): void {
     const wanting = [...this.#unplaced].filter(needsLane);
-    const { length: lanes } = this.#lanes;
+    const lanesBefore = this.#lanes.length;
     for (const feed of wanting) feed.skipSettled();
     for (const feed of wanting) if (this.#paysToSeek(feed, wanting.length)) void this.#seek(feed);
     const byLane = Map.groupBy(
@@ -235,8 +260,9 @@ export class Sorter {
       (feed) => this.#lanes.findLast((lane) => isNear(lane, feed)) ?? this.#open(feed.position),
     );
     for (const [lane, joining] of byLane) this.#join(lane, joining);
-    // The others ride along, which spares them a pass of their own later.
-    const others = [...(this.#lanes.length > lanes ? this.feeds : this.#unplaced)].filter(
+    // Idle feeds join the lanes too, so that they need not read the same messages later.
+    const hasNewLane = this.#lanes.length > lanesBefore;
+    const others = [...(hasNewLane ? this.feeds : this.#unplaced)].filter(
       (feed) => feed.lane === undefined && !feed.isFull && !this.#seeking.has(feed),
     );
     this.#unplaced.clear();
@@ -258,19 +284,19 @@ export class Sorter {
       this.#changed();
       return isListed;
     };
-    // The new lane has to be able to meet them.
+    // The new lane can merge only with lanes that leave no message out.
     for (const each of this.#lanes) each.dropFilters();
     const lane: Lane<Feed> = new Lane(this.#jetstream, above, sort, this.#log);
     this.#lanes.push(lane);
     return lane;
   }
 
-  /** The feeds have no lane, and this one still has the messages that they lack. */
+  /** Adds feeds without a lane to this one, and offers them the messages that they missed. The lane must still have those. */
   #join(lane: Lane<Feed>, feeds: readonly Feed[]): void {
     const joining = new Set(feeds);
     lane.dropFilters();
     const missed = lane.recent.since(feeds.reduce((min, { position }) => Math.min(min, position), lane.position));
-    // For a broadcast, the index returns every feed each time that a few join.
+    // Matches a few feeds directly, because for a broadcast the index would return every feed.
     const areFew = feeds.length * missed.length < this.feeds.size / 2;
     for (const message of missed)
       for (const feed of areFew ? feeds.filter((each) => each.matches(message)) : this.#matching(message))
@@ -290,7 +316,7 @@ export class Sorter {
     feed.lane = undefined;
   }
 
-  /** Returns its feeds. */
+  /** Closes the lane and returns its feeds. */
   #close(lane: Lane<Feed>): readonly Feed[] {
     const feeds = [...lane.feeds];
     for (const feed of feeds) this.#detach(feed);
@@ -299,40 +325,41 @@ export class Sorter {
     return feeds;
   }
 
-  /** If there are too many lanes, the feeds of one wait for the next lane behind them, but never those of the first. */
+  /** Merges the lanes that have met, and enforces `MAX_LANES`. Feeds that move to a rear lane wait until it catches up. */
   #merge(): void {
-    for (;;) {
-      const lanes = this.#lanes.sort((a, b) => a.position - b.position);
-      const pairs = lanes.slice(1).map((front, index) => ({ rear: lanes[index] as Lane<Feed>, front }));
-      const met = pairs.find(({ rear, front }) => rear.position >= front.start);
-      const distance = ({ rear, front }: (typeof pairs)[number]): number => front.position - rear.position;
-      const pair =
-        met ?? (lanes.length > MAX_LANES ? pairs.slice(0, -1).sort((a, b) => distance(a) - distance(b))[0] : undefined);
-      if (pair === undefined) break;
+    for (let pair = this.#nextToMerge(); pair !== undefined; pair = this.#nextToMerge()) {
       const { rear, front } = pair;
+      const isRearCheaperToMove = rear.feeds.size <= front.feeds.size;
       // A lane that has read only checkpoints stays, because further feeds can join it from far behind.
-      if (met !== undefined && rear.feeds.size <= front.feeds.size && !(this.#firstSeeks > 0 && rear.recent.isEmpty))
-        this.#join(front, this.#close(rear));
+      const expectsNewFeeds = this.#firstSeeks > 0 && rear.recent.isEmpty;
+      if (haveMet(pair) && isRearCheaperToMove && !expectsNewFeeds) this.#join(front, this.#close(rear));
       else this.#join(rear, this.#close(front));
     }
     for (const { reader } of this.#lanes) reader.resume();
   }
 
-  /** Whether searches cost less than the lane that so many feeds would share. */
-  #paysToSeek(feed: Feed, feeds: number): boolean {
+  /** Sorts the lanes, and returns two that have met or, if there are too many lanes, the two closest. */
+  #nextToMerge(): LanePair | undefined {
+    const lanes = this.#lanes.sort((a, b) => a.position - b.position);
+    const pairs = lanes.slice(1).map((front, index) => ({ rear: lanes[index] as Lane<Feed>, front }));
+    const met = pairs.find(haveMet);
+    if (met !== undefined || lanes.length <= MAX_LANES) return met;
+    // The foremost lane is exempt, so that queues which keep up never wait for a backlog.
+    return pairs.slice(0, -1).sort((a, b) => distanceOf(a) - distanceOf(b))[0];
+  }
+
+  /** Whether a search for each of `feedCount` feeds costs less than one lane that reads up to the stream's end. */
+  #paysToSeek(feed: Feed, feedCount: number): boolean {
     const { maySeek, owner } = feed;
     const stream = this.facts.latest;
     if (!maySeek || stream === undefined) return false;
     if (feed.hasBacklog && this.#backlogSeeks >= MAX_BACKLOG_SEEKS) return false;
     const position = Math.max(feed.position, this.#lanes.findLast((lane) => isNear(lane, feed))?.position ?? 0);
     const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
-    const work = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
-    return (
-      work >
-        NEAR_SEQUENCES +
-          SEEK_COST_MESSAGES * (feeds + Math.max(this.#seeking.size, feed.hasSought ? 0 : this.#firstSeeks)) &&
-      isCheapToSearch(stream, owner.topology.filters(owner.name))
-    );
+    const readCost = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
+    const otherSeeks = Math.max(this.#seeking.size, feed.hasSought ? 0 : this.#firstSeeks);
+    const isCheaperThanReading = seekCost(feedCount + otherSeeks) < readCost;
+    return isCheaperThanReading && isCheapToSearch(stream, owner.topology.filters(owner.name));
   }
 
   async #seek(feed: Feed): Promise<void> {
@@ -354,12 +381,13 @@ export class Sorter {
     this.relocate(feed);
   }
 
-  /** The feeds for which a lane has found nothing for as long as a search takes look for a shortcut. */
+  /** Lets a feed search again if the lane has found no message for it since the last review. */
   #review(lane: Lane<Feed>): void {
     const { reviewedAt, position, lag = 0 } = lane;
     lane.work = 0;
     lane.reviewedAt = position;
-    if (lag < position - reviewedAt) return;
+    const isNearEnd = lag < position - reviewedAt;
+    if (isNearEnd) return;
     // The stream's known end may be a second old.
     this.#end = Math.max(this.#end, position + lag);
     for (const feed of [...lane.wanting].filter((each) => each.isStarvingSince(reviewedAt))) {
@@ -393,6 +421,21 @@ function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
   return (isWanted || waiters.some((isOver) => !isOver())) && !isFull;
 }
 
+/** Whether the feed can join the lane without missing a message or waiting long. */
 function isNear({ start, position }: Lane<Feed>, feed: Feed): boolean {
   return start <= feed.position && feed.position <= position + NEAR_SEQUENCES;
+}
+
+/** Whether the front lane still has every message that the rear lane has not read. */
+function haveMet({ rear, front }: LanePair): boolean {
+  return rear.position >= front.start;
+}
+
+function distanceOf({ rear, front }: LanePair): number {
+  return front.position - rear.position;
+}
+
+/** Returns the number of small messages that a lane may read before `seeks` searches are the cheaper choice. */
+function seekCost(seeks: number): number {
+  return NEAR_SEQUENCES + SEEK_COST_MESSAGES * seeks;
 }

@@ -1,4 +1,4 @@
-/** What the stream's leader has said lately. Thousands of feeds share these requests. */
+/** Caches the stream's state and its gaps, so that thousands of feeds share the requests to its leader. */
 import { type JetStream, JetStreamUnavailable, type StreamState } from "../ports/jetstream.ts";
 import { CommittedReads } from "../storage/transaction.ts";
 
@@ -8,7 +8,7 @@ export class StreamFacts {
   readonly committed: CommittedReads;
   readonly #jetstream: JetStream;
   #next: Promise<StreamState> | undefined;
-  /** For a sequence: up to where no message follows it. */
+  /** Maps a sequence to the end of the gap that follows it. */
   readonly #gaps: Map<number, number> = new Map();
   readonly #searches: Map<number, Promise<void>> = new Map();
 
@@ -27,12 +27,16 @@ export class StreamFacts {
     return this.#next;
   }
 
-  /** A cursor never reaches an end whose messages were deleted. A deposed leader may be wrong about that, so it moves no position. */
+  /**
+   * Whether the stream is known to have no message after `above`, up to `end`. A cursor cannot show that if the last
+   * messages were deleted. The answer may come from a deposed leader, so it may end a wait, but must not move a
+   * position.
+   */
   isEmpty(above: number, end: number): boolean {
     return (this.#gaps.get(above) ?? above) >= end;
   }
 
-  /** Finds out for {@link isEmpty}. */
+  /** Asks the leader for the next message after `above`, and records the gap for {@link isEmpty}. */
   search(above: number, end: number): Promise<void> {
     const searching =
       this.#searches.get(above) ??
@@ -49,8 +53,8 @@ export class StreamFacts {
   }
 
   /**
-   * For a message that the leader did not return: up to which sequence the messages from it on are deleted. Rejects if that is
-   * uncertain, since a deposed leader, or a server that cannot read a block, also finds none.
+   * Returns the end of the deleted range that begins at a missing message. Rejects if the deletion is uncertain,
+   * because a deposed leader, or a server that cannot read a block, also finds no message.
    */
   async deletedUpTo(sequence: number): Promise<number> {
     const { firstSequence, lastSequence, mayHaveDeposedLeader } = await this.read();

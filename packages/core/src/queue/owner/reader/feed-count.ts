@@ -7,17 +7,20 @@ import { countByConsumers } from "../../../storage/stream-count.ts";
 import { countByScan, intervalsOf, isWidened, segmentsAbove } from "../../../storage/stream-search.ts";
 import type { OwnerParts } from "../parts.ts";
 
-/** A count by NATS costs as much as reading so many messages, or bytes. */
+/** The cost of a count by NATS, in messages or bytes read. Higher values prefer reading the backlog into the feed. */
 const COUNT_COST_MESSAGES = 5_000;
 const COUNT_COST_BYTES: number = 32 * 1024 * 1024;
+/** The feed lists this many messages before NATS is asked or the rest is estimated. More take longer, and estimate better. */
 const MIN_LISTED_MESSAGES = 64;
+/** A get's count is estimated if this many sequences are unread. A higher value makes more counts exact, and gets slower. */
 const ESTIMATE_MIN_SEQUENCES = 10_000;
+/** How long a count is reused. A longer time saves requests, and misses more of the latest messages. */
 const QUICK_MAX_AGE_MS = 50;
 
 export class FeedCount {
   readonly #parts: OwnerParts;
   readonly #feed: Feed;
-  /** The value that `Feed.added` is going to have at that end. */
+  /** The result of a count by NATS: the value that `Feed.added` will have when the feed reaches `end`. */
   #tally: { readonly added: number; readonly end: number } | undefined;
   #countedAt: number = Number.NEGATIVE_INFINITY;
   #version = 0;
@@ -39,12 +42,12 @@ export class FeedCount {
     return this.#feed.position < end ? Math.max(0, added - this.#feed.added) : 0;
   }
 
-  /** Whether the list and {@link unlisted} cover the stream up to there. */
+  /** Whether the feed's list and {@link unlisted} include every message up to `end`. */
   covers(end: number): boolean {
     return this.#parts.sorter.facts.isEmpty(this.#feed.position, end) || (this.#tally?.end ?? 0) >= end;
   }
 
-  /** For the count that comes with a get, which must not wait until a deep backlog is listed. Undefined for any other. */
+  /** Estimates a deep backlog from the density of its listed part, so that a get need not wait. Undefined if counting is cheap. */
   async extrapolate(end: number): Promise<number | undefined> {
     const { sequences, owner } = this.#feed;
     const stream = this.#parts.sorter.facts.latest;
@@ -103,7 +106,7 @@ export class FeedCount {
     if (version === this.#version && !this.covers(end)) this.#tally = { added: added + count, end };
   }
 
-  /** Too high by the messages that are published between its two counts. */
+  /** Counts the messages above `start`, up to `end`. The result may include messages that are published meanwhile. */
   async #countBetween(start: number, end: number): Promise<number> {
     const { jetstream, topology } = this.#parts;
     const { name, checkpoint } = this.#feed.owner;

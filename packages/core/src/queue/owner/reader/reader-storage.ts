@@ -15,11 +15,14 @@ import { FeedCount } from "./feed-count.ts";
 import { FeedMembership } from "./feed-membership.ts";
 import { type Recovering, takeOver } from "./takeover.ts";
 
-/** A shorter backlog is read by a purge, which then does not count its expired messages. */
+/** A purge skips a backlog of this length instead of reading it. That is faster, but its count includes expired messages. */
 const SKIP_MIN_MESSAGES = 10_000;
-/** Clients compare the count of a short queue exactly. */
+/** A shorter queue is always counted anew. That costs a request, but clients compare small counts exactly. */
 const MIN_ESTIMATED_MESSAGES = 16;
-/** An idle queue writes a checkpoint when that spares its next owner so many messages, and more with each queue of the gateway. */
+/**
+ * An idle queue writes a checkpoint when that saves its next owner from reading this many sequences. Lower values
+ * shorten takeovers and cost more writes, so the threshold rises with each feed of the gateway.
+ */
 const IDLE_MIN_SEQUENCES = 10_000;
 const IDLE_SEQUENCES_PER_FEED = 100;
 
@@ -72,7 +75,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
     this.allowance = level.progress.epoch === undefined ? undefined : new Allowance(parts, level, this.checkpoints);
   }
 
-  /** Only then is the feed known to be complete. */
+  /** Whether the owner may act. Otherwise the feed may be incomplete. */
   get isActive(): boolean {
     return !this.#isStopped && this.#parts.isActive();
   }
@@ -97,7 +100,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
     else this.#updateInterest();
   }
 
-  /** The state has noted it for the next checkpoint. */
+  /** Does nothing, because the state has recorded the settlement for the next checkpoint. */
   settle(): void {
     return;
   }
@@ -133,7 +136,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   }
 
   tick(): void {
-    // After a lease that seemed lapsed and was not.
+    // Resumes a takeover that stopped because the lease seemed to have lapsed.
     if (!this.level.isSynced) void this.#sync();
     this.allowance?.tick();
     // An operator may have purged the stream.
@@ -174,7 +177,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
     const entries = state.ledger.entriesOf(level);
     const delivered = feed.takenUpTo;
     const ackFloor = entries.reduce((min, { sequence }) => Math.min(min, sequence - 1), delivered);
-    // What an earlier owner has settled is known only as ranges.
+    // Estimates an earlier owner's settlements, which are known only as ranges.
     const inherited = Math.max(0, Math.min(level.flaggedUpTo, lastSettled(level.progress.checkpoint)) - ackFloor);
     return {
       root: topology.root,
@@ -199,7 +202,10 @@ export class ReaderStorage implements LevelStorage, Recovering {
     this.resync();
   }
 
-  /** The owner is ending. A takeover goes on while the level is still the reader's, so that its last checkpoint is exact. */
+  /**
+   * Stops supplying messages when the owner begins to end. The feed stays until the owner has ended or the level has
+   * left the reader, so that a running takeover can finish and the last checkpoint is exact.
+   */
   async pause(): Promise<boolean> {
     const { sorter, topology } = this.#parts;
     const record = topology.queue(this.level.name);
@@ -235,7 +241,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   arrived(message: PulledMessage): void {
     const isInside = this.membership.holds(message);
     const { level } = this;
-    // The feed has left settled messages out. The next checkpoint needs a range for them, which it omits between neighbours.
+    // Records the settled messages that the feed left out, so that the next checkpoint keeps their range.
     if (isAnySettled(level.progress.checkpoint, level.position, message.sequence)) level.passed(message.sequence - 1);
     this.arrivals++;
     this.allowance?.take(message.sequence, isInside);
@@ -251,25 +257,24 @@ export class ReaderStorage implements LevelStorage, Recovering {
 
   #supply(): void {
     this.#isScheduled = false;
-    const { level, feed, allowance, arrivals } = this;
+    const { level, feed, arrivals } = this;
     const { sequences, lane } = feed;
     const { hasMore } = level;
     if (level.isSynced && this.isActive)
-      while (
-        this.#demand > 0 &&
-        sequences.length > 0 &&
-        allowance?.allows(sequences.first as number, sequences.length + (lane?.lag ?? Number.POSITIVE_INFINITY)) !==
-          false &&
-        this.takeFirst()
-      )
-        this.#demand--;
+      while (this.#demand > 0 && this.#mayTakeFirst(lane?.lag) && this.takeFirst()) this.#demand--;
     // Only a lane at the stream's end shows that no message of this priority follows.
     level.announced(sequences.length, this.#parts.state.levels.length === 1 || lane?.lag === 0);
     this.#updateInterest();
     if (arrivals !== this.arrivals || hasMore !== level.hasMore || !level.isSynced) this.#parts.changed();
   }
 
-  /** A single queue paces its lane, and so finds its messages there. */
+  /** Whether the feed has a message that the allowance covers. `lag`: the messages that its lane has not read yet. */
+  #mayTakeFirst(lag: number = Number.POSITIVE_INFINITY): boolean {
+    const { first, length } = this.feed.sequences;
+    return first !== undefined && this.allowance?.allows(first, length + lag) !== false;
+  }
+
+  /** Asks the lane for at most one window ahead. A queue that is alone on its lane then finds every message still in memory. */
   #updateInterest(): void {
     const { sorter, state } = this.#parts;
     const { sequences, lane } = this.feed;
@@ -278,12 +283,12 @@ export class ReaderStorage implements LevelStorage, Recovering {
     sorter.want(this.feed, isInterested && sequences.length < (lane?.reader.window ?? 1));
   }
 
-  /** The stream has only other queues' messages between the level's position and the feed's first one. */
+  /** Advances the level to just before the feed's first message, past the messages of other queues. */
   #passOthers(): void {
     if (this.level.isSynced && this.isActive) this.level.passed(this.feed.takenUpTo);
   }
 
-  /** The next owner begins at the checkpoint, or at the stream's first message. */
+  /** Requests a checkpoint if that saves the next owner from reading at least `minSequences`. */
   #moveCheckpoint(minSequences: number): void {
     const { level, feed } = this;
     const start = Math.max(level.position, this.#parts.sorter.facts.latest?.firstSequence ?? 0);
@@ -301,7 +306,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
     } while (!this.#count.covers(end));
   }
 
-  /** Looks at the first message without taking it, once. */
+  /** Whether the feed's first message has expired. It is not taken, and is reported only once. */
   async #hasExpiredHead(): Promise<boolean> {
     const { jetstream, sorter, codec, clock } = this.#parts;
     const sequence = this.feed.sequences.first;
@@ -327,7 +332,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   async #sync(): Promise<void> {
     if (this.#isSyncing) return;
     this.#isSyncing = true;
-    // Not within the event that asked for it.
+    // Lets the state finish the event that asked for the takeover.
     await undefined;
     while (!this.level.isSynced && this.isActive) await takeOver(this.#parts, this);
     this.#isSyncing = false;

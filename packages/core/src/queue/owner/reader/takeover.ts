@@ -14,6 +14,7 @@ import type { Level } from "../../state/view.ts";
 import type { OwnerParts } from "../parts.ts";
 import type { Allowance } from "./allowance.ts";
 
+/** A shorter delay resumes a queue sooner after an outage, and sends more failing requests during it. */
 const RETRY_DELAY_MS = 250;
 
 /** See `ReaderStorage`. */
@@ -90,7 +91,8 @@ async function inherit({ jetstream, topology, peers, sorter }: OwnerParts, stora
   const { level, feed, allowance } = storage;
   const { name, progress } = level;
   const stored = await readCheckpoint(jetstream, topology.root, { name, epoch: progress.epoch });
-  // Afterwards, because a server that lags may still have messages that were trimmed together with their checkpoint.
+  // Reads the first sequence after the checkpoint: a lagging server may still have messages that were trimmed with
+  // theirs.
   const [{ firstSequence }] = await Promise.all([sorter.facts.read(), topology.sync()]);
   const suspect = allowance === undefined ? 0 : await peers.suspectUpTo();
   requireActive(storage);
