@@ -1,5 +1,6 @@
 // One order of events for each rule of the reader (docs/contributors/design-notes.md). A name begins with its fault in planted.ts.
 import { deepStrictEqual, ok } from "node:assert";
+import "./allowance-laws.ts";
 import type { Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import { EXCHANGE, type Site } from "./site.ts";
