@@ -61,7 +61,8 @@ import { Consuming } from "./consuming.ts";
 import { Declarations } from "./declarations.ts";
 import type { Health } from "./health.ts";
 import { Names } from "./names.ts";
-import { Replica, type ReplicaOptions } from "./replica.ts";
+import { Replica } from "./replica.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
 import { Replies } from "./replies.ts";
 
 export interface LocalVirtualHostOptions extends ReplicaOptions {

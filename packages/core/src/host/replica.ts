@@ -1,29 +1,23 @@
 /**
- * A replica of a virtual host: all parts of core/ on one stream and one bucket, from boot to stop.
+ * A replica of a virtual host: all parts of the core on one stream and one bucket.
  *
- * It boots and stops them in order, answers the other replicas, and replaces its lease after it lapsed.
+ * It creates the parts, passes events to them, stops them in order, and resumes under a new lease after a lapse.
  */
 
 import { Lifetime, settledOr } from "@amqp/jetstream/util";
-import { type Bucket, type Fleet, isClosing, type Queue, type ReplicaRecord, Topology } from "@amqp/topology";
-import { type NameRule, ROOT } from "@amqp/translator";
+import { type Bucket, type Fleet, isClosing, type Queue, Topology, type TopologyListener } from "@amqp/topology";
+import { ROOT } from "@amqp/translator";
 import { Leader } from "../leader/leader.ts";
-import type { Log } from "../logger.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
-import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
 import { SizeScan } from "../monitoring/size-scan.ts";
-import type { Tracer } from "../monitoring/tracer.ts";
 import { serves } from "../ports/behaviours.ts";
-import { type JetStream, JetStreamUnavailable, type StorageWitness } from "../ports/jetstream.ts";
-import type { PropertyCodec } from "../ports/message.ts";
-import { findProfileRecord, HEADERS_EXCHANGES, type Profile, SettingsMismatch } from "../ports/profile.ts";
-import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
+import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import { HEADERS_EXCHANGES } from "../ports/profile.ts";
 import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
 import { DeadLetterPublisher } from "../queue/owner/dead-letter-publisher.ts";
-import type { QueueContext } from "../queue/queue-context.ts";
 import { RecoveryBudget } from "../queue/recovery-budget.ts";
 import { RenewalPace } from "../queue/renewal-pace.ts";
 import { StepPace } from "../queue/step-pace.ts";
@@ -39,7 +33,6 @@ import {
   type Absence,
   type Leases,
   leaseFor,
-  namesOfLease,
   PROFILE_NAMES,
   ReplicaLease,
   type ReplicaLeaseListener,
@@ -47,10 +40,9 @@ import {
   wasRequeued,
 } from "../replicas/replica-lease.ts";
 import { Replicas } from "../replicas/replicas.ts";
-import { type CallStamp, type ReplicaRpc, UNKNOWN_QUESTION, type UseQuestion } from "../replicas/rpc.ts";
+import type { CallStamp, ReplicaRpc } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
 import { PurgeFence } from "../retention/purge-fence.ts";
-import type { TrimOptions } from "../retention/trim.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { startSweeps } from "../storage/bucket-sweeps.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
@@ -62,68 +54,16 @@ import { AlarmWatch } from "../util/alarms.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
 import { logWait } from "../util/log-wait.ts";
 import { Stalls } from "../util/stalls.ts";
+import { answer } from "./answers.ts";
+import { checkRecords, mayHaveLostRecords, type ProfileSettings, resolveProfileSettings } from "./boot-checks.ts";
 import type { ReplicaContext } from "./context.ts";
 import { ExclusiveQueues } from "./exclusive-queues.ts";
-import type { Health } from "./health.ts";
-import { findUnreachableQueue } from "./names.ts";
+import type { Health, HealthListener } from "./health.ts";
 import { ReplicaPeers } from "./peers.ts";
+import type { Budgets, ReplicaOptions } from "./replica-options.ts";
 
-export interface ReplicaOptions {
-  /** The virtual host's name in alarms; `/` by default. */
-  readonly vhost?: string;
-  /** The prefix of every subject: `amqp`, or a namespace's own. */
-  readonly root: string;
-  readonly jetstream: JetStream;
-  /** Set on the one virtual host that trims the stream: the one without a namespace. */
-  readonly trim?: TrimOptions | undefined;
-  /** Shared by the virtual hosts on the stream. */
-  readonly headerScan?: HeaderScan;
-  /** Likewise. */
-  readonly sorter?: Sorter;
-  /** Likewise. */
-  readonly renewals?: RenewalPace;
-  readonly witness?: StorageWitness | undefined;
-  /** Messages up to this sequence are flagged as redelivered. */
-  readonly flaggedUpTo?: number;
-  readonly bucket: Bucket;
-  /** Set for a virtual host on the shared stream: see {@link Replica.tenantLeases}. */
-  readonly leases?: Leases | undefined;
-  /** Set likewise: the fence of the virtual host that compacts the stream. */
-  readonly purgeFence?: PurgeFence | undefined;
-  /** Set likewise. */
-  readonly sizeScan?: SizeScan | undefined;
-  readonly rpc: ReplicaRpc;
-  /**
-   * This replica is a visitor: it belongs to a short-lived program and has no clients. It never leads, and works without
-   * a running gateway, except for changes to the topology.
-   */
-  readonly visits?: boolean | undefined;
-  /** Gateways open the virtual host only when clients connect: while none has it open, a visitor changes the topology itself. */
-  readonly opensOnDemand?: boolean | undefined;
-  /** Which names and routing keys clients may use; `strict` by default. A visitor defaults to the gateways' rule. */
-  readonly names?: NameRule | undefined;
-  /** `hip` by default; a visitor defaults to the gateways' profile. `rabbitmq` implies escaped names. */
-  readonly profile?: Profile | undefined;
-  /** See `BrokerOptions.replicatesClassicQueues`. */
-  readonly replicatesClassicQueues?: boolean | undefined;
-  /** See `BrokerOptions.keepsClassicConsumers`. */
-  readonly keepsClassicConsumers?: boolean | undefined;
-  /** Set for a tenant: see {@link Replicas.gatewayLeases}. */
-  readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
-  /** Shared by the virtual hosts of a gateway; by default, by all of this process. */
-  readonly budgets?: Budgets;
-  readonly health: Health;
-  readonly log: Log;
-  /** Called once: the topology cannot be followed any more. Connections are closed by then; accept no others. */
-  lost(error: Error): void;
-  readonly codec: PropertyCodec;
-  readonly tracer?: Tracer | undefined;
-  readonly replicatedQueues?: ReplicatedQueues | undefined;
-  /** The prefix of a namespace's keys in the whole bucket. */
-  readonly keyPrefix?: string | undefined;
-}
-
-type Budgets = Pick<QueueContext, "recoveries" | "checkpoints" | "steps">;
+/** The options after {@link Replica.open} has filled in their defaults. */
+type ResolvedOptions = ReplicaOptions & ProfileSettings & { readonly leases: Leases };
 
 export function newBudgets(): Budgets {
   return {
@@ -134,32 +74,6 @@ export function newBudgets(): Budgets {
 }
 
 const PROCESS_BUDGETS: Budgets = newBudgets();
-
-/** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
-const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
-
-/** The parameters of other replicas' calls. */
-interface Details {
-  readonly revision: number;
-  readonly queue: string;
-  readonly name: string;
-  readonly kind: string;
-  readonly after: readonly [string | number, number];
-  readonly id: string;
-  readonly reason: string;
-}
-
-/** The name rule of the running gateways. */
-function namesOf(topology: Topology): NameRule {
-  for (const replica of topology.replicas().values()) if (namesOfLease(replica) === "escaped") return "escaped";
-  return "strict";
-}
-
-/** The profile of the running gateways, or the one that the records need. */
-function profileOf(topology: Topology): Profile {
-  const isRunning = [...topology.replicas().values()].some((replica) => namesOfLease(replica) === PROFILE_NAMES);
-  return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
-}
 
 export class Replica {
   readonly context: ReplicaContext;
@@ -181,8 +95,9 @@ export class Replica {
   #endUpgrade: () => void = () => undefined;
 
   readonly #routingOptions: RoutingOptions;
-  /** Its own, and one for each login. */
+  /** The replica's own routing, and one for each login. */
   readonly #routings: Set<Routing> = new Set();
+  readonly #deadLetters: DeadLetterPublisher;
   readonly #stalls: AlarmWatch;
 
   readonly #rpc: ReplicaRpc;
@@ -222,13 +137,9 @@ export class Replica {
     });
     const topology = await logWait(log, "NATS to send the records of the bucket", opening);
     if (options.trim !== undefined) options.witness?.follow(topology);
-    const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
-    const names = serves(profile, "escaped-names")
-      ? "escaped"
-      : (options.names ?? (visits ? namesOf(topology) : "strict"));
+    const { profile, names } = resolveProfileSettings(options, topology);
     const { leases = renewedLeases(bucket, () => leaseFor(topology, jetstream.isClustered)) } = options;
-    const hasProfileRecords = serves(profile, "live-policies");
-    const leaseNames = hasProfileRecords ? PROFILE_NAMES : names;
+    const leaseNames = serves(profile, "live-policies") ? PROFILE_NAMES : names;
     const checkpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
     const reader = checkpoints && options.keepsClassicConsumers !== true;
     const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader });
@@ -237,17 +148,7 @@ export class Replica {
         !visits &&
         (await logWait(log, "the leases of other gateways to be renewed or to expire", lease.others())).length === 0;
       lease.requireSameNames();
-      const needed = hasProfileRecords ? undefined : findProfileRecord(topology);
-      if (needed !== undefined)
-        throw new SettingsMismatch(
-          `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
-        );
-      const hidden = visits || names !== "strict" ? undefined : findUnreachableQueue(topology);
-      if (hidden !== undefined)
-        log.warn(
-          {},
-          `clients cannot use the name of queue '${hidden}': set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped`,
-        );
+      checkRecords({ profile, names, visits, log }, topology);
       const hasLostRecords = await mayHaveLostRecords(options, topology);
       // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
@@ -256,7 +157,7 @@ export class Replica {
       await logWait(log, "NATS to store this gateway's lease", lease.take(replica.#leaseListener()));
       // From now on changes wait for this replica; earlier ones are in the cache after this.
       await logWait(log, "NATS to send the latest records of the bucket", topology.sync());
-      // Another one may have started at the same time.
+      // Checks again, because another replica may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
       if (starting || flaggedUpTo > 0)
@@ -285,18 +186,62 @@ export class Replica {
   }
 
   private constructor(
-    options: ReplicaOptions & { readonly leases: Leases },
+    options: ResolvedOptions,
     topology: Topology,
     lease: ReplicaLease,
     boot: { readonly starting: boolean; readonly flaggedUpTo: number },
   ) {
     const { jetstream, bucket, health, log, rpc, vhost = "/" } = options;
     const lifetime = new Lifetime();
+    this.health = health;
+    this.#rpc = rpc;
+    this.#lease = lease;
+    this.#bucket = bucket;
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
-    const { names = "strict", profile = "hip", codec, headerScan = new HeaderScan(jetstream) } = options;
+    const { profile, codec, headerScan = new HeaderScan(jetstream) } = options;
     if (serves(profile, "routed-bindings")) for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
-    this.#routingOptions = {
+    this.#routingOptions = this.#toRoutingOptions(options, topology);
+    this.routing = new Routing(this.#routingOptions);
+    this.#routings.add(this.routing);
+    this.#deadLetters = new DeadLetterPublisher(topology, this.routing, codec, log);
+    const replicas: Replicas = new Replicas(
+      topology,
+      rpc,
+      () => lease.id,
+      log,
+      () => this.routing.flushed(),
+    );
+    replicas.gatewayLeases = options.gatewayLeases;
+    const crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
+    const peers = this.#createPeers(options, topology, replicas, crashes);
+    this.#election = this.#createElection(options, topology, replicas);
+    this.context = this.#createContext(options, { topology, replicas, headerScan, lifetime }, peers);
+    this.#stalls = watchStalls(this.context, vhost);
+    this.clients = new Clients();
+    this.gateways = new ReplicaGateways(replicas, lease, topology);
+    this.claims = new Claims(this.context);
+    const { sizeScan = new SizeScan({ jetstream, headerScan, topology, lifetime, log }, options.trim?.stream) } =
+      options;
+    this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits, sizeScan);
+    this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
+    this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
+    this.leaderClient = new LeaderClient({
+      topology,
+      election: this.#election,
+      replicas,
+      rpc,
+      operations: this.leader.operations,
+      timeoutMs: jetstream.outageTimeoutMs,
+      isRolledBack: () => options.witness?.isRolledBack === true,
+    });
+    this.exclusiveQueues = this.#createExclusiveQueues();
+    topology.listen(this.#topologyListener(options, crashes));
+    health.attach(this.#healthListener());
+  }
+
+  #toRoutingOptions({ jetstream, codec, log, profile, health }: ResolvedOptions, topology: Topology): RoutingOptions {
+    return {
       topology,
       jetstream,
       codec,
@@ -308,24 +253,20 @@ export class Replica {
       outageTimeoutMs: jetstream.outageTimeoutMs,
       holdsLease: () => this.holdsLease,
       writable: () => health.writable(),
-      reserve: (queue, load, end) => localQueues.of(topology.queue(queue.name) ?? queue).reserve(load, end),
-      overflowed: (queue, route, message) => deadLetters.overflowed(queue, route, message),
+      reserve: (queue, load, end) =>
+        this.context.localQueues.of(topology.queue(queue.name) ?? queue).reserve(load, end),
+      overflowed: (queue, route, message) => this.#deadLetters.overflowed(queue, route, message),
     };
-    this.routing = new Routing(this.#routingOptions);
-    this.#routings.add(this.routing);
-    const deadLetters: DeadLetterPublisher = new DeadLetterPublisher(topology, this.routing, codec, log);
-    const replicas: Replicas = new Replicas(
-      topology,
-      rpc,
-      () => lease.id,
-      log,
-      () => this.routing.flushed(),
-    );
-    replicas.gatewayLeases = options.gatewayLeases;
-    const crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
-    const repair = (queue: string): Promise<void> => this.#repair(queue);
-    const peers = new ReplicaPeers({
-      repair,
+  }
+
+  #createPeers(
+    { jetstream, rpc }: ResolvedOptions,
+    topology: Topology,
+    replicas: Replicas,
+    crashes: Crashes,
+  ): ReplicaPeers {
+    return new ReplicaPeers({
+      repair: (queue) => this.#repair(queue),
       crashes,
       topology,
       replicas,
@@ -335,8 +276,32 @@ export class Replica {
       holdsLease: () => this.holdsLease,
       flaggedUpTo: async () => (topology.fleet().clean ? 0 : await jetstream.lastSequence()),
     });
-    const { sorter = new Sorter(jetstream, log) } = options;
-    const queueContext = {
+  }
+
+  #createElection(options: ResolvedOptions, topology: Topology, replicas: Replicas): LeaderElection {
+    // A visitor leads only if it has a change to make and no gateway could make it.
+    const mayLead = (): boolean =>
+      replicas.older.length === 0 &&
+      (!this.#visits || ((options.opensOnDemand === true || this.#needsRebuild) && replicas.serving.length === 0));
+    return new LeaderElection(options.leases, topology, this.#lease, options.log, mayLead, () =>
+      this.leader.takeOver(this.#starting),
+    );
+  }
+
+  /** Creates the queues, and the other parts that the leader and the virtual host share. Needs the routing and the election. */
+  #createContext(
+    options: ResolvedOptions,
+    {
+      topology,
+      replicas,
+      headerScan,
+      lifetime,
+    }: Pick<ReplicaContext, "topology" | "replicas" | "headerScan" | "lifetime">,
+    peers: ReplicaPeers,
+  ): ReplicaContext {
+    const { jetstream, bucket, log, codec, names, profile, vhost = "/", sorter = new Sorter(jetstream, log) } = options;
+    const election = this.#election;
+    const localQueues = new LocalQueues({
       sorter,
       jetstream,
       topology,
@@ -344,25 +309,15 @@ export class Replica {
       log,
       codec,
       tracer: options.tracer,
-      deadLetters,
+      deadLetters: this.#deadLetters,
       profile,
-    };
-    const localQueues: LocalQueues = new LocalQueues({
-      ...queueContext,
       headerScan,
       renewals: options.renewals ?? new RenewalPace(jetstream, SYSTEM_CLOCK),
       clock: SYSTEM_CLOCK,
       ...(options.budgets ?? PROCESS_BUDGETS),
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
     });
-    // A visitor leads only if it has a change to make and no gateway could make it.
-    const mayLead = (): boolean =>
-      replicas.older.length === 0 &&
-      (!this.#visits || ((options.opensOnDemand === true || this.#needsRebuild) && replicas.serving.length === 0));
-    const election = new LeaderElection(options.leases, topology, lease, log, mayLead, () =>
-      this.leader.takeOver(this.#starting),
-    );
-    this.context = {
+    return {
       jetstream,
       topology,
       replicas,
@@ -373,7 +328,7 @@ export class Replica {
       replicatedQueues: options.replicatedQueues,
       keyPrefix: options.keyPrefix,
       localQueues,
-      repair,
+      repair: (queue) => this.#repair(queue),
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
       purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology, options.trim?.stream),
@@ -382,48 +337,27 @@ export class Replica {
       names,
       profile,
     };
-    const stalls = new Stalls();
-    this.#stalls = new AlarmWatch("queue-stalled", log, async () => {
-      // An outage of NATS is reported as such.
-      const receivers = jetstream.isConnected ? [...localQueues.receivers, ...this.context.streamQueues.receivers] : [];
-      return (await stalls.find(receivers)).map((labels) => ({ vhost, ...labels }));
-    });
-    this.health = health;
-    this.#rpc = rpc;
-    this.#lease = lease;
-    this.#bucket = bucket;
-    this.#election = election;
-    this.clients = new Clients();
-    this.gateways = new ReplicaGateways(replicas, lease, topology);
-    this.claims = new Claims(this.context);
-    const { sizeScan = new SizeScan({ jetstream, headerScan, topology, lifetime, log }, options.trim?.stream) } =
-      options;
-    this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits, sizeScan);
-    this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
-    this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
-    this.leaderClient = new LeaderClient({
-      topology,
-      election,
-      replicas,
-      rpc,
-      operations: this.leader.operations,
-      timeoutMs: jetstream.outageTimeoutMs,
+  }
 
-      isRolledBack: () => options.witness?.isRolledBack === true,
-    });
-    this.exclusiveQueues = new ExclusiveQueues({
-      lifetime,
+  #createExclusiveQueues(): ExclusiveQueues {
+    return new ExclusiveQueues({
+      lifetime: this.context.lifetime,
       isOpen: (connection) => this.clients.find(connection) !== undefined,
       deleteOwned: (connection, names) =>
         this.leaderClient.call(
           "deleteOwned",
           { asker: { replica: this.id, connection }, names },
-          { shouldRetry: () => !health.isAway },
+          { shouldRetry: () => !this.health.isAway },
         ),
     });
-    topology.listen({
+  }
+
+  /** Passes each change of the bucket's records to the parts that depend on it. */
+  #topologyListener({ witness }: ResolvedOptions, crashes: Crashes): TopologyListener {
+    const { replicas, localQueues } = this.context;
+    return {
       queueChanged: (name, queue, before) => {
-        options.witness?.sawSequence(queue?.from ?? 0);
+        witness?.sawSequence(queue?.from ?? 0);
         if (before?.state === "ready" && (queue?.state !== "ready" || queue.id !== before.id)) this.#queueEnded(before);
         if (queue?.state === "ready" && queue.id !== before?.id) this.#queueAppeared(queue);
         localQueues.queueChanged(name, queue);
@@ -433,7 +367,7 @@ export class Replica {
         this.leader.queueChanged(name, queue);
       },
       bindingChanged: (queue, binding) => {
-        options.witness?.sawSequence(highestSequence(binding?.intervals ?? []));
+        witness?.sawSequence(highestSequence(binding?.intervals ?? []));
         localQueues.bindingChanged(queue);
         if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
       },
@@ -453,10 +387,15 @@ export class Replica {
         this.#checkOlder();
       },
       leaderChanged: (id) => {
-        if (id === undefined && !this.#visits) void election.campaign();
+        if (id === undefined && !this.#visits) void this.#election.campaign();
       },
-    });
-    health.attach({
+    };
+  }
+
+  /** Passes the events of the NATS connection and of JetStream to the parts that depend on them. */
+  #healthListener(): HealthListener {
+    const { replicas, localQueues } = this.context;
+    return {
       disconnected: () => localQueues.connectionChanged(),
       reconnected: (restarted) => {
         if (this.context.jetstream.isClustered) replicas.announceReconnect();
@@ -473,9 +412,9 @@ export class Replica {
       streamUpdated: (queueId) => this.leader.streamUpdated(queueId),
       consumersMissing: (queues) => this.leader.consumersMissing(queues),
       held: (queue) => this.leader.held(queue),
-      // Before it first holds its lease there is nothing to write.
+      // The lease restricts writes only once this replica has taken its first one.
       mayWrite: () => this.#actingId === "" || this.holdsLease,
-    });
+    };
   }
 
   /**
@@ -504,8 +443,8 @@ export class Replica {
   }
 
   /**
-   * The leader deletes the exclusive queues of a lapsed lease. Their connections are closed, because clients declare such a queue
-   * only when they connect.
+   * Forgets a deleted queue. If the leader deleted an exclusive queue because its lease had lapsed, closes the queue's
+   * connection: clients declare such a queue only when they connect.
    */
   #queueEnded(queue: Queue): void {
     const { exclusive } = queue;
@@ -513,11 +452,11 @@ export class Replica {
     if (exclusive === null || (this.holdsLease && exclusive.replica === this.id)) return;
     const reason =
       "an exclusive queue of this connection was deleted while the gateway was unresponsive; connect again";
-    // Not from within the topology's listener.
+    // Lets the topology's listener return first.
     queueMicrotask(() => this.inspector.closeOwn(exclusive.connection, reason));
   }
 
-  /** The connection or the replica of an exclusive queue may have ended during its declaration. */
+  /** Tracks a new exclusive queue, whose connection or replica may have ended during the declaration. */
   #queueAppeared({ name, exclusive }: Queue): void {
     if (exclusive === null) return;
     if (this.#lease.isOwn(exclusive.replica)) this.exclusiveQueues.add(exclusive.connection, name);
@@ -531,7 +470,7 @@ export class Replica {
       });
   }
 
-  /** Without a gateway, a visitor leads to rebuild a consumer that NATS had in memory. */
+  /** Asks the leader to repair a queue. If no gateway runs, a visitor leads to rebuild a consumer that NATS had in memory. */
   async #repair(name: string): Promise<void> {
     const { topology, replicas } = this.context;
     if (this.#visits && replicas.serving.length === 0) {
@@ -541,12 +480,14 @@ export class Replica {
     await this.leaderClient.call("repair", { queue: name });
   }
 
-  /** Gateways of a release without queue owners read every queue themselves, so this one serves no client beside them. */
+  /** Holds new clients back while gateways of a release without queue owners run, because those read every queue themselves. */
   #checkOlder(): void {
     const { replicas, topology, log } = this.context;
     const { older } = replicas;
-    if (older.length > 0 === (this.upgraded !== undefined)) return;
-    if (older.length === 0) {
+    const hasOlder = older.length > 0;
+    const isWaiting = this.upgraded !== undefined;
+    if (hasOlder === isWaiting) return;
+    if (!hasOlder) {
       this.upgraded = undefined;
       this.#endUpgrade();
       if (!this.#visits) void this.#election.campaign();
@@ -563,7 +504,7 @@ export class Replica {
     });
   }
 
-  /** `last` runs when this replica has released its leases. */
+  /** Stops the parts in order. `last` runs when this replica has released its leases. */
   async #end(last: () => Promise<void>): Promise<void> {
     const { localQueues, topology, log } = this.context;
     this.#stalls.close();
@@ -655,17 +596,17 @@ export class Replica {
   /** Resumes under a new lease after a lapse. Deliveries that went to other replicas meanwhile are no longer this one's. */
   async #renamed(former: readonly string[], absence: Absence): Promise<void> {
     if (this.#actingId !== this.#lease.id) {
-      // First, and in one tick: until then, clients' acknowledgements are not sent.
+      // This block must not yield: clients' acknowledgements are held back until it has run.
       this.#actingId = this.#lease.id;
       const isRequeued = wasRequeued(this.context.topology.fleet(), absence);
       this.context.localQueues.leaseRegained(isRequeued);
       for (const resolve of this.#awaitingLease.splice(0)) resolve(!isRequeued);
-      // The rest takes long with many queues, and is no reason to close connections.
+      // Reports health now, because the remaining steps take long with many queues and must not close connections.
       if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
     await this.#election.campaign();
-    // If the new lease lapses too, this replica needs another one first: if all do, none of them can lead.
+    // Stops retrying if the new lease lapses too. If all replicas kept waiting without a lease, none could lead.
     const shouldRetry = (): boolean => this.#lease.held();
     for (const before of former)
       await this.leaderClient.call("renamed", { before, after: this.#lease.id }, { shouldRetry });
@@ -691,64 +632,17 @@ export class Replica {
         this.leaderClient.serve(question.slice("lead.".length), details, signal);
       return stamp === undefined ? serve() : this.#lateCalls.lead(stamp, this.#election.ledSince, serve);
     }
-    const { revision = 0, queue = "", name = "" } = (details ?? {}) as Partial<Details>;
-    switch (question) {
-      case "applied":
-        return this.context.replicas.applied(revision);
-      case "cache":
-        return this.gateways.answer(details);
-      case "cancel":
-        return stamp && this.#lateCalls.cancel(stamp);
-      case "uses":
-        return this.context.localQueues.report();
-      case "summon":
-        return this.context.localQueues.summoned(queue);
-      case "reconnected":
-        return ++this.context.replicas.reconnects;
-      case "position":
-        return this.context.localQueues.position(queue) ?? null;
-      case "positions":
-        return this.context.readerStates.answer(details);
-      case "rebuilt":
-        return this.context.localQueues.consumerChanged(queue);
-      case "claiming":
-        return this.context.localQueues.find(queue)?.claim.isClaiming === true;
-      case "consumers":
-        return (
-          this.context.streamQueues.consumerCount(queue) + this.context.localQueues.useCount(details as UseQuestion)
-        );
-      case "contest":
-        return this.claims.contest(name, (details as Details).id);
-      case "inspect": {
-        const { kind = "", after } = details as Partial<Details>;
-        return this.inspector.answer(kind, after, queue === "" ? undefined : queue);
-      }
-      case "sizes":
-        return this.inspector.queueSizes.answer(details as readonly SizeQuestion[]);
-      case "close": {
-        const { id = "", reason = "" } = details as Partial<Details>;
-        return this.inspector.closeOwn(id, reason);
-      }
-      case "displace":
-        return this.displace(queue, name);
-      case "consuming":
-        return [];
-      case "pause":
-      case "freeze":
-      case "holding":
-        return NOTHING_HELD;
-      default:
-        throw new Error(`${UNKNOWN_QUESTION} ${question}`);
-    }
+    if (question === "cancel") return stamp && this.#lateCalls.cancel(stamp);
+    return answer(this, question, details);
   }
 }
 
-/** Whether NATS has rolled back, or has messages beside a bucket that no gateway has used: one that was purged, or created again. */
-async function mayHaveLostRecords(
-  { flaggedUpTo = 0, trim, visits }: ReplicaOptions,
-  topology: Topology,
-): Promise<boolean> {
-  if (flaggedUpTo > 0) return true;
-  if (trim === undefined || visits === true || topology.fleet().revision > 0) return false;
-  return (await trim.stream.streamState()).messages > 0;
+/** Raises an alarm for each queue whose deliveries have stalled. */
+function watchStalls({ jetstream, localQueues, streamQueues, log }: ReplicaContext, vhost: string): AlarmWatch {
+  const stalls = new Stalls();
+  return new AlarmWatch("queue-stalled", log, async () => {
+    // An outage of NATS is reported as such.
+    const receivers = jetstream.isConnected ? [...localQueues.receivers, ...streamQueues.receivers] : [];
+    return (await stalls.find(receivers)).map((labels) => ({ vhost, ...labels }));
+  });
 }

@@ -1,0 +1,61 @@
+/** Compares a starting replica's options with the records in the bucket. */
+
+import type { Topology } from "@amqp/topology";
+import type { NameRule } from "@amqp/translator";
+import { serves } from "../ports/behaviours.ts";
+import { findProfileRecord, type Profile, SettingsMismatch } from "../ports/profile.ts";
+import { namesOfLease, PROFILE_NAMES } from "../replicas/replica-lease.ts";
+import { findUnreachableQueue } from "./names.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+
+export interface ProfileSettings {
+  readonly profile: Profile;
+  readonly names: NameRule;
+}
+
+/** Fills in the defaults of the profile and the name rule. A visitor follows the running gateways. */
+export function resolveProfileSettings(options: ReplicaOptions, topology: Topology): ProfileSettings {
+  const { visits = false } = options;
+  const profile = options.profile ?? (visits ? profileOf(topology) : "hip");
+  const names = serves(profile, "escaped-names")
+    ? "escaped"
+    : (options.names ?? (visits ? namesOf(topology) : "strict"));
+  return { profile, names };
+}
+
+/** Throws if a record needs another profile, and warns of a queue that the name rule hides from clients. */
+export function checkRecords(
+  { profile, names, visits, log }: ProfileSettings & Pick<ReplicaOptions, "visits" | "log">,
+  topology: Topology,
+): void {
+  const needed = serves(profile, "live-policies") ? undefined : findProfileRecord(topology);
+  if (needed !== undefined)
+    throw new SettingsMismatch(
+      `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
+    );
+  const hidden = visits || names !== "strict" ? undefined : findUnreachableQueue(topology);
+  if (hidden !== undefined)
+    log.warn({}, `clients cannot use the name of queue '${hidden}': set AMQP_PROFILE=rabbitmq or AMQP_NAMES=escaped`);
+}
+
+/** Whether NATS may have lost records: it has rolled back, or the stream has messages although the bucket is new or was purged. */
+export async function mayHaveLostRecords(
+  { flaggedUpTo = 0, trim, visits }: ReplicaOptions,
+  topology: Topology,
+): Promise<boolean> {
+  if (flaggedUpTo > 0) return true;
+  if (trim === undefined || visits === true || topology.fleet().revision > 0) return false;
+  return (await trim.stream.streamState()).messages > 0;
+}
+
+/** The name rule of the running gateways. */
+function namesOf(topology: Topology): NameRule {
+  for (const replica of topology.replicas().values()) if (namesOfLease(replica) === "escaped") return "escaped";
+  return "strict";
+}
+
+/** The profile of the running gateways, or the one that the records need. */
+function profileOf(topology: Topology): Profile {
+  const isRunning = [...topology.replicas().values()].some((replica) => namesOfLease(replica) === PROFILE_NAMES);
+  return isRunning || findProfileRecord(topology) !== undefined ? "rabbitmq" : "hip";
+}
