@@ -1,9 +1,8 @@
 /**
- * Removing messages that no queue needs from the middle of the stream, above one that a queue keeps for long.
+ * Removes unneeded messages from the middle of the stream, while one queue's old message holds the trim up.
  *
- * `trim.ts` removes up to the first message that is still needed, in one purge; this needs one purge for each part of the
- * subjects, which `removable.ts` finds. The queue that keeps most is named in the log. Why nothing needed is removed:
- * docs/contributors/design-notes.md.
+ * That takes a purge for each group of subjects, which `removable.ts` plans. The log names the queue that keeps the
+ * most messages. docs/contributors/design-notes.md explains why no needed message is removed.
  */
 import { isLiteralSubject, UsualDuration } from "@amqp/jetstream/util";
 import type { StreamState, TrimmedStream } from "../ports/jetstream.ts";
@@ -21,26 +20,31 @@ import { headsWanted, messagesWanted, recordsWanted } from "./spared.ts";
 import { removeSuperseded } from "./superseded.ts";
 import type { RetentionView } from "./view.ts";
 
-/** Growth since the last compaction that makes the next one urgent. */
+/** The growth, or the share of the size limit, that makes a compaction urgent. Higher values save purges and use more disk. */
 const MIN_GROWTH_MESSAGES = 10_000;
 const MIN_GROWTH_BYTES = 32 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
-/** A compaction takes at most 1/PAUSE_FACTOR of the time. */
+/** The pause after a compaction, as a multiple of its duration. A higher factor loads NATS less and uses more disk. */
 const PAUSE_FACTOR = 20;
+/** A single slow compaction counts for at most this long, so that one wait for NATS causes no long pause. */
 const PLAUSIBLE_DURATION_MS = 50;
-/** Between two compactions, milliseconds: at least; with little traffic; and at most, while they remove nothing. */
+/**
+ * The pause between two compactions: at least, with little traffic, and at most while they remove nothing. Shorter
+ * pauses free space sooner, and read all consumers more often.
+ */
 const MIN_PAUSE_MS = 1_000;
 const QUIET_PAUSE_MS = 10_000;
 const MAX_QUIET_PAUSE_MS = 60_000;
-/** With more subjects than this, whole exchanges are examined instead of single subjects. */
+/** With more subjects, whole exchanges are examined instead. That saves the listing, and finds fewer removable messages. */
 const MAX_LISTED_SUBJECTS = 100_000;
-/** How many subjects are examined, those with most messages first, and how many purges are made at a time. */
+/** The subjects that a run examines, largest first, and the purges that it sends. Higher limits remove more, in longer runs. */
 const MAX_EXAMINED_SUBJECTS = 10_000;
 const MAX_PURGES = 100;
 /** Minimum share of the stream for deleting messages one by one, since finding them reads the whole stream. */
 const MIN_SCATTERED_RATIO = 0.05;
 /** A subject with more messages is cheaper to purge. */
 const MAX_SCATTERED_PER_SUBJECT = 100;
+/** The pause between two steps of a purge. It lets publishes pass, and keeps the fence up longer. */
 const STEP_PAUSE_MS = 50;
 
 interface Listed {
@@ -93,7 +97,7 @@ export class Compaction {
     return isMore || bytes > maxBytes * NEARLY_FULL_RATIO;
   }
 
-  /** `began`: when reading the view began. */
+  /** Plans and runs one compaction. `began` is the time at which the read of the view began. */
   async run(view: RetentionView, { sequence: floor, wanted, marker }: Floor, began: number): Promise<void> {
     const read = { ...view.stream, firstSequence: floor + 1 };
     const states = view.inNats;
@@ -144,7 +148,7 @@ export class Compaction {
     this.#crowding.reset(left.subjects);
   }
 
-  /** One for each virtual host that has checkpoints in the stream. */
+  /** Returns a filter for the checkpoints of each virtual host that has some in the stream. */
   async #checkpointFilters(): Promise<readonly string[]> {
     const { jetstream, topology } = this.#context;
     const filters = [topology.root, `${topology.root}.*`].map((root) => checkpointSubject(root, "*"));
@@ -171,8 +175,9 @@ export class Compaction {
   }
 
   /**
-   * `removed` receives the number of messages that each purge removed, if any. False if the messages have to be deleted
-   * singly: that is cheaper, or a queue at the head is being bound and may deliver some of them (see `outsideOf`).
+   * Runs the largest purges of the plan, and adds their message counts to `removed`. Resolves to false if the messages
+   * have to be deleted singly: that is cheaper, or a queue at the head is being bound and may deliver some of them (see
+   * `outsideOf`).
    */
   async #purge(
     plan: readonly Removable[],
@@ -184,7 +189,7 @@ export class Compaction {
     this.#purged = purged;
     const worth = plan
       .filter(({ filter, below }) => below > (purged.get(filter) ?? 0))
-      // Among thousands of subjects with one message each, the purges would otherwise go to those that are needed.
+      // Breaks ties by `below`. Among thousands of subjects with one message each, that puts the unneeded ones first.
       .sort((a, b) => b.messages - a.messages || b.below - a.below)
       .slice(0, MAX_PURGES)
       // Checked before the fence stores them, because whoever lifts it repeats them.
@@ -212,7 +217,7 @@ export class Compaction {
     });
   }
 
-  /** Whether many messages are left that nobody may need: on many subjects, or behind one that must not be purged. */
+  /** Whether the purges leave many unneeded messages, which are spread over many subjects or follow one that must not be purged. */
   #areScattered(plan: readonly Removable[], read: StreamState): boolean {
     const { messages, subjects, firstSequence, lastSequence, canPurge } = read;
     const areMany = (some: readonly Removable[]): boolean =>
@@ -263,7 +268,7 @@ export class Compaction {
   }
 }
 
-/** The records of transactions have a subject each: those of a queue are removed as one. */
+/** Counts each queue's transaction records, which have a subject each, as one branch. Leaves the checkpoints out. */
 function mergeRecords(subjects: Iterable<readonly [string, number]>): ReadonlyMap<string, number> {
   const merged = new Map<string, number>();
   for (const [subject, messages] of subjects) {

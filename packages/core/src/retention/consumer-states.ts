@@ -14,12 +14,13 @@ import { isLostCopy } from "../storage/consumer-state.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 
-/** With fewer idle consumers, all consumers are read each time. */
+/** With fewer idle consumers, reading all of them is cheaper than finding out which ones to skip. */
 const SELECTIVE_READ_MIN_CONSUMERS = 100;
 /** Listing the stream's subjects costs less than reading the consumers, up to so many subjects for each of them. */
 const MAX_SUBJECTS_PER_CONSUMER = 10;
 /** Above this share of the consumers, listing all is cheaper than reading each. */
 const SELECTIVE_READ_MAX_RATIO = 0.3;
+/** More concurrent reads finish sooner, and delay other requests to NATS. */
 const READ_CONCURRENCY = 16;
 
 /** The leader's knowledge of the filters that it has written. */
@@ -51,7 +52,7 @@ export class ConsumerStates {
     return states;
   }
 
-  /** Undefined if it costs less to read all. */
+  /** Reads the consumers that may have messages, and takes the others from the cache. Undefined if reading all is cheaper. */
   async #readNeeded({ subjects }: StreamState): Promise<readonly ConsumerState[] | undefined> {
     if (this.#idle.size < SELECTIVE_READ_MIN_CONSUMERS || subjects > this.#idle.size * MAX_SUBJECTS_PER_CONSUMER)
       return undefined;
@@ -72,7 +73,7 @@ export class ConsumerStates {
     return states;
   }
 
-  /** Whether the consumer still has these filters: false from before they are changed. */
+  /** Whether the cached state has the consumer's present filters. It turns false before the leader changes them. */
   #isCurrent(state: ConsumerState): boolean {
     const { queue: name, queueId, filters } = state;
     const queue = this.#context.topology.queue(name);

@@ -1,7 +1,8 @@
 /** Whether the stream has gained so many subjects that the next purge should not wait. Pure. */
 
+/** The subjects that make a stream crowded. A lower value gives shorter but more frequent purges. */
 const MIN_CROWDED_SUBJECTS = 20_000;
-/** Each consumer makes a purge dearer, and so raises that number. */
+/** Each consumer makes a purge more expensive, and so raises that threshold. */
 const CROWDED_SUBJECTS_PER_CONSUMER = 25;
 
 export class Crowding {
@@ -17,7 +18,7 @@ export class Crowding {
     return subjects >= Math.max(least, this.#fewest * 2);
   }
 
-  /** A purge was tried. What it leaves has to double before the stream is crowded again. */
+  /** Records the subjects at an attempt to purge. Their number has to double before the stream is crowded again. */
   reset(subjects: number): void {
     this.#fewest = subjects;
   }

@@ -50,7 +50,8 @@ export async function findFloor(
   const areListed = stream.subjects < left.length * MAX_SUBJECTS_PER_FILTER;
   const subjects = areListed ? [...(await jetstream.subjects()).keys()] : [];
   const literal = matched(left, subjects.filter(isLiteralSubject));
-  // NATS's search does not always match a wildcard in a stored subject, so it need not find those messages.
+  // Keeps the filters of stored subjects that contain a wildcard. They are not in `literal`, because NATS's search may
+  // miss them.
   const present = subjects.every(isLiteralSubject) ? literal : matched(left, subjects);
   if (areListed) left = left.filter(({ filter }) => present.has(filter));
   let floor: Floor = { sequence: stream.lastSequence, holder: undefined, wanted: left };

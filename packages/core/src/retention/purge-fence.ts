@@ -15,9 +15,9 @@ import { type Bucket, PURGE_KEY, type Topology } from "@amqp/topology";
 import { JetStreamUnavailable, type TrimmedStream } from "../ports/jetstream.ts";
 import type { Purge } from "./purge-guard.ts";
 
-/** How long a bind lets the compaction finish by itself. */
+/** How long a bind waits for the compaction before it repeats the purges itself. A longer wait saves purges and delays the bind. */
 const GRACE_MS = 1_000;
-/** A fence around more consumers applies to all. */
+/** A fence around more consumers applies to all. That keeps its record small, but makes every bind wait. */
 const MAX_NAMED_CONSUMERS = 1_000;
 
 export interface FencedPurges {

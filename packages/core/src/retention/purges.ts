@@ -19,17 +19,17 @@ const BYTE_COST_US = 0.0006;
 /** After any purge, each consumer with a backlog counts it again, while the stream is locked. A single deletion causes no count. */
 const RECOUNT_COST_US = 1_500;
 const DELETION_COST_US = 40;
-/** With fewer backlogs, the pause is too short to matter. */
+/** With fewer backlogs, the recount blocks publishes too briefly to be worth single deletions. */
 const MIN_RECOUNTED_CONSUMERS = 100;
 
-/** To count again, a filter with a wildcard visits each remaining subject that begins as it does, whether it matches or not. */
+/** The recount's cost for each visited subject. A wildcard filter visits every subject with its prefix, matching or not. */
 const VISIT_COST_US = 0.7;
-/** Fewer visits make a pause that is too short to matter. */
+/** Fewer visits block publishes too briefly to be worth single deletions. */
 export const MIN_STALLING_VISITS = 300_000;
-/** The visits stop all queues, so it pays to spend so many times their duration on deletions, which stop none. */
+/** Trades server time for latency: single deletions block no queue, so they may take this multiple of the visits' time. */
 const STALL_FACTOR = 20;
 
-/** Whether deleting so many messages one by one is better than one purge, after which the filters visit so many subjects. */
+/** Whether deleting the messages one by one is better than one purge, whose recount would visit `visits` subjects. */
 export function isCheaperSingly(
   consumers: readonly Pick<ConsumerState, "pending">[],
   messages: number,

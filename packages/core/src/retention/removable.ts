@@ -1,8 +1,9 @@
 /**
- * Which messages of the stream can be removed: pure functions, and the only ones that decide it.
+ * Decides which messages of the stream can be removed, without I/O.
  *
- * `wantedBy` gives the intervals of the stream that a consumer may still need; `removable` turns the oldest needed message
- * of each filter into as few purges as possible: a branch of the subjects in which nobody needs anything old takes one.
+ * `wantedBy` returns the intervals that a consumer may still need. `removable` plans as few purges as possible from the
+ * oldest needed message of each filter. One purge covers a whole branch of subjects if no consumer needs an old message
+ * in it.
  */
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
@@ -20,9 +21,9 @@ export interface WantedInterval {
 }
 
 /**
- * `queue` is the consumer's queue, if it is one of this topology. Messages outside every interval of its bindings are
- * not in the queue, though the consumer's filters match them: those from before a bind, and after an unbind. A filter
- * without a record, or not removed yet, counts as a whole, since a binding may be about to be written.
+ * Returns the intervals that a consumer may still need. `queue` is its queue, if this topology has one. Messages from
+ * before a bind or after an unbind are not needed, although the consumer's filters match them. A filter without a
+ * binding's record needs all its unsettled messages, because that record may be about to be written.
  */
 export function wantedBy(state: ConsumerState, topology: QueueBindings, queue: Queue | undefined): WantedInterval[] {
   const start = settledTo(state);
@@ -90,9 +91,11 @@ interface Subject {
 interface WantedOn extends FirstWanted, FilterOnPath {}
 
 /**
- * @param subjects the stream's literal subjects with their numbers of messages; whole branches (`a.b.>`) if there are too many
- * @param wants the messages up to `end` that consumers may need
- * @param old a branch of which something below this sequence is needed is not removed as a whole
+ * Plans the purges that remove unneeded messages up to `end`.
+ *
+ * `subjects` has the message count of each literal subject, or of whole branches (`a.b.>`) if there are too many.
+ * `wants` are the messages that consumers may need. A branch with a needed message below `old` is split into smaller
+ * purges.
  */
 export function removable(
   subjects: ReadonlyMap<string, number>,
@@ -105,7 +108,7 @@ export function removable(
   function add(path: readonly string[], within: readonly Subject[], wanted: readonly WantedOn[]): void {
     if (within.length === 0) return;
     let oldest: FirstWanted | undefined;
-    // Of two with the same message, the later one counts.
+    // If two filters need the same message, the later one is named.
     for (const want of wanted) if (want.first <= Math.min(oldest?.first ?? end, end)) oldest = want;
     found.push({
       filter: path.join("."),
@@ -144,17 +147,20 @@ export function removable(
   return found;
 }
 
-/** A purge holds the stream's lock for about 10 µs for each message with a subject of its own. */
+/**
+ * The smallest step of a long purge. Smaller steps need more purges, and larger ones lock the stream longer: about 10
+ * µs for each message with a subject of its own.
+ */
 const MIN_STEP_MESSAGES = 5_000;
 
-/** A stored message that stands for so many others. */
+/** A sampled message, which represents `messages` stored ones. */
 export interface Sample extends Pick<StoredMessage, "subject" | "sequence"> {
   readonly messages: number;
 }
 
 /**
- * Purges for keys that contain an id, and so fill neither a subject nor a branch of their own. Each word of a sample's routing key
- * becomes a wildcard, unless the filter would then meet a message that is needed before the sample.
+ * Plans purges for routing keys that contain an id, and so have few messages on each subject. Each word of a sample's
+ * key becomes a wildcard, unless the filter would then match a needed message at or before the sample.
  */
 export function removableLike(
   samples: readonly Sample[],
@@ -199,7 +205,7 @@ export interface FilterOnPath {
   readonly isRest: boolean;
 }
 
-/** Of filters that go beyond that depth, those that match the next word too. */
+/** Indexes filters that are longer than `depth`. The returned function finds those that match a subject's next word. */
 export function byNextWord<T extends FilterOnPath>(filters: readonly T[], depth: number): (word: string) => T[] {
   const byWord = Map.groupBy(filters, ({ words, isRest }) => (isRest ? ">" : (words[depth] ?? "")));
   const anyWord = [...(byWord.get("*") ?? []), ...(byWord.get(">") ?? []).map((each) => ({ ...each, isRest: true }))];

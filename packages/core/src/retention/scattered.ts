@@ -1,9 +1,8 @@
 /**
- * Removing messages that no queue needs one by one, from subjects with few messages each, such as replies to many clients.
+ * Deletes unneeded messages one by one from subjects with few messages each, such as replies to many clients.
  *
- * A purge of such a subject costs as much as ten or more of these removals, and more with every message that it has to read.
- * Needed messages are determined as for the trim
- * (docs/contributors/design-notes.md).
+ * A purge of such a subject costs as much as ten or more deletions, and more with every message that it has to read.
+ * The trim's view decides which messages are needed (docs/contributors/design-notes.md).
  */
 
 import type { TrimmedStream } from "../ports/jetstream.ts";
@@ -14,12 +13,12 @@ import type { RetentionContext } from "./context.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
-/** The trim waits for a run, and then provides a new view. */
+/** The trim waits for a run, so a longer one delays it. Shorter runs need a new view more often. */
 const MAX_RUN_MS = 2_000;
-/** Runs follow each other while they clear more subjects than this, with at most so many messages each on average. */
+/** Another run follows if this one cleared many subjects with few messages each. Otherwise purges are cheaper than the scan. */
 const ACTIVE_MIN_SUBJECTS = 100;
 const ACTIVE_MAX_MESSAGES_PER_SUBJECT = 10;
-/** A stream of which one queue needs this share is scanned at the minimum pace. */
+/** If one queue needs this share of the stream, a scan can free little, and runs at its minimum pace. */
 const MOSTLY_NEEDED_RATIO = 0.9;
 
 export class ScatteredMessages {
@@ -53,7 +52,7 @@ export class ScatteredMessages {
     return this.#isBehind;
   }
 
-  /** No run is due until the next one finds more work. */
+  /** Cancels the run that is due. A later call of `remove` may make one due again. */
   stop(): void {
     this.#isActive = false;
     this.#isBehind = false;

@@ -12,20 +12,26 @@ import type { RetentionContext } from "./context.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
-/** Removal starts when a queue has settled this much above a held message. */
+/** Removal starts when a queue has settled this much above a held message. Higher values save deletions and use more disk. */
 const MIN_SETTLED_MESSAGES = 1_000;
 const MIN_SETTLED_BYTES = 16 * 1024 * 1024;
 /** The same threshold as a share of the stream's size limit. */
 const MIN_SETTLED_RATIO = 0.05;
+/** Above this share of the size limit, free space matters more than the load on NATS, and removal runs at full speed. */
 const NEARLY_FULL_RATIO = 0.5;
+/** More queues in a run share one view, but the compaction waits until the run ends. */
 const MAX_QUEUES_PER_RUN = 10;
+/** Larger batches need fewer listings, and load NATS for longer between two pauses. */
 const BATCH_MESSAGES = 2_000;
-/** The pause before a queue is examined again. It doubles while nothing can be removed. */
+/**
+ * The pause before a queue is examined again, which doubles while nothing can be removed. Shorter pauses free space
+ * sooner, and ask the queue's owner more often.
+ */
 const PAUSE_WHEN_FULL_MS = 500;
 const PAUSE_MS = 5_000;
 const MAX_PAUSE_MS = 30_000;
 
-/** A queue when it was examined last. */
+/** The result of a queue's latest examination. */
 interface Examined {
   /** By the monotonic clock. */
   readonly at: number;
@@ -59,7 +65,7 @@ export class SettledMessages {
     return performance.now() >= this.#next;
   }
 
-  /** Removes such messages in the background; returns whether it does. */
+  /** Starts a removal in the background if a queue has settled enough. Returns whether a removal is running. */
   run(view: RetentionView): boolean {
     if (this.#running !== undefined) return true;
     this.#next = Number.POSITIVE_INFINITY;
@@ -129,7 +135,7 @@ export class SettledMessages {
     this.#examined.set(state.queue, { at: performance.now(), pause, ackFloor: state.ackFloor, removed: all });
   }
 
-  /** Resolves to the number of messages. */
+  /** Deletes a queue's settled messages that no consumer needs, and resolves to their number. */
   async #remove(
     { filters, ackFloor }: ConsumerState,
     held: Held,

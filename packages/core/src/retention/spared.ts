@@ -7,6 +7,7 @@ import type { WantedBy } from "./floor.ts";
 import { type FirstWanted, settledTo } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
+/** More concurrent reads of checkpoints shorten a compaction, and delay other requests to NATS. */
 const SEARCH_CONCURRENCY = 16;
 
 /** Finds the first stored message of each interval. */
@@ -43,7 +44,7 @@ export function headsWanted(
     .flatMap(({ filters }) => filters.map((filter) => ({ filter, first: floor + 1, by: wantedBy.get(filter) })));
 }
 
-/** A queue needs the records above its ack floor: they say which of its messages are acknowledged. */
+/** Finds the transaction records that each queue needs: those above its ack floor, which name its acknowledged messages. */
 export async function recordsWanted(
   root: string,
   view: RetentionView,

@@ -8,6 +8,7 @@ import type { TrimmedStream } from "../ports/jetstream.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";
 
+/** Longer listings and more concurrent reads shorten a compaction, and delay other requests to NATS. */
 const BATCH_MESSAGES = 2_000;
 const READ_CONCURRENCY = 16;
 

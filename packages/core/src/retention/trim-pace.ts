@@ -1,27 +1,34 @@
 /**
- * When the stream is trimmed, and how much history is kept (AMQP_STREAM_KEEP). Pure.
+ * Decides when the stream is trimmed, and how much history is kept (AMQP_STREAM_KEEP), without I/O.
  *
- * A trim blocks publishes while it runs, and its duration depends on the number of consumers, not of removed messages. So it
- * runs when much can be removed, when the stream is nearly full, and when nothing is published. It does take longer with each
- * subject that it removes, so waiting for more subjects would only lengthen the next block.
+ * A trim blocks publishes. Its duration grows with the consumers and the removed subjects, but not with the removed
+ * messages. So it waits until it can remove much, unless the stream is nearly full, idle, or crowded with subjects.
  */
 import { UsualDuration } from "@amqp/jetstream/util";
 import type { StreamState } from "../ports/jetstream.ts";
 import { Crowding } from "./crowding.ts";
 
-/** Growth since the last trim that justifies another one under traffic. */
+/** The growth that justifies another trim under traffic. Higher values block publishes less often, and use more disk. */
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
+/** Above this share of the size limit, free space matters more than latency, and trims do not wait. */
 const NEARLY_FULL_RATIO = 0.5;
-/** Unless the stream is crowded, trims take less than 0.5 % of the time under traffic, and reading the consumers less than 2 %. */
+/**
+ * The pause after a trim, and after a read of the consumers, as a multiple of its duration. Under traffic they take
+ * less than 0.5 % and 2 % of the time, unless the stream is crowded. Higher factors use more disk.
+ */
 const TRIM_PAUSE_FACTOR = 200;
 const READ_PAUSE_FACTOR = 50;
-/** A single read or trim that takes longer has probably waited for NATS. */
+/** A single read or trim counts for at most this long. A slower one has probably waited for NATS, and would cause a long pause. */
 const PLAUSIBLE_DURATION_MS = 250;
-/** The shortest pause between two trims under traffic, and the longest between two reads without; milliseconds. */
+/** The shortest pause between two trims under traffic. It keeps even fast trims rare, at the cost of disk space. */
 const MIN_TRIM_PAUSE_MS = 5_000;
+/** The longest pause between two reads of an idle or nearly full stream. A shorter one frees space sooner, and loads NATS more. */
 const MAX_QUIET_READ_PAUSE_MS = 4_000;
-/** The stream is idle when nothing was published for so many times the duration of the last trim, or for that long. */
+/**
+ * The stream is idle after no publish for this multiple of the last trim's duration, or for the maximum. A shorter wait
+ * frees space sooner, and is more likely to block the next publish.
+ */
 const IDLE_FACTOR = 40;
 const MAX_IDLE_WAIT_MS = 5_000;
 
@@ -47,7 +54,7 @@ export class TrimPace {
   readonly #reads: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   readonly #trims: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
 
-  /** The stream's state at `now`, milliseconds. It is quiet if it has not grown since the last call. */
+  /** Records the stream's state at `now`, in milliseconds. The stream is quiet if it has not grown since the last call. */
   look(stream: StreamState, now: number): void {
     const { bytes, lastSequence, maxBytes, subjects } = stream;
     this.#afterLastTrim ??= stream;
@@ -76,19 +83,19 @@ export class TrimPace {
     return this.#isFull;
   }
 
-  /** Whether to read how far every consumer is. */
+  /** Whether to read the consumers' positions now. */
   mayRead(now: number): boolean {
     if (this.#isCrowded) return true;
     if (this.#isFull || this.#isIdle(now)) return now >= this.#nextQuietRead;
     return (this.#hasGrownEnough || this.#isQuiet) && now >= this.#nextRead && now >= this.#nextTrim;
   }
 
-  /** Whether to trim now. `isAll`: nothing would be left. `isMost`: less than half would. */
+  /** Whether to trim now. `isAll`: the trim would empty the stream. `isMost`: it would remove more than half. */
   mayTrim(now: number, isAll: boolean, isMost: boolean): boolean {
     return this.#isFull || (isAll && this.#isIdle(now)) || (isMost && this.#isCrowded) || now >= this.#nextTrim;
   }
 
-  /** All consumers were read, which took `took` milliseconds. Their number is unknown if that failed. */
+  /** Records a read of all consumers that took `took` milliseconds. `consumers` is omitted if the read failed. */
   wasRead(now: number, took: number, consumers: number = this.#crowding.consumers): void {
     this.#crowding.consumers = consumers;
     if (this.#isCrowded) this.#crowding.reset(this.#subjects);
@@ -96,14 +103,14 @@ export class TrimPace {
     this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }
 
-  /** The stream was trimmed, which took `took` milliseconds. */
+  /** Records a trim that took `took` milliseconds. */
   wasTrimmed(now: number, took: number): void {
     this.#nextTrim = now + Math.max(this.#trims.after(took) * TRIM_PAUSE_FACTOR, MIN_TRIM_PAUSE_MS);
     this.#lastTrimMs = took;
     this.#afterLastTrim = undefined;
   }
 
-  /** Nothing has been published for so long that a trim disturbs no one. */
+  /** Whether publishers have been silent for so long that a trim is unlikely to block one. */
   #isIdle(now: number): boolean {
     return this.#isQuiet && now - this.#grewAt >= Math.min(this.#lastTrimMs * IDLE_FACTOR, MAX_IDLE_WAIT_MS);
   }
@@ -114,12 +121,12 @@ export type Keep = { readonly milliseconds: number } | { readonly octets: number
 
 interface Sample {
   readonly lastSequence: number;
-  /** Octets of the stream at that time, without what was trimmed since. */
+  /** The stream's size at that time, minus the bytes trimmed since. */
   readonly bytes: number;
   readonly at: number;
 }
 
-/** How many states are remembered at most, spread evenly. */
+/** The samples across the kept history. More samples take memory, and keep less beyond the configured amount. */
 const MAX_SAMPLES = 200;
 
 export class KeptHistory {
@@ -132,7 +139,7 @@ export class KeptHistory {
     this.#keep = keep;
   }
 
-  /** The stream's state at `now`, milliseconds. Returns the last sequence that may be removed. */
+  /** Records the stream's state at `now`, in milliseconds. Returns the last sequence that may be removed. */
   limit(stream: StreamState, now: number): number {
     const { lastSequence, bytes, created, firstSequence } = stream;
     if (created !== this.#created) this.#samples = [];

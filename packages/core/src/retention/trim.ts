@@ -18,25 +18,32 @@ import { SettledMessages } from "./settled.ts";
 import { type Keep, KeptHistory, TrimPace } from "./trim-pace.ts";
 import { RetentionView } from "./view.ts";
 
-/** Between two checks, milliseconds: under traffic, while the stream is nearly full, and at most. */
+/**
+ * The pause between two checks: under traffic, while the stream is nearly full, and at most. Shorter pauses free space
+ * sooner, and cost more requests.
+ */
 const CHECK_INTERVAL_MS = 1_000;
 const FULL_CHECK_INTERVAL_MS = 100;
 const MAX_CHECK_INTERVAL_MS = 4_000;
 /** The consumer of a message that versions before the trim always kept in the stream. */
 const LEGACY_KEEPER_CONSUMER = "$keeper";
-/** With fewer consumers, the head is always removed by one purge, since that disturbs few. */
+/** With fewer consumers, one purge of everything disturbs too few of them to be worth planning filtered purges. */
 const FILTERED_PURGE_MIN_CONSUMERS = 100;
-/** How long each purge of some subjects may read, milliseconds. */
+/** How long one step of a filtered purge may block publishes. Shorter steps need more purges. */
 const MAX_PURGE_STALL_MS = 10;
+/** Single deletions for each check of the stream. Larger batches save requests, and delay a shutdown. */
 const REMOVAL_BATCH_MESSAGES = 2_000;
 
+/** The time that the leader gets to rebuild a consumer. The stream grows meanwhile. */
 const REPAIR_PAUSE_MS = 10_000;
+/** The time that an operator gets for a backup after a rollback. The stream grows meanwhile. */
 const ROLLBACK_PAUSE_MS = 600_000;
+/** How long a transaction's marker is kept. A longer time refuses later commits, and holds the trim up longer. */
 const DEFAULT_LATE_COMMIT_MS = 60_000;
 
 export interface TrimOptions {
   readonly stream: TrimmedStream;
-  /** How much is kept though no consumer needs it; undefined: nothing. */
+  /** The history to keep although no consumer needs it. Undefined keeps none. */
   readonly keep: Keep | undefined;
   /** For how long after its start a commit may still reach the stream. */
   readonly lateCommitMs?: number;
@@ -52,7 +59,7 @@ export class Trim {
   readonly #settled: SettledMessages;
   readonly #scattered: ScatteredMessages;
   readonly #kept: KeptHistory | undefined;
-  /** The part of the stream in which markers of transactions count. */
+  /** Tracks the recent part of the stream, in which the markers of transactions must stay. */
   readonly #recent: KeptHistory;
   /** The consumer that needed the stream's first message at the last check. */
   #holder: ConsumerState | undefined;
@@ -64,8 +71,8 @@ export class Trim {
   #missing: string = "";
   /** Resolves to the pause after the latest check. */
   #checking: Promise<number> = Promise.resolve(CHECK_INTERVAL_MS);
-  #keptUntil: number = Number.NEGATIVE_INFINITY;
-  #pausedUntil: number = Number.NEGATIVE_INFINITY;
+  #rollbackPauseUntil: number = Number.NEGATIVE_INFINITY;
+  #repairPauseUntil: number = Number.NEGATIVE_INFINITY;
 
   constructor(context: RetentionContext, options: TrimOptions, filters: ConsumerFilters) {
     const { stream, keep, lateCommitMs = DEFAULT_LATE_COMMIT_MS } = options;
@@ -91,14 +98,14 @@ export class Trim {
     return this.#heldBy;
   }
 
-  /** A consumer may have skipped messages, although its state no longer shows that. They must stay until it is rebuilt. */
+  /** Pauses the trim for the rebuild of a consumer that may have skipped messages, which its state no longer shows. */
   awaitRepair(): void {
-    this.#pausedUntil = performance.now() + REPAIR_PAUSE_MS;
+    this.#repairPauseUntil = performance.now() + REPAIR_PAUSE_MS;
   }
 
-  /** NATS may have lost the record of a queue, whose messages no consumer protects. An operator gets time to save them. */
+  /** Pauses the trim, so that an operator can save the messages of queues whose records NATS may have lost. */
   keepAfterRollback(): void {
-    this.#keptUntil = performance.now() + ROLLBACK_PAUSE_MS;
+    this.#rollbackPauseUntil = performance.now() + ROLLBACK_PAUSE_MS;
     this.#context.log.warn(
       { minutes: ROLLBACK_PAUSE_MS / 60_000 },
       "the trim pauses, because NATS may have lost the records of queues; back up now to keep their messages",
@@ -109,38 +116,41 @@ export class Trim {
     await Promise.all([this.#checking, this.#settled.idle()]);
   }
 
-  /** Resolves to the pause until the next check. */
+  /** Runs a check if this replica leads. Resolves to the pause until the next one. */
   async #next(pause: number): Promise<number> {
     if (!this.#context.election.isLeader) {
-      // A replica of an older version may lead, without saying so.
+      // Logs the warning here too, because a leader of an older version would not.
       this.#hasOlderReplicas();
       this.#holder = undefined;
       this.#heldBy = undefined;
       return CHECK_INTERVAL_MS;
     }
     try {
-      if (await this.#check())
-        return this.#pace.isBounded
-          ? CHECK_INTERVAL_MS
-          : Math.min(Math.max(pause, CHECK_INTERVAL_MS) * 2, MAX_CHECK_INTERVAL_MS);
+      const isIdle = await this.#check();
+      if (isIdle && this.#pace.isBounded) return CHECK_INTERVAL_MS;
+      if (isIdle) return Math.min(Math.max(pause, CHECK_INTERVAL_MS) * 2, MAX_CHECK_INTERVAL_MS);
     } catch (error) {
       if (!this.#context.lifetime.hasEnded) this.#status.failed(error);
     }
     return this.#pace.isFull || this.#scattered.isBehind ? FULL_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
   }
 
-  /** Resolves to true if there is still nothing to remove. */
+  /**
+   * Finds the floor, trims up to it and compacts above it, each if it is due. Resolves to true if there is still
+   * nothing to remove.
+   */
   async #check(): Promise<boolean> {
-    // A full disk can refuse the removal of the fence, and needs the trim.
+    // Continues after a failure: a full disk can refuse the fence's removal, and only the trim frees space.
     await this.#context.purgeFence.lift().catch((error: unknown) => this.#status.failed(error));
-    // How much history there is to keep is known only by reading the stream each time.
+    // Skips the shortcut if history is kept, because that needs a sample of the stream at every check.
     const holder = this.#kept === undefined ? this.#holder : undefined;
     const isHeld = holder !== undefined && (await this.#stillHoldsHead(holder));
-    const mayRemove = this.#pace.isFull || this.#settled.isDue;
+    const mayRemoveSettled = this.#pace.isFull || this.#settled.isDue;
     const isScanning = this.#scattered.isActive;
-    // The scan goes on only if this check reaches it.
+    // Stops the scan for scattered messages. It resumes below, unless this check returns early.
     this.#scattered.stop();
-    if (isHeld && !mayRemove && !isScanning && !this.#compaction.isDue(await this.#stream.streamState())) return true;
+    const isUnchanged = isHeld && !mayRemoveSettled && !isScanning;
+    if (isUnchanged && !this.#compaction.isDue(await this.#stream.streamState())) return true;
     this.#holder = undefined;
     // A consumer created after this read needs only later messages.
     const stream = await this.#stream.streamState();
@@ -153,16 +163,13 @@ export class Trim {
     const recentAbove = this.#recent.limit(stream, began);
     const limit = this.#kept?.limit(stream, began) ?? stream.lastSequence;
     if (limit < stream.firstSequence) return this.#pace.isQuiet;
-    // A deposed leader would report that no consumer needs the latest messages.
-    if (stream.mayHaveDeposedLeader === true) return false;
-    if ((this.#filters.isRedelivering || began < this.#keptUntil) && !this.#pace.isFull) return false;
-    if (!(isHeld || isScanning || this.#pace.mayRead(began)) || this.#hasOlderReplicas()) return false;
+    if (!this.#mayPlan(stream, began, isHeld || isScanning)) return false;
     let view: RetentionView | undefined;
     let floor: Floor;
     let readAt: number | undefined;
     try {
       view = await this.#readView(stream);
-      // The scan reads each message once, however long it pauses.
+      // Leaves the header scan out of the measured time, because longer pauses would not make it cheaper.
       if (HeaderScan.reads(stream)) readAt = performance.now();
       floor = await findFloor(this.#context, this.#stream, view);
       // Without any queue, a late commit reaches nobody.
@@ -170,7 +177,7 @@ export class Trim {
     } finally {
       this.#pace.wasRead(performance.now(), (readAt ?? performance.now()) - began, view?.consumers.length);
     }
-    if (began < this.#pausedUntil) return false;
+    if (began < this.#repairPauseUntil) return false;
     const last = Math.min(floor.sequence, limit);
     const hasHead = last >= stream.firstSequence;
     const isMostlyHead = last - stream.firstSequence > stream.lastSequence - last;
@@ -181,20 +188,29 @@ export class Trim {
       this.#holder = floor.holder;
       this.#heldBy = floor.holder?.queue;
       if (floor.holder !== undefined || floor.marker !== undefined)
-        await this.#compact(view.upTo(limit), floor, mayRemove, began);
+        await this.#compact(view.upTo(limit), floor, mayRemoveSettled, began);
     }
     // The scan is needless if a postponed trim will remove most of the stream.
     if (isScanning && !isMostlyHead && !this.#scattered.isActive) await this.#scattered.remove(view.upTo(limit));
-    if (isPostponed) return false;
-    this.#status.succeeded();
+    if (!isPostponed) this.#status.succeeded();
     return false;
   }
 
+  /** Whether to read the consumers and plan deletions now. `isCompacting`: work above the head is due, which has its own pace. */
+  #mayPlan(stream: StreamState, now: number, isCompacting: boolean): boolean {
+    // A deposed leader would report that no consumer needs the latest messages.
+    if (stream.mayHaveDeposedLeader === true) return false;
+    const isRecovering = this.#filters.isRedelivering || now < this.#rollbackPauseUntil;
+    if (isRecovering && !this.#pace.isFull) return false;
+    const isDue = isCompacting || this.#pace.mayRead(now);
+    return isDue && !this.#hasOlderReplicas();
+  }
+
   /** Deletes unneeded messages above the one that holds the head. */
-  async #compact(view: RetentionView, floor: Floor, mayRemove: boolean, began: number): Promise<void> {
+  async #compact(view: RetentionView, floor: Floor, mayRemoveSettled: boolean, began: number): Promise<void> {
     const isDue = this.#compaction.isDue(await this.#stream.streamState());
     // Remove settled messages first, since the compaction logs which queue retains the rest.
-    if ((isDue || mayRemove) && this.#settled.run(view)) return;
+    if ((isDue || mayRemoveSettled) && this.#settled.run(view)) return;
     if (isDue) await this.#compaction.run(view, floor, began);
   }
 
@@ -246,7 +262,7 @@ export class Trim {
     const { firstSequence } = view.stream;
     const length = sequence - firstSequence + 1;
     const isSingly = isCheaperSingly(view.inNats, length, await view.visitsAfterPurge(sequence));
-    const filters = isSingly ? undefined : await this.#purges(sequence, view);
+    const filters = isSingly ? undefined : await this.#choosePurgeFilters(sequence, view);
     const began = performance.now();
     let stall: number | undefined;
     try {
@@ -254,7 +270,7 @@ export class Trim {
         await this.#removeSingly(sequence, view);
         stall = 0;
       } else if (filters.includes(EVERYTHING)) stall = await this.#purgeAll(sequence, view);
-      else stall = await this.#purge(filters, sequence, view);
+      else stall = await this.#purgeByFilters(filters, sequence, view);
     } finally {
       // A purge that timed out may still have run.
       this.#pace.wasTrimmed(performance.now(), stall ?? performance.now() - began);
@@ -271,25 +287,28 @@ export class Trim {
     }
   }
 
-  /** The filters of the purges that remove the head. The stream's subjects are read after its end. */
-  async #purges(sequence: number, { stream: read, inNats: states }: RetentionView): Promise<readonly string[]> {
+  /**
+   * Chooses the filters of the purges that remove the head. The subjects are listed after the view's end was read, so
+   * none is missed.
+   */
+  async #choosePurgeFilters(
+    sequence: number,
+    { stream: read, inNats: states }: RetentionView,
+  ): Promise<readonly string[]> {
     const canPurge = read.canPurge && states.every((state) => state.canPurge !== false);
     // A consumer at the head may count a deleted message as unacknowledged: see `headsWanted`.
     const hasGaps = read.messages <= read.lastSequence - read.firstSequence;
-    if (
-      !canPurge ||
-      (hasGaps && states.some(({ ackPending, ackFloor }) => ackPending > 1 && ackFloor <= sequence)) ||
-      states.length < FILTERED_PURGE_MIN_CONSUMERS ||
-      read.subjects > states.length * MAX_SUBJECTS_PER_FILTER
-    )
-      return [EVERYTHING];
+    const mayLoseUnacked = hasGaps && states.some(({ ackPending, ackFloor }) => ackPending > 1 && ackFloor <= sequence);
+    const hasFewConsumers = states.length < FILTERED_PURGE_MIN_CONSUMERS;
+    const hasManySubjects = read.subjects > states.length * MAX_SUBJECTS_PER_FILTER;
+    if (!canPurge || mayLoseUnacked || hasFewConsumers || hasManySubjects) return [EVERYTHING];
     const consumers = states.flatMap(({ filters }) => (filters.length === 0 ? [EVERYTHING] : filters));
     const filters = cheapestPurges((await this.#stream.subjects()).keys(), consumers, readingCost(read, sequence));
     // Checkpoints and the records of transactions must outlast their messages.
     return filters.toSorted((a, b) => Number(a.includes(".$")) - Number(b.includes(".$")));
   }
 
-  /** Resolves to how long it disturbs publishes, milliseconds. */
+  /** Removes the head with one purge. Resolves to the milliseconds for which that delays publishes. */
   async #purgeAll(sequence: number, view: RetentionView): Promise<number> {
     const began = performance.now();
     await view.trim(sequence);
@@ -297,8 +316,8 @@ export class Trim {
     return Math.max(performance.now() - began, (view.inNats.length * CONSUMER_COST_US) / 1_000);
   }
 
-  /** As {@link #purgeAll}, in steps with pauses, since publishes wait while a purge reads. */
-  async #purge(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
+  /** Removes the head in steps, with pauses that let publishes pass. Resolves to the milliseconds of the longest step. */
+  async #purgeByFilters(filters: readonly string[], sequence: number, view: RetentionView): Promise<number> {
     const read = view.stream;
     const steps = Math.ceil(readingCost(read, sequence) / 1_000 / MAX_PURGE_STALL_MS);
     const step = Math.ceil((sequence - read.firstSequence + 1) / steps);

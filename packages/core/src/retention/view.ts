@@ -25,7 +25,9 @@ export class IncompleteView extends Error {
   override readonly name: string = "IncompleteView";
 }
 
+/** More concurrent reads build the view sooner, and delay other requests to NATS. */
 const READ_CONCURRENCY = 16;
+/** Each sampled message improves the estimates and costs a request. */
 const SAMPLED_MESSAGES = 8;
 /** The position of a consumer that has settled nothing. */
 const AT_START = { pending: 0, ackPending: 0, ackFloor: 0, delivered: 0, deliveredSequence: 0 } as const;
@@ -35,7 +37,7 @@ export class RetentionView {
   readonly stream: StreamState;
   /** Every durable consumer. A queue that has lost its consumer is listed at its checkpoint, or as one that has settled nothing. */
   readonly consumers: readonly ConsumerState[];
-  /** The consumer names of those queues. */
+  /** The names of the consumers that the leader has to repair: lost ones, and those that a conversion left behind. */
   readonly missing: readonly string[];
   /** Refuses every purge until {@link sparing} has named the wanted messages. */
   readonly guard: PurgeGuard;
@@ -62,7 +64,7 @@ export class RetentionView {
     for (const state of await states.read(stream)) {
       const { queue: name, queueId, isLeaderless } = state;
       const owned = unlisted.get(name);
-      // A conversion has left it, and the leader of its virtual host deletes it.
+      // Reports a consumer that a conversion to the reader left behind, so that its virtual host's leader deletes it.
       if (usesReader(owned) && (queueId > 0 || (isLeaderless === true && owned?.isConverting === true))) {
         missing.push(name);
         continue;
@@ -127,7 +129,7 @@ export class RetentionView {
     return recorded && (await context.readerStates.of(recorded.namespace, recorded.queue));
   }
 
-  /** Those of {@link consumers} that a purge can slow down or disturb. */
+  /** The {@link consumers} that exist in NATS, which a purge can slow down or disturb. The reader's queues are left out. */
   get inNats(): readonly ConsumerState[] {
     return this.consumers.filter(({ isReader }) => isReader !== true);
   }
@@ -160,7 +162,7 @@ export class RetentionView {
     return [...wanted, ...outsideOf(position, wanted, recorded.queue)];
   }
 
-  /** Those of {@link missing} that NATS should have kept. */
+  /** The {@link missing} consumers that NATS should have kept on disk. */
   get damaged(): readonly string[] {
     const { topology } = this.#context;
     const missing = new Set(this.missing);
@@ -187,7 +189,7 @@ export class RetentionView {
     return message !== undefined && !mayHideOthers(message, epoch);
   }
 
-  /** The sequence up to which the consumer has settled everything, and would have after a rebuild. */
+  /** Returns the sequence up to which the consumer has settled everything, even if it is rebuilt from its checkpoint. */
   async safelySettledTo(state: ConsumerState): Promise<number> {
     const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
     if (recorded?.queue.epoch === undefined) return settledTo(state);
@@ -269,7 +271,10 @@ export class RetentionView {
     await this.#jetstream.remove(sequences, this.#context.election.leaseCheck);
   }
 
-  /** A stream that was recreated or rolled back reuses sequences, and a purge beyond its end would delete everything. */
+  /**
+   * Throws unless the view covers the sequence and the stream is still the same. A stream that was recreated or rolled
+   * back reuses sequences, and a purge beyond its end would delete everything.
+   */
   async #requireCovered(sequence: number): Promise<void> {
     const { created, lastSequence } = this.stream;
     if (sequence > lastSequence) throw new RangeError(`sequence ${sequence} is beyond the view's end ${lastSequence}`);
