@@ -12,14 +12,17 @@ import {
 } from "@amqp/jetstream/internal";
 import { Lifetime, untilDone } from "@amqp/jetstream/util";
 
+/** The cursor stays at least this long after the last wait. A longer time saves new cursors, and reads more unneeded arrivals. */
 const FOLLOW_MS = 60_000;
+/** How far the cursor reads ahead. A larger window saves round trips and takes more memory. */
 const WINDOW_BYTES: number = 256 * 1024;
+/** A shorter delay resumes the reports sooner after an outage, and sends more failing requests during it. */
 const RETRY_DELAY_MS = 500;
 
-/** Without an argument, any message may have arrived. */
+/** Gets each arrival. It is called without one when the cursor starts, because earlier arrivals were not reported. */
 type Listener = (arrival?: Delivery) => void;
 
-/** A message that was read without a consumer. */
+/** Converts a message that was read without a consumer. */
 export function toDelivery(
   { subject, sequence, time, payload }: StoredMessage,
   deliverySequence = 0,
@@ -45,7 +48,7 @@ export class SessionArrivals {
     this.#log = log;
   }
 
-  /** `subject` is a session's, or ends in `*` for all sessions of an entity. Returns the function that removes the listener. */
+  /** Listens on one session's subject or, with a final `*`, on all of an entity. Returns a function that removes the listener. */
   listen(subject: string, listener: Listener): () => void {
     const listeners = this.#listeners.get(subject) ?? new Set();
     this.#listeners.set(subject, listeners.add(listener));

@@ -6,15 +6,17 @@ import { atMost, isLiteralSubject } from "@amqp/jetstream/util";
 import type { Store } from "../nats/store.ts";
 import type { Records } from "./records.ts";
 
+/** A shorter interval finds a session that another replica has released sooner, and lists the leases more often. */
 const POLL_INTERVAL_MS = 250;
+/** The messages read at once, without and with known candidates. A small page answers sooner, and a large one saves requests. */
 const FIRST_PAGE_MESSAGES = 100;
 const PAGE_MESSAGES = 1_000;
-/** How many doubtful sessions a poll adds to the likely ones, so that they cannot starve. */
+/** The doubtful sessions that a poll adds to the likely ones, so that they cannot starve. Each check delays a waiting client. */
 const DOUBTFUL_PER_POLL = 2;
-/** A deposed stream leader may have hidden a message, so the search begins anew after this time. */
+/** The bounds of the pause before the queue is read from its start again, in case a deposed leader has hidden a message. */
 const MIN_RESCAN_INTERVAL_MS = 10_000;
 const MAX_RESCAN_INTERVAL_MS = 3_600_000;
-/** The pause before a rescan, as a multiple of the time that it takes. */
+/** That pause as a multiple of the scan's duration. A higher factor loads NATS less, and finds a hidden message later. */
 const RESCAN_PAUSE_FACTOR = 100;
 
 export interface SessionSearch {
@@ -29,14 +31,14 @@ export interface SessionSearch {
 /** Sessions are named by the subjects of their messages. */
 export class FreeSessions {
   readonly #search: SessionSearch;
-  /** Sessions that had a message without a record. */
+  /** Sessions with a message that has no record, and so is probably receivable. */
   readonly #likely: Set<string> = new Set();
-  /** Sessions whose messages had records, as deferred ones do. */
+  /** Sessions with a message that has a record, and so may be deferred. */
   readonly #doubtful: Set<string> = new Set();
   /** The candidates that had no holder at the last poll. */
   #free: string[] = [];
   #readUpTo = 0;
-  /** Messages are unread, or doubtful sessions unchecked. */
+  /** Whether unread messages or unchecked sessions remain, so that the next poll is due at once. */
   #hasMore = false;
   /** By the monotonic clock, as is `polledAt`. */
   #scannedAt = Number.NEGATIVE_INFINITY;
@@ -56,7 +58,7 @@ export class FreeSessions {
     });
   }
 
-  /** Has the stream read again soon, even if no arrival is reported. */
+  /** Makes a poll due within `POLL_INTERVAL_MS`, even if no arrival is reported. */
   refresh(): void {
     this.#needsRefresh = true;
   }
@@ -71,17 +73,17 @@ export class FreeSessions {
     this.#waiting.delete(wake);
   }
 
-  /** A client of this replica has given the session up. */
+  /** Offers a session that a client of this replica has released, if it still has a receivable message. */
   async released(subject: string): Promise<void> {
     if (await this.#check(subject)) this.#offer(subject);
   }
 
-  /** Whether a session that was just accepted, and whose records are therefore known, may have a receivable message. */
+  /** Checks again for a receivable message, after accepting the session has loaded its records. True if the check fails. */
   confirm(subject: string): Promise<boolean> {
     return this.#hasReceivable(subject).catch(() => true);
   }
 
-  /** While a client waits, no older session is free, so this one needs no poll. */
+  /** Wakes the waiting clients. If one waits, no older session is free, so it gets this session without a poll. */
   #offer(subject: string | undefined): void {
     if (subject === undefined || this.#waiting.size === 0 || this.#polling !== undefined) this.#hasMore = true;
     else {
@@ -98,7 +100,7 @@ export class FreeSessions {
     return this.#hasMore || performance.now() - this.#polledAt >= (isIdle ? MIN_RESCAN_INTERVAL_MS : POLL_INTERVAL_MS);
   }
 
-  /** Undefined if there is none now, or once `isWanted` returns false. All waiting clients share one poll. */
+  /** Returns a free session, or undefined if there is none now or `isWanted` returns false. All waiting clients share one poll. */
   async next(isWanted: () => boolean): Promise<string | undefined> {
     do {
       if (this.#free.length === 0 && this.#isPollDue) {
@@ -117,7 +119,9 @@ export class FreeSessions {
   /** Whether a candidate has a receivable message. If not, it is forgotten. */
   async #check(subject: string): Promise<boolean> {
     // Removed first, so that a poll which finds a new message meanwhile adds it again.
-    const wasKnown = [this.#likely.delete(subject), this.#doubtful.delete(subject)].includes(true);
+    const wasLikely = this.#likely.delete(subject);
+    const wasDoubtful = this.#doubtful.delete(subject);
+    const wasKnown = wasLikely || wasDoubtful;
     let isReceivable = true;
     try {
       // A foreign subject with a wildcard would find the messages of other sessions.
@@ -144,16 +148,16 @@ export class FreeSessions {
     const held = await this.#search.heldSubjects();
     const free = [...this.#likely].filter((subject) => !held.has(subject));
     const likely = free.length;
-    const most = likely + (likely > 0 || hasUnread ? DOUBTFUL_PER_POLL : FIRST_PAGE_MESSAGES);
+    const maxCandidates = likely + (likely > 0 || hasUnread ? DOUBTFUL_PER_POLL : FIRST_PAGE_MESSAGES);
     for (const subject of this.#doubtful) {
-      if (free.length === most) break;
+      if (free.length === maxCandidates) break;
       if (!held.has(subject) && !this.#likely.has(subject)) free.push(subject);
     }
     this.#free = free;
-    this.#hasMore ||= hasUnread || free.length === most;
+    this.#hasMore ||= hasUnread || free.length === maxCandidates;
   }
 
-  /** Resolves to whether further messages may follow. */
+  /** Adds the sessions of the next page of messages to the candidates. Resolves to whether more messages may follow. */
   async #readPage(): Promise<boolean> {
     const { store, records, filter } = this.#search;
     // A single read is cheap, while NATS counts all matching subjects for a batch.

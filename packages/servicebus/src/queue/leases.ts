@@ -9,10 +9,14 @@ import { backoffMs, TaskStatus } from "@amqp/jetstream/util";
 import { type NewMessage, replacing, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
-/** A lease outlasts its lock by this margin, because the holder relies on the lock until its end. */
+/**
+ * A lease outlasts its lock by this margin, because the holder relies on the lock until its end. A larger margin
+ * tolerates longer delays, and keeps a crashed holder's lock longer.
+ */
 export const LEASE_MARGIN_MS = 1_000;
 
 const TOKEN_BYTES = 12;
+/** Shorter delays free an unused lease sooner, and cost more reads. */
 const CLEANUP_BACKOFF = { delayMs: 100, maxDelayMs: 2_000 } as const;
 
 interface Lease extends Pick<StoredMessage, "sequence" | "payload"> {
@@ -29,7 +33,7 @@ export class Leases {
   readonly #durationMs: () => number;
   /** The leases that are held here. */
   readonly #held: Map<string, Lease> = new Map();
-  /** Each write expects the sequence of the one before it. */
+  /** Serialises the writes of each lease, because each expects the sequence of the previous one. */
   readonly #writes: KeyedMutex = new KeyedMutex();
 
   constructor(store: Store, subject: string, durationMs: () => number) {
@@ -38,7 +42,7 @@ export class Leases {
     this.#durationMs = durationMs;
   }
 
-  /** False if another client holds the lease. @param token lets another replica {@link adopt} it */
+  /** Takes a lease, or resolves to false if another client holds it. With `token`, another replica can {@link adopt} it. */
   take(key: string | number, token: Uint8Array = randomBytes(TOKEN_BYTES)): Promise<boolean> {
     const lease: Lease = { sequence: 0, payload: token };
     return this.#writes.run(`${key}`, async () => {
@@ -56,7 +60,7 @@ export class Leases {
     return lease !== undefined && (await this.#write(`${key}`, lease));
   }
 
-  /** False if the lease has ended. Concurrent renewals share a write. */
+  /** Extends a lease, or resolves to false if it has ended. Concurrent renewals share a write. */
   renew(key: string | number): Promise<boolean> {
     return this.#writes.batch(`${key}`, `${key}`, this.#renew);
   }
@@ -104,7 +108,7 @@ export class Leases {
       if (lease === undefined) return;
       this.#held.delete(`${key}`);
       try {
-        // First, so that a renewal which is still under way is refused.
+        // Purges the known write first, so that NATS refuses a renewal that is still in flight.
         await this.#purge(`${key}`, lease);
         if (lease.isInDoubt === true) await this.#purgeIfOwn(`${key}`, lease.payload);
       } catch (error) {
@@ -121,7 +125,7 @@ export class Leases {
     const deadline = performance.now() + this.#durationMs();
     for (let attempts = 1; !lifetime.hasEnded && performance.now() < deadline; attempts++) {
       try {
-        // In turn, so that the client's next attempt finds the lease removed.
+        // Holds the mutex, so that the client's next attempt finds the lease removed.
         if (await this.#writes.run(key, () => this.#purgeIfOwn(key, token))) return;
       } catch (error) {
         status.failed(error);

@@ -156,7 +156,7 @@ export class Removals {
     for (const [sequence, isGone] of this.#run) {
       if (wanted.has(sequence)) {
         last = sequence;
-        count = count + 1;
+        count++;
       } else if (!isGone) break;
     }
     return count < this.#minPurgeMessages ? 0 : last;

@@ -6,20 +6,28 @@ import { toDelivery } from "../nats/arrivals.ts";
 import type { Store } from "../nats/store.ts";
 import type { EndingPull } from "./queue-pull.ts";
 
+/** The limits of one read. Larger reads save round trips, take more memory, and waste more when a message is returned. */
 const MAX_READ_MESSAGES = 500;
 const MAX_READ_BYTES: number = 2 * 1024 * 1024;
-/** For fewer messages, single reads are cheaper. */
+/** For fewer messages, single reads are cheaper than a batch. */
 const MIN_BATCH_MESSAGES = 3;
-/** A follower applies a deletion some time after it has received it, so the leader confirms a session's first messages in any case. */
+/**
+ * In a cluster, the leader confirms at least this many of a session's first messages, because a follower applies
+ * deletions late. A higher value gives followers more time, and costs a request for each message.
+ */
 const CONFIRMED_MESSAGES = 500;
-/** Clients wait only 200 ms for a drain. */
+/** How long a drain waits for a running read. A longer wait delivers more, but clients give a drain only 200 ms. */
 const FINISH_TIMEOUT_MS = 50;
-/** A waiting reader looks again at doubling intervals, because an arrival can be reported late, or hidden by a deposed leader. */
+/**
+ * A waiting reader polls at doubling intervals, because an arrival can be reported late, or hidden by a deposed leader.
+ * Shorter intervals find such a message sooner, and cost more requests for each idle session.
+ */
 const FIRST_RECHECK_MS = 1_000;
 const MAX_RECHECK_MS = 30_000;
-/** A follower can report a message just before the leader has it. */
+/** The first interval after an arrival. It is short, because a follower can report a message just before the leader has it. */
 const ARRIVAL_RECHECK_MS = 20;
 
+/** A pull's open request for `count` messages. Unless it `waits`, it ends when the session is empty. */
 interface Demand {
   readonly sink: DeliverySink;
   count: number;
@@ -63,7 +71,7 @@ export class SessionReader {
     );
   }
 
-  /** Must follow the lease. */
+  /** Checks whether a deposed leader may answer reads. Call it after taking the session's lease. */
   async open(): Promise<void> {
     if (this.#store.isClustered && (await this.#store.replication.mayHaveDeposedLeader()))
       this.#doubtsUntil = performance.now() + DEPOSED_LEADER_MS;
@@ -75,7 +83,9 @@ export class SessionReader {
     return {
       request: (count, waits) => {
         this.#mayHaveMore ||= !waits || !this.#demands.has(demand);
-        this.#demands.add(Object.assign(demand, { count: demand.count + count, waits }));
+        demand.count += count;
+        demand.waits = waits;
+        this.#demands.add(demand);
         this.#serving ??= this.#serve();
       },
       drain,
@@ -109,7 +119,8 @@ export class SessionReader {
 
   /** See `Receiver.findReady`. */
   async findReady(): Promise<number | undefined> {
-    return (await this.#readFrom(this.#position + 1)) && this.#deliveries;
+    const next = await this.#readFrom(this.#position + 1);
+    return next === undefined ? undefined : this.#deliveries;
   }
 
   close(): void {
@@ -122,6 +133,7 @@ export class SessionReader {
     if (this.#demands.size > 0) this.#serving ??= this.#serve();
   }
 
+  /** Reads and delivers until the demands are met or the session is empty. Only one call runs at a time. */
   async #serve(): Promise<void> {
     let reason: "empty" | "lost" = "empty";
     try {
@@ -141,7 +153,8 @@ export class SessionReader {
     this.#serving = undefined;
     for (const demand of [...this.#demands].filter(({ waits }) => !waits)) {
       const { count, sink } = demand;
-      this.#demands.delete(Object.assign(demand, { count: 0 }));
+      demand.count = 0;
+      this.#demands.delete(demand);
       sink.ended(count, reason);
     }
     if (this.#demands.size > 0 && !this.#lifetime.hasEnded) this.#wait();
@@ -158,7 +171,7 @@ export class SessionReader {
     });
   }
 
-  /** A message that cannot be delivered now is read again later. */
+  /** Delivers messages in order while there is demand. The rest are read again later. */
   #deliver(messages: readonly StoredMessage[]): void {
     if (messages.length === 0) this.#deliveriesSinceEmpty = 0;
     else {
@@ -185,14 +198,15 @@ export class SessionReader {
     if (this.#upcoming.length > 0) return await this.#readUpcoming(count);
     const [subject = "", otherSubject] = this.#subjects;
     const from = this.#position + 1;
-    if (Math.min(count, this.#deliveriesSinceEmpty) < MIN_BATCH_MESSAGES || otherSubject !== undefined)
-      return [(await this.#readFrom(from)) ?? []].flat();
+    const expectsFew = Math.min(count, this.#deliveriesSinceEmpty) < MIN_BATCH_MESSAGES;
+    if (expectsFew || otherSubject !== undefined) return [(await this.#readFrom(from)) ?? []].flat();
     if (await this.#trustsBatches()) return await this.#store.browseInTurn(subject, from, count);
     // A lagging follower may answer a batch with messages that an earlier holder has completed, so the leader confirms each.
     for (const { sequence } of await this.#store.browseInTurn(subject, from, fitting)) this.#upcoming.push(sequence);
     return await this.#readUpcoming(count);
   }
 
+  /** Whether any server may answer a batch, because all should have applied the previous holder's deletions by now. */
   async #trustsBatches(): Promise<boolean> {
     const { isClustered, replication } = this.#store;
     return (
@@ -200,6 +214,7 @@ export class SessionReader {
     );
   }
 
+  /** Reads one message, and skips it if it is deleted: a deposed leader may have returned it. */
   async #readInDoubt(): Promise<readonly StoredMessage[]> {
     const messages = await this.#read(1);
     const { sequence = 0 } = messages[0] ?? {};
@@ -209,7 +224,10 @@ export class SessionReader {
     return [];
   }
 
-  /** A deposed leader misses recent messages, so only a later message proves that one was removed. */
+  /**
+   * Reads the next upcoming sequences from the leader. A missing one is dropped only if a later message exists, because
+   * a deposed leader lacks the latest messages.
+   */
   async #readUpcoming(count: number): Promise<readonly StoredMessage[]> {
     const sequences = this.#upcoming.slice(0, count);
     const found = await Promise.all(sequences.map((sequence) => this.#readFrom(sequence)));

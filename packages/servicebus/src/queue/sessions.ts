@@ -17,9 +17,9 @@ import { type FencedWrite, LEASE_MARGIN_MS, Leases } from "./leases.ts";
 import { Queue, type QueueContext } from "./queue.ts";
 import { type Route, type Target, UNLIMITED_ROUTE } from "./target.ts";
 
-/** A longer list of sessions is reused for a while, because clients read it in many pages. */
+/** A longer list of sessions is cached, because clients read it in many pages. It may then lack the newest sessions. */
 const MAX_FRESH_LIST_SESSIONS = 1_000;
-/** For how long it is reused, as a multiple of the time that it took to read. */
+/** The cached list's lifetime, as a multiple of the time that its read took. A higher factor saves reads and serves older lists. */
 const LIST_REUSE_FACTOR = 10;
 
 export class Sessions implements Target {
@@ -77,7 +77,7 @@ export class Sessions implements Target {
     const forwarded = this.#queue.copies(message, route);
     if (this.#queue.isForwarding) return forwarded;
     const failure = sessionFailure(message);
-    // A failing message comes from a topic or a NATS client, so there is no sender to refuse.
+    // A message without a valid session id comes from a topic or a NATS client, so there is no sender to refuse.
     const copies =
       failure === undefined
         ? [{ subject: this.#subjectOf(message.properties?.groupId?.toLowerCase() ?? ""), payload: message.octets }]
@@ -92,12 +92,12 @@ export class Sessions implements Target {
 
   // --- receiving ---
 
-  /** The subjects on which a session may have messages, the older one first. */
+  /** Returns the subjects on which a session may have messages: with the id's own capitals first, then in lower case. */
   subjectsOf(id: string): readonly string[] {
     return [...new Set([id, id.toLowerCase()])].map((each) => this.#subjectOf(each));
   }
 
-  /** A listed id as the sender of the session's latest message has spelled it. */
+  /** Restores the capitals of a listed id from the session's latest message. */
   async spell(id: string): Promise<string> {
     if (id === id.toUpperCase()) return id;
     const stored = await this.#context.store.get({ last_by_subj: this.#subjectOf(id) });
@@ -119,7 +119,7 @@ export class Sessions implements Target {
     return new Set([...(await this.#leases.list())].map((token) => `${this.#queue.subject}.m.session.${token}`));
   }
 
-  /** Undefined if another client holds the session. */
+  /** Takes the session's lease and opens its messages. Undefined if another client holds it, or the lock expires meanwhile. */
   async accept(id: string, holder: object): Promise<Session | undefined> {
     const lower = id.toLowerCase();
     const token = tokenOf(lower);
@@ -128,7 +128,7 @@ export class Sessions implements Target {
     const exists = async (subject: string): Promise<boolean> =>
       id !== lower && (await this.#context.store.get({ last_by_subj: subject })) !== undefined;
     const [hasOlderMessages, hasOlderState] = await Promise.all([this.#subjectOf(id), this.#stateOf(id)].map(exists));
-    // A gateway of an earlier release takes the lease of the spelling.
+    // Also takes the lease of the id with its capitals, which is the one that a gateway of an earlier release uses.
     const tokens = hasOlderMessages || hasOlderState ? [token, tokenOf(id)] : [token];
     const until = performance.now() + this.#queue.options.lockDuration;
     if (this.#held.has(token) || !(await this.#takeAll(tokens))) return undefined;
@@ -142,7 +142,8 @@ export class Sessions implements Target {
         try {
           await queue.end(isCounted);
           await Promise.all(tokens.map((each) => this.#leases.end(each)));
-          // Spares the next client the check of a session that is empty now. After a failure it stays a candidate.
+          // Offers the session to waiting clients, or forgets it if it is empty. If that check fails, it stays a
+          // candidate.
           this.#free.released(queue.active).catch(() => undefined);
         } finally {
           this.#held.delete(token);
@@ -163,6 +164,7 @@ export class Sessions implements Target {
     }
   }
 
+  /** Takes all of the leases, or none. */
   async #takeAll([token, ...others]: readonly string[]): Promise<boolean> {
     if (token === undefined) return true;
     if (!(await this.#leases.take(token))) return false;
@@ -200,7 +202,7 @@ export class Sessions implements Target {
     return (await this.#readState(id))?.payload;
   }
 
-  /** False if the session lock was lost. */
+  /** Stores the session's state. Resolves to false if the session lock was lost. */
   async setState(session: Session, state: Uint8Array): Promise<boolean> {
     const { store } = this.#context;
     const message = this.toState(session.stateId, state);
@@ -224,11 +226,11 @@ export class Sessions implements Target {
     return stored?.payload.length === 0 ? undefined : stored;
   }
 
-  /** The ids of sessions with messages or state or, given `after` (by the monotonic clock), with state set after that time. */
+  /** Lists the ids of the sessions with messages or state. With `after` (monotonic clock), only those whose state was set later. */
   async list(after: number | undefined): Promise<readonly string[]> {
     if (after === undefined) return this.#longList ?? (await this.#listAll());
     const ids: string[] = [];
-    for (const id of idsOf(await this.#subjectsOf("state"))) {
+    for (const id of idsOf(await this.#countsBySubject("state"))) {
       const stored = await this.#readState(id);
       if (stored !== undefined && stored.time > after) ids.push(id);
     }
@@ -237,7 +239,7 @@ export class Sessions implements Target {
 
   async #listAll(): Promise<readonly string[]> {
     const start = performance.now();
-    const lists = await Promise.all(["m.session", "state"].map((part) => this.#subjectsOf(part)));
+    const lists = await Promise.all(["m.session", "state"].map((part) => this.#countsBySubject(part)));
     const ids = [...new Set(lists.flatMap(idsOf))];
     if (ids.length > MAX_FRESH_LIST_SESSIONS) {
       this.#longList = ids;
@@ -251,16 +253,16 @@ export class Sessions implements Target {
     return ids;
   }
 
-  #subjectsOf(part: string): Promise<ReadonlyMap<string, number>> {
+  #countsBySubject(part: string): Promise<ReadonlyMap<string, number>> {
     return this.#context.store.subjects(`${this.#queue.subject}.${part}.*`);
   }
 
   /** The sessions that have messages, state or a holder. */
   async describe(): Promise<readonly { id: string; messages: number; isLocked: boolean; hasState: boolean }[]> {
     const [messages, leases, states] = await Promise.all([
-      this.#subjectsOf("m.session"),
-      this.#subjectsOf("s"),
-      this.#subjectsOf("state"),
+      this.#countsBySubject("m.session"),
+      this.#countsBySubject("s"),
+      this.#countsBySubject("state"),
     ]);
     return [...new Set([messages, leases, states].flatMap(idsOf))].map((id) => ({
       id,
