@@ -42,8 +42,11 @@ function slowestWrite(bucket: Bucket): number {
   return duration / 2 ** ((performance.now() - at) / SLOW_WRITE_HALF_LIFE_MS);
 }
 
-function currentTtl(bucket: Bucket, { ttl = DEFAULT_TTL_MS, maxTtl = ttl, neededTtl }: LeaseOptions): number {
-  return Math.max(ttl, Math.min(maxTtl, Math.max(neededTtl?.() ?? 0, slowestWrite(bucket) * WRITES_PER_TTL)));
+function currentTtl(bucket: Bucket, options: LeaseOptions): number {
+  // Runs first, because `maxTtl` may be a getter that depends on its result.
+  const needed = options.neededTtl?.() ?? 0;
+  const { ttl = DEFAULT_TTL_MS, maxTtl = ttl } = options;
+  return Math.max(ttl, Math.min(maxTtl, Math.max(needed, slowestWrite(bucket) * WRITES_PER_TTL)));
 }
 
 /** One held key. */

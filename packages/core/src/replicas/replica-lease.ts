@@ -112,14 +112,19 @@ export function leaseFor(topology: Topology, isClustered: boolean): number {
 
 /** Leases that are renewed one by one. */
 export function renewedLeases(bucket: Bucket, neededTtl: () => number = () => 0): Leases {
+  // `neededTtl` visits every queue, so `maxTtl` reuses its result.
+  let neededMs = 0;
   return {
     take: (key, value, lapsed) =>
       Lease.take(bucket, key, value, {
         ttl: LEASE_TTL_MS,
         get maxTtl(): number {
-          return Math.max(MAX_LEASE_TTL_MS, neededTtl());
+          return Math.max(MAX_LEASE_TTL_MS, neededMs);
         },
-        neededTtl,
+        neededTtl: () => {
+          neededMs = neededTtl();
+          return neededMs;
+        },
         lapsed,
       }),
     renewalOf: ({ revision }) => revision,

@@ -1,5 +1,5 @@
 import type { Bucket, Topology } from "@amqp/topology";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { leaseFor, renewedLeases } from "../../src/replicas/replica-lease.ts";
 
 function withQueues(own: number, ofTenant: number, record: object): Topology {
@@ -43,4 +43,11 @@ it.for([
   ["classic", 100_000, 30_000],
 ] as const)("on one server, %s queues (%i) get a lease of %i ms", async ([type, queues, ms]) => {
   expect(await firstTtl(withQueues(queues, 0, RECORDS[type]), false)).toBe(ms);
+});
+
+it("counts the queues once for each write of a lease", async () => {
+  const topology = withQueues(10, 0, RECORDS.classic);
+  const queues = vi.spyOn(topology, "queues");
+  await firstTtl(topology, true);
+  expect(queues).toHaveBeenCalledOnce();
 });
