@@ -122,16 +122,14 @@ export class Monitored {
 const CHECK_TIMEOUT_MS = 2_000;
 /** Covers the wait for a consumer without a leader, and then for a stream queue without one. */
 const COUNT_TIMEOUT_MS = 5_000;
-/** Health checks share a cached result, since anyone who reaches the port can request them at any rate. */
+/** Health checks share their requests to NATS, since anyone who reaches the port can request them at any rate. */
 const CHECK_CACHE_MS = 200;
 
 export class Monitor {
   readonly #server: Server;
   readonly #monitored: Monitored;
   readonly #serviceBus: ServiceBus | undefined;
-  #checked:
-    | { readonly at: number; readonly holdsLeases: boolean; readonly problems: Promise<readonly string[]> }
-    | undefined;
+  #checked: { readonly at: number; readonly problems: Promise<readonly string[]> } | undefined;
 
   constructor(server: Server, monitored: Monitored, serviceBus: ServiceBus | undefined) {
     this.#server = server;
@@ -162,16 +160,16 @@ export class Monitor {
   }
 
   /** See `RunningBroker.problems`. */
-  problems(): Promise<readonly string[]> {
+  async problems(): Promise<readonly string[]> {
+    const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
+    const streams = this.#monitored.streams.filter(({ isTenant }) => !isTenant);
+    const hasLapsed = streams.some(({ virtualHost }) => virtualHost.isConnected && !virtualHost.holdsLease);
+    const lapsed = hasLapsed ? ["this replica's lease has lapsed: it was cut off, or had no CPU time"] : [];
     const now = performance.now();
-    // A lapse has consequences at once, which a result from before it would leave unexplained.
-    const holdsLeases = this.#monitored.streams.every(
-      ({ isTenant, virtualHost }) => isTenant || virtualHost.holdsLease,
-    );
-    if (this.#checked?.holdsLeases !== holdsLeases || now - this.#checked.at > CHECK_CACHE_MS) {
-      this.#checked = { at: now, holdsLeases, problems: this.#check() };
-    }
-    return this.#checked.problems;
+    if (this.#checked === undefined || now - this.#checked.at > CHECK_CACHE_MS)
+      this.#checked = { at: now, problems: this.#checkNats(streams) };
+    // Several streams are on the same NATS servers.
+    return [...new Set([...closed, ...lapsed, ...(await this.#checked.problems)])];
   }
 
   /** See `RunningBroker.isAway`. */
@@ -264,15 +262,13 @@ export class Monitor {
     return this.#monitored.streams.some(({ vhost, virtualHost }) => vhost === "/" && virtualHost.trimming.isLeader);
   }
 
-  async #check(): Promise<readonly string[]> {
+  async #checkNats(streams: readonly Opened[]): Promise<readonly string[]> {
     const serviceBus = this.#serviceBus;
     const found = await Promise.all([
-      ...this.#monitored.streams.filter(({ isTenant }) => !isTenant).map(findProblems),
+      ...streams.map(findProblems),
       ...(serviceBus === undefined ? [] : [failureOf(`the stream ${serviceBus.stream}`, serviceBus.streamState())]),
     ]);
-    const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
-    // Several streams are on the same NATS servers.
-    return [...new Set([...closed, ...found.flat()])];
+    return found.flat();
   }
 }
 
@@ -292,14 +288,11 @@ function sizeOf({ messages, bytes, maxBytes }: StreamState): Pick<StreamStatus, 
 
 async function findProblems({ stream, virtualHost }: Opened): Promise<readonly string[]> {
   if (!virtualHost.isConnected) return ["NATS is disconnected"];
-  const problems = virtualHost.holdsLease
-    ? []
-    : ["this replica's lease has lapsed: it was cut off, or had no CPU time"];
   const failures = await Promise.all([
     failureOf(`the stream ${stream}`, virtualHost.streamState()),
     failureOf("the bucket of exchanges and queues", virtualHost.sync()),
   ]);
-  return [...problems, ...failures.flat()];
+  return failures.flat();
 }
 
 function failureOf(what: string, read: Promise<unknown>): Promise<readonly string[]> {
