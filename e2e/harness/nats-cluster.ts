@@ -155,6 +155,16 @@ export class NatsCluster {
     await this.ask(consumer === undefined ? verb : `${verb}.${stream}.${consumer}`, body);
   }
 
+  /** Makes a server the leader of a stream, or of one of its consumers. */
+  async moveLeader(to: string, stream: string, consumer?: string): Promise<void> {
+    const { name } = this.server(to);
+    await this.until(`${name} leads ${consumer ?? stream}`, async () => {
+      const { leader } = await (consumer === undefined ? this.stream(stream) : this.consumer(stream, consumer));
+      if (leader !== undefined && leader !== name) await this.stepDown(stream, consumer, name);
+      return leader === name;
+    });
+  }
+
   /** Makes a server the leader of the whole cluster, which hands out changes of streams and consumers. */
   async moveMetaLeader(to: string): Promise<void> {
     const server = this.server(to);

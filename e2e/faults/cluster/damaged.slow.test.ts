@@ -7,7 +7,7 @@ import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import type { ClusterServer } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";
-import { makeLeader, openGateway, startCluster } from "./site.ts";
+import { openGateway, startCluster } from "./site.ts";
 
 /** They fill three files. */
 const MESSAGES = 40;
@@ -33,7 +33,7 @@ it("check names a damaged replica, and its remedy brings every message back", as
   await publishing;
   await gateway.stop();
   await until(async () => (await victim.copy("AMQP")).messages === MESSAGES);
-  for (const stream of ["AMQP", "KV_amqp"]) await makeLeader(cluster, stream, meta);
+  for (const stream of ["AMQP", "KV_amqp"]) await cluster.moveLeader(meta.name, stream);
 
   await victim.kill("SIGTERM");
   const files = join(victim.storeDir, "jetstream", "$G", "streams", "AMQP", "msgs");

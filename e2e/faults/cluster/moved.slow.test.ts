@@ -5,7 +5,7 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import type { ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { makeLeader, openGateway, serverOf, spreadQueues, startCluster } from "./site.ts";
+import { openGateway, serverOf, spreadQueues, startCluster } from "./site.ts";
 
 const CONSUMERS = { AMQP_CLASSIC_QUEUES: "consumers" };
 const LEFT = ["a", "b", "d"];
@@ -61,7 +61,7 @@ it("an idle queue outlives a silent server to which an operator has moved its co
   const meta = cluster.server(await until(async () => (await cluster.server("n1").metaLeader()) ?? false));
   const { channel } = await openGateway(cluster, { ...CONSUMERS, NATS_URL: meta.url });
   const queues = await spreadQueues(cluster, channel);
-  for (const stream of ["AMQP", "KV_amqp"]) await makeLeader(cluster, stream, meta);
+  for (const stream of ["AMQP", "KV_amqp"]) await cluster.moveLeader(meta.name, stream);
   await cluster.observeFrom(meta);
   const [queue = ""] = [...queues].find(([, server]) => server === meta) ?? [];
   // The gateway may put it back.

@@ -10,7 +10,7 @@ import { sample } from "../../harness/full-run.ts";
 import type { ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { makeLeader, moveReader, openGateway, spreadQueues, startCluster } from "./site.ts";
+import { moveReader, openGateway, spreadQueues, startCluster } from "./site.ts";
 
 /** The manual's longest pause. It counts from the end of NATS's elections here, because a split vote can prolong those. */
 const MAX_PAUSE_MS = 16_000;
@@ -68,8 +68,8 @@ async function arrange(cluster: NatsCluster, role: Role, AMQP_CLASSIC_QUEUES: st
   });
   for (const [index, late] of latePorts.entries()) await forward(late, () => (index === 0 ? other : third));
   if (isBalanced) target = other;
-  await makeLeader(cluster, "KV_amqp", has("leads the bucket") ? victim : other);
-  await makeLeader(cluster, "AMQP", has("leads the stream") ? victim : other);
+  await cluster.moveLeader((has("leads the bucket") ? victim : other).name, "KV_amqp");
+  await cluster.moveLeader((has("leads the stream") ? victim : other).name, "AMQP");
   await cluster.observeFrom(other);
   return { ...opened, victim, other };
 }

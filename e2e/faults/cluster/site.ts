@@ -50,11 +50,3 @@ export async function moveReader(cluster: NatsCluster, server: ClusterServer): P
     return leader === server.name;
   });
 }
-
-export async function makeLeader(cluster: NatsCluster, stream: string, { name }: ClusterServer): Promise<void> {
-  await until(async () => {
-    const { leader } = await cluster.stream(stream);
-    if (leader !== undefined && leader !== name) await cluster.stepDown(stream, undefined, name);
-    return leader === name;
-  });
-}

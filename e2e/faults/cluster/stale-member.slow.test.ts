@@ -35,11 +35,7 @@ it("serves while the member that has the bucket's watch is stale", async () => {
   const stale = cluster.server(consumers[0]?.cluster.leader ?? "");
   const current = cluster.servers.find((server) => server !== stale && server !== outsider)?.name;
   for (const [stream, consumer] of [["AMQP"], ["KV_amqp"], ["AMQP", "work"]] as const)
-    await cluster.until(`${current} leads`, async () => {
-      const { leader } = await (consumer === undefined ? cluster.stream(stream) : cluster.consumer(stream, consumer));
-      if (leader !== undefined && leader !== current) await cluster.stepDown(stream, consumer, current);
-      return leader === current;
-    });
+    await cluster.moveLeader(current ?? "", stream, consumer);
   // A member that hears no leader of the cluster forces elections of any length. The next test has their effects.
   await cluster.moveMetaLeader(outsider.name);
   cluster.isolate(stale, "routes", outsider);

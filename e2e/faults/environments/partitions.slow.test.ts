@@ -43,13 +43,7 @@ it.for(sample(PARTITIONS, 1))(
       // The worst case: the server with the most connections, which also leads every stream.
       const clients = await Promise.all(cluster.servers.map(async (server) => (await server.clients()).length));
       const victim = cluster.server(`n${clients.indexOf(Math.max(...clients)) + 1}`);
-      for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) {
-        await until(async () => {
-          const { leader } = await cluster.stream(stream);
-          if (leader !== undefined && leader !== victim.name) await cluster.stepDown(stream, undefined, victim.name);
-          return leader === victim.name;
-        });
-      }
+      for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(victim.name, stream);
       await untilServed(performance.now());
 
       const cutAt = performance.now();

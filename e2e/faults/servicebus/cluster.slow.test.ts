@@ -124,11 +124,7 @@ it("a session stays in order when its messages are lost with a server on their w
   const subject = "amqp-sb.steps.m.session._YQ";
   await cluster.whole([STREAM]);
   // The server that the gateway is connected to only passes on what it is sent.
-  await cluster.until("the stream is led by another", async () => {
-    if ((await cluster.stream(STREAM)).leader === other.name) return true;
-    await cluster.stepDown(STREAM, undefined, other.name);
-    return false;
-  });
+  await cluster.moveLeader(other.name, STREAM);
 
   const store = (body: string) => nats.request(subject, body, { timeout: PATIENCE });
   victim.freeze();

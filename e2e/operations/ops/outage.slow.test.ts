@@ -39,15 +39,6 @@ async function timed<T>(limitMs: number, work: () => Promise<T>): Promise<T> {
   return result;
 }
 
-async function leadEveryStream(cluster: NatsCluster, leader: string | undefined): Promise<void> {
-  for (const stream of ["AMQP", "KV_amqp"])
-    await until(async () => {
-      if ((await cluster.stream(stream)).leader === leader) return true;
-      await cluster.stepDown(stream, undefined, leader);
-      return false;
-    });
-}
-
 it.for(["status", "metrics"])(
   "names the dead servers in its first answer for %s, although its own server still leads every stream",
   async (asked) => {
@@ -61,7 +52,7 @@ it.for(["status", "metrics"])(
     // Only the leader of the whole cluster lists streams. If it survives too, no answer is late.
     const dead = cluster.servers.filter((server) => server !== survivor);
     await cluster.moveMetaLeader(dead[0]?.name ?? "");
-    await leadEveryStream(cluster, survivor?.name);
+    for (const stream of ["AMQP", "KV_amqp"]) await cluster.moveLeader(survivor?.name ?? "", stream);
     await expect.poll(() => http.get("status")).toEqual({ troubles: [] });
 
     await Promise.all(dead.map((server) => server.kill()));
@@ -78,7 +69,7 @@ it.skipIf(withoutTools)(
     await scrape(opsPort(gateway));
     const clients = await Promise.all(cluster.servers.map((server) => server.clients()));
     const survivor = cluster.servers[clients.findIndex((names) => !names.join().includes("amqp-gateway"))];
-    await leadEveryStream(cluster, survivor?.name);
+    for (const stream of ["AMQP", "KV_amqp"]) await cluster.moveLeader(survivor?.name ?? "", stream);
     await expect.poll(() => http.get("status")).toEqual({ troubles: [] });
 
     await Promise.all(cluster.servers.filter((server) => server !== survivor).map((server) => server.kill()));

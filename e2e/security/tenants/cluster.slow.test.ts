@@ -44,13 +44,7 @@ it("serves the other tenants, stays ready and starts while a stream has no leade
     { leader: "n3", replicas: 1 },
   ]);
   // The test is about a tenant's stream, so the server that goes away leads nothing that all tenants share.
-  for (const stream of ["KV_amqp", "AMQP", "AMQP_SB"]) {
-    await cluster.until(`n1 leads ${stream}`, async () => {
-      if ((await cluster.stream(stream)).leader === "n1") return true;
-      await cluster.stepDown(stream, undefined, "n1");
-      return false;
-    });
-  }
+  for (const stream of ["KV_amqp", "AMQP", "AMQP_SB"]) await cluster.moveLeader("n1", stream);
   const near = await workIn(first, "near");
   await cluster.server("n3").kill("SIGTERM");
   expect(await burst(near, "work", 100, 10)).toBe(100);

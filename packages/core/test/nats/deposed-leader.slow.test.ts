@@ -104,14 +104,6 @@ async function startCluster() {
   return { cluster, outsider, client };
 }
 
-async function moveLeader(cluster: NatsCluster, to: string, stream: string, consumer?: string): Promise<void> {
-  await cluster.until(`${to} leads ${consumer ?? stream}`, async () => {
-    const { leader } = await (consumer === undefined ? cluster.stream(stream) : cluster.consumer(stream, consumer));
-    if (leader !== undefined && leader !== to) await cluster.stepDown(stream, consumer, to);
-    return leader === to;
-  });
-}
-
 /** Resolves to a function that waits for a revision, and returns the latest one that the watch has really delivered. */
 async function openWatch(bucket: Bucket): Promise<(revision: number) => Promise<number>> {
   let delivered = 0;
@@ -139,8 +131,8 @@ test("a deposed leader's reads delete no confirmed message and report no rollbac
   // A leader checks its quorum every 10 s from its election, so one that was just elected answers longest.
   const { leader: first } = await cluster.stream("AMQP");
   const leader = cluster.servers.find((server) => server !== outsider && server.name !== first) as ClusterServer;
-  for (const stream of STREAMS) await moveLeader(cluster, leader.name, stream);
-  for (const queue of ["unbound", "deleted"]) await moveLeader(cluster, leader.name, "AMQP", queue);
+  for (const stream of STREAMS) await cluster.moveLeader(leader.name, stream);
+  for (const queue of ["unbound", "deleted"]) await cluster.moveLeader(leader.name, "AMQP", queue);
   cluster.isolate(leader, "routes", outsider);
   const store = (subject: string) =>
     until(() =>
