@@ -2,6 +2,7 @@
 import type { StoredMsg } from "@nats-io/jetstream";
 import { headers } from "@nats-io/transport-node";
 import type { NatsClient } from "../../harness/nats-client.ts";
+import { PATIENCE } from "../../harness/patience.ts";
 
 /** The body of the neighbour's own messages. */
 export const FOREIGN = "foreign";
@@ -39,7 +40,7 @@ async function publish({ nats }: Stream, subjects: Iterable<string>, fields: Rec
   const all = headers();
   for (const [name, value] of Object.entries(fields)) all.set(name, value);
   // NATS may refuse it.
-  for (const subject of subjects) await nats.request(subject, FOREIGN, { headers: all });
+  for (const subject of subjects) await nats.request(subject, FOREIGN, { headers: all, timeout: PATIENCE });
 }
 
 const copy =

@@ -195,6 +195,8 @@ export interface History {
   readonly drained: Map<string, number>;
   /** Number of reply queues that were declared. */
   replyQueues: number;
+  /** The ids of the messages that another NATS user has deleted from the stream. They need not arrive. */
+  readonly deleted?: ReadonlySet<string>;
   storageFailure?: StorageFailure;
   leftovers?: Leftovers;
   reading?: Reading;

@@ -22,7 +22,7 @@ import type { Violation } from "./violation.ts";
 
 /** Laws that hold across a storage fault: always, and if the fault must lose no message. */
 const INTEGRITY_LAWS: readonly string[] = ["delivered as published"];
-export const LOSS_LAWS: readonly string[] = ["confirmed is delivered", "handed back comes again"];
+const LOSS_LAWS: readonly string[] = ["confirmed is delivered", "handed back comes again"];
 
 /** Every breach of every law. */
 export function check(history: History): Violation[] {
@@ -42,7 +42,8 @@ function checkAll(recorded: History): Violation[] {
   const spans = new Spans(history);
   const published = byId(history.publishes);
   const [purges, losses] = [new Purges(history), new Losses(history, published)];
-  const missing = allMissing(history, spans);
+  const isKept = (id = ""): boolean => history.deleted?.has(id) !== true;
+  const missing = allMissing(history, spans).filter(({ publish }) => isKept(publish.id));
   return [
     ...history.complaints.map(({ text }) => ({ law: "actors", text })),
     ...everyConfirmedArrives(missing, purges, losses),
@@ -51,7 +52,7 @@ function checkAll(recorded: History): Violation[] {
     ...returnsAreTrue(history, spans),
     ...whatStandsIsFound(history, spans),
     ...settledIsSettled(history),
-    ...handedBackComesAgain(history, spans, purges, losses),
+    ...handedBackComesAgain(history, spans, purges, losses).filter(({ message }) => isKept(message)),
     ...allOrNothing(history),
     ...secondIsFlagged(history),
     ...orderIsKept(history, spans),

@@ -15,7 +15,7 @@ const UNDER_WAY = 1_000;
  * acknowledge it.
  */
 export function allOrNothing(history: History): Violation[] {
-  const { transactions, drained } = history;
+  const { transactions, drained, deleted = new Set() } = history;
   const deliveries = grouped(history);
   const all = transactions
     .filter(({ taken, published }) =>
@@ -26,7 +26,8 @@ export function allOrNothing(history: History): Violation[] {
     .map((transaction) => {
       const firsts = transaction.published.map(({ id, routingKey }) => deliveries.get(`${routingKey} ${id}`)?.[0]?.at);
       const came = firsts.filter((at) => at !== undefined);
-      return { transaction, came, isStored: transaction.outcome === "committed" || came.length > 0 };
+      const wasInStream = came.length > 0 || transaction.published.some(({ id }) => deleted.has(id));
+      return { transaction, came, isStored: transaction.outcome === "committed" || wasInStream };
     });
   const takers = new Map<string, Transaction[]>();
   for (const { transaction, isStored } of all) {
@@ -45,7 +46,7 @@ export function allOrNothing(history: History): Violation[] {
         ...(queue === undefined ? {} : { queue }),
       });
     };
-    const missing = published.find(({ id, routingKey }) => !deliveries.has(`${routingKey} ${id}`));
+    const missing = published.find(({ id, routingKey }) => !deliveries.has(`${routingKey} ${id}`) && !deleted.has(id));
     if (isStored && (missing !== undefined || outcome === "rolled back")) {
       const example = missing ?? published[0];
       report(`${came.length} of its ${published.length} messages came`, example?.id, example?.routingKey);
@@ -55,7 +56,8 @@ export function allOrNothing(history: History): Violation[] {
       const others = (deliveries.get(nameOf(each)) ?? []).filter(({ at }) => at > each.at);
       const by = takers.get(nameOf(each)) ?? [];
       if (!isStored) {
-        if (others.length === 0 && by.length === 0) report(`${each.id} never came again`, each.id, each.queue);
+        if (others.length === 0 && by.length === 0 && !deleted.has(each.id))
+          report(`${each.id} never came again`, each.id, each.queue);
       } else if (by.length > 1) {
         report(`${each.id} was acknowledged by ${by.length} transactions`, each.id, each.queue);
       } else if (!isForgotten(each, storedBy, history)) {

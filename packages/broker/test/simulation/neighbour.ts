@@ -36,7 +36,9 @@ export class Neighbour {
 
   publish(subject: string, id = "foreign") {
     note(`the neighbour publishes ${id} on ${subject}`);
-    this.#site.nats.store([{ subject, properties: new Uint8Array(2), body: Buffer.from(id), format: "amqp-0-9-1" }]);
+    this.#site.nats.store([
+      { subject, properties: new Uint8Array(2), body: Buffer.from(id), format: "amqp-0-9-1", routed: undefined },
+    ]);
   }
 
   #publishToExchange(routingKey: string) {

@@ -1,6 +1,5 @@
 // One random run: the seed chooses the site, the limits, the applications and the faults.
-import { check, explain, LOSS_LAWS } from "../../../../e2e/random/torture/laws/check.ts";
-import type { Violation } from "../../../../e2e/random/torture/laws/violation.ts";
+import { check, explain } from "../../../../e2e/random/torture/laws/check.ts";
 import { Actor, ROLES, type Role } from "./actors.ts";
 import { Neighbour } from "./neighbour.ts";
 import { type Gateway, note, Site, violate } from "./site.ts";
@@ -131,12 +130,8 @@ export async function randomRun() {
     for (const timer of await gateway.stop(IN_FLIGHT_MS)) violate(`a closed replica has left a timer of ${timer}`);
 }
 
-export function checkLaws({ histories, deleted }: Site) {
-  // A message that the neighbour has deleted need not arrive. Every other law holds for it.
-  const isAbsence = ({ law, text }: Violation) =>
-    LOSS_LAWS.includes(law) || /: 0 of its 1 messages came|never came again/.test(text);
-  const isOwnFault = (violation: Violation) => !(isAbsence(violation) && deleted.has(violation.message ?? ""));
+export function checkLaws({ histories }: Site) {
   for (const history of histories.values())
-    for (const violation of check(history).filter(isOwnFault).slice(0, 3))
+    for (const violation of check(history).slice(0, 3))
       violate([`${violation.law}: ${violation.text}`, ...explain(history, violation)].join("\n    "));
 }

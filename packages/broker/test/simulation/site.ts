@@ -157,7 +157,11 @@ export class Site {
     this.settings = settings;
     this.nats = new Nats(settings.servers ?? 1);
     for (const vhost of ["/", ...(settings.tenants ?? [])])
-      this.histories.set(vhost, { ...emptyHistory({ [EXCHANGE]: "topic" }), faults: this.faults });
+      this.histories.set(vhost, {
+        ...emptyHistory({ [EXCHANGE]: "topic" }),
+        faults: this.faults,
+        deleted: this.deleted,
+      });
   }
 
   nextNumber() {
