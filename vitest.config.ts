@@ -10,6 +10,30 @@ const conditions = ["node", "@amqp/source"];
 /** What takes long or needs a browser (CONTRIBUTING.md): only `npm run test:all` runs it. */
 const SLOW = "**/*.slow.test.ts";
 
+const notFast = [...defaultExclude, SLOW];
+
+/** The packages' part of `npm test`. Most of their other files start servers, and belong to `npm run test:integration`. */
+const QUICK_PACKAGES = [
+  "packages/{codec,codec10,engine10,selector,translator,jetstream,protocols,admin,embedded-nats}/test/**/*",
+  "packages/topology/test/{records,intervals,keys,bucket}",
+  "packages/core/test/{rules,retention,util}/*",
+  "packages/core/test/{reader,queue/checkpoint}",
+  "packages/servicebus/test/{auth,descriptions,rules}/*",
+  "packages/broker/test/{*,simulation/simulation}",
+  "apps/gateway/test/{config,features,releases}",
+].map((name) => `${name}.test.ts`);
+
+/** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */
+const QUICK_E2E = [
+  "e2e/crosswire/*",
+  "e2e/spec/amqp091/{confirms,consume,settle}",
+  "e2e/spec/amqp10/{queues,settlement}",
+  "e2e/spec/exchanges/{bindings,routing.profile}",
+  "e2e/spec/queues/{declare,quorum.profile}",
+  "e2e/spec/refusals/*",
+  "e2e/spec/servicebus/{queues,sessions,transactions,management}",
+].map((name) => `${name}.test.ts`);
+
 /**
  * The only files whose failed tests CI runs once more; scripts/totals.ts names those tests. A file that checks for loss,
  * duplicates or order does not belong here: a retry would hide the race that it found.
@@ -70,7 +94,9 @@ const slow = {
 /** Most of a test's time is waiting for other processes. */
 const maxWorkers = Math.max(4, 2 * availableParallelism());
 
-const e2e = { globalSetup: "e2e/harness/shared-gateway.ts", isolate: false, maxWorkers };
+/** One process runs many files, because loading the sources for each took a quarter of the time. */
+const packages = { isolate: false, maxWorkers };
+const e2e = { ...packages, globalSetup: "e2e/harness/shared-gateway.ts" };
 
 export default defineConfig({
   ssr: { resolve: { conditions, externalConditions: conditions } },
@@ -86,31 +112,31 @@ export default defineConfig({
     execArgv: process.features.typescript ? [] : ["--experimental-strip-types"],
     sequence: { sequencer: LongFirst },
     projects: [
+      { extends: true, test: { ...packages, name: "quick-packages", include: QUICK_PACKAGES, exclude: notFast } },
+      { extends: true, test: { ...e2e, name: "quick-e2e", include: QUICK_E2E, exclude: notFast } },
       {
         extends: true,
         test: {
-          name: "packages",
+          ...packages,
+          name: "integration-packages",
           include: ["{apps,packages,scripts}/**/*.test.ts"],
-          exclude: [...defaultExclude, SLOW],
-          // One process for many files: to load the sources for each of them took a quarter of the time.
-          isolate: false,
-          maxWorkers,
+          exclude: [...notFast, ...QUICK_PACKAGES],
         },
       },
       {
         extends: true,
         test: {
           ...e2e,
-          name: "e2e",
+          name: "integration-e2e",
           include: ["{bench,e2e,examples}/**/*.test.ts"],
-          exclude: [...defaultExclude, SLOW],
+          exclude: [...notFast, ...QUICK_E2E],
         },
       },
       {
         extends: true,
         test: {
           ...e2e,
-          name: "e2e-profile",
+          name: "integration-profile",
           include: ["e2e/spec/{amqp091,amqp10,exchanges,queues}/*.test.ts"],
           exclude: ["**/*.profile.test.ts"],
           env: { AMQP_PROFILE: "rabbitmq" },

@@ -1,5 +1,5 @@
 /**
- * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types (tsc -b, tests
+ * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types (tests
  * included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and, for each
  * package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even when an
  * earlier one failed, so that one run names all there is to do.
@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { step } from "./child.mjs";
-import { packageFolders } from "./workspace.mjs";
+import { packageFolders, turbo } from "./workspace.mjs";
 
 /** @typedef {(what: string, command: string, ...args: string[]) => Promise<void>} Pass runs one check */
 
@@ -44,9 +44,8 @@ export async function lint(pass) {
 
 /** @param {Pass} pass */
 export async function types(pass) {
-  await pass("tsc", "pnpm", "exec", "tsc", "-b");
-  await pass("tsc of the tests", "pnpm", "exec", "tsc", "-p", "scripts/tsconfig.json");
-  await pass("tsc of the page", "pnpm", "exec", "tsc", "-p", "apps/console");
+  // The build has checked the packages' sources.
+  await pass("types", "pnpm", ...turbo("typecheck:tests", "typecheck:page"), "--continue");
 }
 
 /** @param {Pass} pass */

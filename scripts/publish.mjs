@@ -18,7 +18,7 @@ export async function checkReleasable(cwd, env) {
   const tag = `v${versionIn(cwd)}`;
   if ((await git("status", "--porcelain")) !== "") throw new Error("commit your changes first");
   if (readdirSync(join(cwd, ".changeset")).some((name) => name.endsWith(".md")))
-    throw new Error("move the changesets into CHANGELOG.md first, as CONTRIBUTING.md describes");
+    throw new Error("apply the changesets first, with npm run release:version");
   if (env.GITHUB_REF_TYPE === "tag" && env.GITHUB_REF_NAME !== tag)
     throw new Error(`the tag is ${env.GITHUB_REF_NAME}, but the version in package.json needs ${tag}`);
   if ((await git("tag", "--list", tag, "--points-at", "HEAD")) !== (await git("tag", "--list", tag)))

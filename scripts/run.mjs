@@ -11,7 +11,8 @@ import { withFastStart } from "./fast-start.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { toolchain } from "./toolchain.mjs";
-import { buildPackages, bundlePackages, installPackages, installRuntime } from "./workspace.mjs";
+import { raiseVersion } from "./version.mjs";
+import { buildPackages, bundlePackages, installPackages, installRuntime, turbo } from "./workspace.mjs";
 
 const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
 
@@ -28,8 +29,20 @@ const verbs = {
     return run(node, [program, ...args], { cwd, env, forwardInterrupt: true });
   },
 
-  /** Every test but those named *.slow.test.ts, with the arguments given: `npm test -- packages/codec`. */
-  test: (tools) => test(tools, "--project=!slow*"),
+  /** The quick tests. A path also finds integration tests: `npm test -- packages/core`. */
+  test: (tools) =>
+    test(tools, tools.args.every((arg) => arg.startsWith("-")) ? "--project=quick*" : "--project=!slow*"),
+
+  /** The other tests that need neither outages nor foreign clients. */
+  "test:integration": (tools) => test(tools, "--project=integration*"),
+
+  /** The tests of each package whose files have changed since they last passed. The arguments go to turbo. */
+  async "test:packages"({ env, args }) {
+    await buildPackages(env);
+    return run("pnpm", [...turbo("test"), "--filter=!@amqp/e2e", "--concurrency=1", ...args], {
+      env: await natsServer(env),
+    });
+  },
 
   /** Only the tests named *.slow.test.ts, and of the most expensive ones a sample. */
   "test:slow": (tools) => test(tools, "--project=slow*"),
@@ -54,7 +67,10 @@ const verbs = {
 
   lint: ({ env }) => check(env, lint),
 
-  typecheck: ({ env }) => check(env, types),
+  async typecheck({ env }) {
+    await buildPackages(env);
+    return check(env, types);
+  },
 
   async build({ env }) {
     await buildPackages(env);
@@ -72,21 +88,28 @@ const verbs = {
   /** The tarball; with `--packages` also the other files of a release, and with `--publish` the release itself. */
   release: ({ env, args }) => release({ env, args }),
 
-  /** What the documents show: commands, programs, configuration, diagrams. Part of `npm test`. */
+  /** Applies the changesets: raises the versions, and writes the changelogs. */
+  "release:version": ({ env }) => raiseVersion(env),
+
+  /** What the documents show: commands, programs, configuration, diagrams. */
   "docs:test": (tools) => test(tools, "readme", "docs.test", "runbook", "examples", "pack.slow.test"),
 };
 
 /**
- * vitest over the whole house; what the projects are is in vitest.config.ts.
+ * Runs vitest with some of the projects of vitest.config.ts.
  * @param {Tools} tools
  * @param {...string} projects
  */
 async function test({ env, node, args }, ...projects) {
   await buildPackages(env);
-  return run(node, [...VITEST, ...projects, ...args], { env: await withFastStart(await natsServer(env), node) });
+  // Behind a package's own path, the separator would make vitest ignore the further arguments.
+  const passed = args.filter((arg) => arg !== "--");
+  return run(node, [...VITEST, ...projects, ...passed], { env: await withFastStart(await natsServer(env), node) });
 }
 
 const [verb = "", ...args] = process.argv.slice(2);
+// npm removes this separator, and pnpm passes it on.
+if (args[0] === "--") args.shift();
 const act = Object.hasOwn(verbs, verb) ? verbs[verb] : undefined;
 if (act === undefined) {
   console.error(`run.mjs: ${JSON.stringify(verb)} is none of ${Object.keys(verbs).join(", ")}`);

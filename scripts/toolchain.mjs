@@ -1,12 +1,12 @@
 /**
- * The pinned toolchain: pnpm always, and Node where the machine's own is older than the packages ask for. Both stand in
+ * The pinned toolchain: pnpm unless the user runs that version, and Node where the machine's own is older than the packages ask for. Both stand in
  * tools/toolchain/node_modules. Node is conda-forge's build where micromamba is there; else it comes from the npm registry, as
  * pnpm does: by version and sha512 (tools/toolchain/package-lock.json), without install scripts. Not corepack, not pnpm's
  * useNodeVersion: both download from elsewhere.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, rmSync, symlinkSync } from "node:fs";
-import { delimiter, dirname } from "node:path";
+import { existsSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { root, step } from "./child.mjs";
@@ -31,6 +31,15 @@ function newEnough(version) {
   return major > least[0] || (major === least[0] && minor >= least[1]);
 }
 
+/** Whether the pinned pnpm has started this script, and is on PATH for the scripts and for turbo. */
+function isRunByPinnedPnpm() {
+  const { packageManager } = JSON.parse(readFileSync(new URL("package.json", root), "utf8"));
+  const { npm_config_user_agent: agent = "", PATH: path = "" } = process.env;
+  // On Windows, child.mjs runs the script in tools/toolchain.
+  if (process.platform === "win32" || !agent.startsWith(`${packageManager.replace("@", "/")} `)) return false;
+  return path.split(delimiter).some((folder) => existsSync(join(folder, "pnpm")));
+}
+
 /**
  * Installs the toolchain where its lock or the machine's Node changed.
  * @param {{keepDownloads?: boolean}} options false leaves no archives in the caches of npm and micromamba
@@ -40,6 +49,8 @@ export async function toolchain({ keepDownloads = true } = {}) {
   // Where the pinned Node is on PATH, it is not the machine's own: installing without it would take it away.
   const isPinned = process.execPath.startsWith(fileURLToPath(home));
   const own = !isPinned && newEnough(process.versions.node);
+  if (own && isRunByPinnedPnpm())
+    return { env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1" }, node: process.execPath };
   const files = ["package.json", "package-lock.json"].map((name) => new URL(name, home));
   const value = fingerprint(files, own ? "own" : "pinned", process.platform, process.arch);
   if (!stamped(stampFile, value)) {

@@ -39,13 +39,20 @@ export async function installPackages(env, filter = []) {
   const value = fingerprint([...settings, ...manifests], ...members, ...filter);
   const isRuntime = filter === RUNTIME;
   const expected = isRuntime ? [CONSOLE, new URL("apps/gateway/", root)] : members.filter(wantsModules);
-  if (expected.every((folder) => existsSync(new URL("node_modules", folder))) && stamped(stampFile, value)) return;
+  const isCurrent = stamped(stampFile, value) || isFullyInstalled();
+  if (isCurrent && expected.every((folder) => existsSync(new URL("node_modules", folder)))) return;
   unstamp(stampFile);
   const how = ["--frozen-lockfile", "--prefer-offline", "--config.confirmModulesPurge=false", "--reporter=append-only"];
   const what = isRuntime ? "the gateway's dependencies" : "the dependencies and development tools";
   const args = [...filter, "install", ...how, "--loglevel=warn"];
   await step(`downloading ${what} from the npm registry`, "pnpm", args, env);
   stamp(stampFile, value);
+}
+
+/** Whether pnpm has installed all of the lockfile, as a user's own `pnpm install` does. It keeps a copy with the installed parts. */
+function isFullyInstalled() {
+  const installed = new URL("node_modules/.pnpm/lock.yaml", root);
+  return existsSync(installed) && readFileSync(installed).equals(readFileSync(new URL("pnpm-lock.yaml", root)));
 }
 
 /**
@@ -71,8 +78,15 @@ function wantsModules(folder) {
  * @param {NodeJS.ProcessEnv} env
  */
 export function buildPackages(env) {
-  const how = ["--output-logs=errors-only", "--log-prefix=none", "--no-update-notifier"];
-  return buildUnlessStamped([buildStamp], ["exec", "turbo", "run", "build", ...how], env);
+  return buildUnlessStamped([buildStamp], turbo("build"), env);
+}
+
+/**
+ * Returns pnpm's arguments for these tasks of turbo.json.
+ * @param {...string} tasks
+ */
+export function turbo(...tasks) {
+  return ["exec", "turbo", "run", ...tasks, "--output-logs=errors-only", "--log-prefix=none", "--no-update-notifier"];
 }
 
 /**

@@ -26,6 +26,12 @@ it("starts relative paths where the user is, and names the one that was tried", 
   );
 });
 
+it.for([["--version"], ["--", "--version"]])("pnpm start passes %s on to the gateway", (args) => {
+  expect(spawnSync("pnpm", ["--silent", "start", ...args], { cwd: root, encoding: "utf8" }).stdout).toMatch(
+    /^\d+\.\d+/,
+  );
+});
+
 it("stops the gateway cleanly when only npm gets SIGTERM", async () => {
   const flags = ["--port=0", "--nats-port=0", "--ops-port=none", "--data-dir=data"];
   const npm = spawn("npm", ["--silent", "--prefix", root, "start", "--", ...flags], { cwd: folder });
