@@ -1,5 +1,6 @@
 /** Turns the system's error for a port that cannot be opened into one line with a remedy. */
 import { BootError } from "./boot-error.ts";
+import { codeOf } from "./error-code.ts";
 
 /** A port that could not be opened, and the remedies. */
 export interface WantedPort {
@@ -22,10 +23,4 @@ export function refuseListen(error: unknown, { host, port, hostSetting, another,
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND")
     throw new BootError(`${host} is not an address of this machine`, `correct ${hostSetting}`, because);
   throw error;
-}
-
-/** The system's code of an error, as `EADDRINUSE`. */
-export function codeOf(error: unknown): unknown {
-  // Under Jest, the errors of Node.js are no instances of this realm's `Error`.
-  return typeof error === "object" && error !== null && "code" in error ? error.code : undefined;
 }

@@ -5,6 +5,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
+import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
@@ -15,10 +16,9 @@ import { findSyncObstacle } from "../src/nats/embedded/disk/probe.ts";
 import { recoverStream } from "../src/nats/embedded/disk/recovery.ts";
 import { EmbeddedServer } from "../src/nats/embedded/embedded.ts";
 import { findNatsServer } from "../src/nats/install/nats-server.ts";
-import { createLog } from "../src/telemetry/log.ts";
 
 const { path: binary } = await findNatsServer();
-const log = createLog("silent");
+const log = pino({ level: "silent" });
 
 async function start(dataDir = temporaryFolder("disk")) {
   needs("the gateway's own sync of the store");
@@ -118,7 +118,7 @@ it("rejects when the system refuses the sync, and logs that once", async () => {
   mkdirSync(join(folder, "msgs"), { recursive: true });
   symlinkSync("/dev/null", blockPath(folder, 1));
   const lines: string[] = [];
-  const sync = createStreamSync(dataDir, createLog("error", { write: (line) => lines.push(line) }));
+  const sync = createStreamSync(dataDir, pino({ level: "error" }, { write: (line) => lines.push(line) }));
   for (const _ of [1, 2]) await expect(sync("S")).rejects.toThrow("fdatasync");
   expect(lines).toEqual([expect.stringContaining("persistent messages are refused")]);
   rmSync(folder, { recursive: true });

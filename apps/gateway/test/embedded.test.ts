@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
+import { type Logger, pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
 import { needs } from "../../../e2e/harness/platform.ts";
@@ -17,7 +18,6 @@ import { type EmbeddedOptions, EmbeddedServer } from "../src/nats/embedded/embed
 import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
 import { environmentOf, portServedFrom } from "../src/nats/embedded/process.ts";
 import { findNatsServer } from "../src/nats/install/nats-server.ts";
-import { createLog, type Logger } from "../src/telemetry/log.ts";
 
 let folder: string;
 let lines: string[];
@@ -29,7 +29,7 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "embedded-"));
   lines = [];
   running = [];
-  log = createLog("trace", { write: (line) => lines.push(line) });
+  log = pino({ level: "trace" }, { write: (line) => lines.push(line) });
 });
 afterEach(async () => {
   await Promise.all(running.map((server) => server.stop()));
@@ -154,9 +154,9 @@ describe("a start", () => {
     const module = new URL("../src/nats/embedded/embedded.ts", import.meta.url).href;
     const script = `
       const { EmbeddedServer } = await import(${JSON.stringify(module)});
-      const { createLog } = await import(${JSON.stringify(new URL("../src/telemetry/log.ts", import.meta.url).href)});
+      const { default: pino } = await import(${JSON.stringify(import.meta.resolve("pino"))});
       const [binary, dataDir] = process.argv.slice(-2);
-      const server = await EmbeddedServer.start({ binary, port: 0, dataDir, log: createLog("silent") });
+      const server = await EmbeddedServer.start({ binary, port: 0, dataDir, log: pino({ level: "silent" }) });
       console.log(server.pid);
       setInterval(() => {}, 1000);`;
     const flags = ["--experimental-strip-types", "--no-warnings", "--input-type=module", "-e", script];

@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../e2e/harness/free-ports.ts";
 import { OutageWatch } from "../src/admin/health/outage.ts";
+import { probeServers } from "../src/nats/reachability.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -14,10 +15,8 @@ async function watchServer(
   port?: number,
 ) {
   const servers = [`nats://127.0.0.1:${port ?? (await freePort())}`];
-  return new OutageWatch(
-    { problems, storage },
-    { servers, tls: undefined, login: { kind: "none" }, domain: undefined },
-  );
+  const address = { servers, tls: undefined, login: { kind: "none" }, domain: undefined } as const;
+  return new OutageWatch({ problems, storage }, (timeoutMs) => probeServers(address, timeoutMs));
 }
 
 it("does not call an outage lasting at its first finding, during which the gateway itself may have stood still", async () => {

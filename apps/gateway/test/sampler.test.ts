@@ -1,7 +1,8 @@
 // The pace of the charts' samples.
+
+import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Sampler } from "../src/http/management/reports/sampler.ts";
-import { createLog } from "../src/telemetry/log.ts";
 
 it("keeps its pace after one slow round, and slows down after two", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
@@ -12,7 +13,7 @@ it("keeps its pace after one slow round, and slows down after two", async () => 
     rounds++;
     return [];
   };
-  const sampler = new Sampler({ inspectors, isAway: false }, "none", createLog("error"));
+  const sampler = new Sampler({ inspectors, isAway: false }, "none", pino({ level: "error" }));
   onTestFinished(() => {
     sampler.close();
     clock.mockRestore();

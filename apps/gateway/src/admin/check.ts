@@ -7,9 +7,9 @@ import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { connectNats } from "../nats/nats.ts";
 import { createErrorLog } from "../telemetry/log.ts";
 import { readCertificate } from "../tls/certificate.ts";
+import { ofCertificate } from "./health/certificates.ts";
 import { type Health, readHealth, replicatedQueuesOf } from "./health/deployment.ts";
 import type { Trouble } from "./health/troubles.ts";
-import { ofCertificate } from "./health/watch.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 

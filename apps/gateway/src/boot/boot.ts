@@ -20,16 +20,19 @@ import { report } from "../http/ops/report.ts";
 import { logCommands } from "../nats/command-audit.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
 import { EmbeddedServer } from "../nats/embedded/embedded.ts";
-import { createIssuerSeed, embeddedLogin, hasStoredUsers } from "../nats/embedded-logins.ts";
+import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
 import { findNatsServer } from "../nats/install/nats-server.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "../nats/nats.ts";
+import { hasStoredUsers } from "../nats/stored-users.ts";
 import { runsShovels } from "../shovels/store.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { startTracing } from "../telemetry/tracing.ts";
 import { readCertificate } from "../tls/certificate.ts";
 import { ensureCertificate } from "../tls/development-ca.ts";
+import { readVersion } from "../version.ts";
 import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { storeFeatures, withFeaturesOfAccounts, withStoredFeatures } from "./features.ts";
+import { healthOptions } from "./health.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
 import { startShovels, storeDefaultQueueType } from "./profile.ts";
 import { serveReopening } from "./reopen.ts";
@@ -82,7 +85,11 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const warnings: string[] = [];
     const warn = (text: string): unknown => warnings.push(text);
     const ops = await steps.take(
-      async () => config.ops && (await import("../http/ops/listener.ts")).OpsListener.open(config.ops, log, warn),
+      async () => {
+        if (config.ops === undefined) return undefined;
+        const { OpsListener } = await import("../http/ops/listener.ts");
+        return await OpsListener.open({ ...config.ops, version: readVersion() }, log, warn);
+      },
       async (opened) => opened?.close(),
     );
     // Validate these files before anything is started.
@@ -145,7 +152,7 @@ async function openAndListen(chosen: ConfigOnNats, told: Told, steps: Steps): Pr
   for (const { publishing } of accounts.values())
     await steps.take(() => storeFeatures({ ...config, serviceBus: chosen.serviceBus }, hasUsers, publishing, log));
   const health = await steps.take(
-    async () => new HealthWatch(broker, config),
+    async () => new HealthWatch(broker, healthOptions(config)),
     async (watch) => watch.close(),
   );
   const reporting: Reporting = {
@@ -160,9 +167,9 @@ async function openAndListen(chosen: ConfigOnNats, told: Told, steps: Steps): Pr
   const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers, profile: config.profile };
   if (serves(config.profile, "shovels") && hasShovels) await startShovels(config, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
-    const { ManagementListener } = await import("../http/management/listener.ts");
+    const { openManagement } = await import("./management.ts");
     const listener = await steps.take(
-      () => ManagementListener.open(config, broker, health, log, ports),
+      () => openManagement(config, broker, health, log, ports),
       (opened) => opened.close(),
     );
     const reload = async (): Promise<void> => void (await Promise.all([ports.reload(), listener.reload()]));

@@ -12,9 +12,9 @@ import { hasTenants } from "../config/auth/tenants.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { featuresIn, PROFILE_FILE, type StoredFeatures, withFeatures } from "../config/stored-features.ts";
 import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
-import { holdsUsers } from "../nats/embedded-logins.ts";
 import type { NatsConnections } from "../nats/nats.ts";
 import { SnapshotApi } from "../nats/snapshots.ts";
+import { holdsUsers } from "../nats/stored-users.ts";
 import type { Logger } from "../telemetry/log.ts";
 
 /** An unanswered request is repeated after this time. */

@@ -9,8 +9,9 @@ import type { Config } from "../config/config.ts";
 import type { ManagementConfig } from "../config/management.ts";
 import type { ServiceBusConfig } from "../config/servicebus/service-bus-config.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
+import { codeOf } from "../error-code.ts";
 import type { Reporting } from "../http/ops/listener.ts";
-import { codeOf, refuseListen } from "../listen-error.ts";
+import { refuseListen } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { CertificateWatch, readCertificate } from "../tls/certificate.ts";
 import { readVersion } from "../version.ts";
@@ -106,12 +107,12 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
   const protocols =
     config.webSocket === undefined
       ? []
-      : (await import("../http/endpoint.ts")).otherProtocols(
-          config.webSocket,
-          config,
-          broker,
-          await openIdentity(config),
-        );
+      : (await import("../http/endpoint.ts")).otherProtocols(broker, {
+          origins: config.webSocket.origins,
+          limits,
+          caFile: tls?.development?.ca,
+          identity: await openIdentity(config),
+        });
   const certificate = tls && (await steps.take(() => readCertificate(tls)));
   const anonymousAsGuest =
     serves(config.profile, "anonymous-guest") &&

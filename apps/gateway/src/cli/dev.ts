@@ -2,9 +2,9 @@
 import { addressesOf, EMULATOR_KEY } from "../boot/addresses.ts";
 import type { Gateway } from "../boot/boot.ts";
 import type { Config } from "../config/config.ts";
-import { isLoopback } from "../config/values.ts";
+import { isLoopback } from "../hosts.ts";
+import { CA_PATH } from "../http/options.ts";
 import { findNatsServer } from "../nats/install/nats-server.ts";
-import { CA_PATH } from "../tls/development-ca.ts";
 import { readVersion } from "../version.ts";
 import { print, printError } from "./output.ts";
 import { serve } from "./serve.ts";

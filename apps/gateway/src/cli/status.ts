@@ -3,8 +3,8 @@ import { type Health, readHealth, unready } from "../admin/health/deployment.ts"
 import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
 import { ofServers } from "../admin/health/outage.ts";
 import type { Trouble } from "../admin/health/troubles.ts";
-import { size } from "../nats/check.ts";
 import { probeServers } from "../nats/reachability.ts";
+import { size } from "../size.ts";
 import { escapeLine, print, printJson } from "./output.ts";
 import { Interrupted, type Place, placesOf, visit } from "./visit.ts";
 

@@ -4,19 +4,20 @@
  */
 
 import type { CertificateLogin, Keep, Limits, NameRule, OAuthOptions, Profile } from "@amqp/broker";
+import type { OpsConfig, SignOn } from "../http/options.ts";
+import type { SyncMode } from "../nats/embedded/embedded.ts";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
 import { readCertificateLogin } from "./auth/certificates.ts";
 import { readLoopbackUsers } from "./auth/loopback.ts";
 import { readMechanisms } from "./auth/mechanisms.ts";
 import { readOAuth } from "./auth/oauth.ts";
-import { readSignOn, type SignOn } from "./auth/sign-on.ts";
+import { readSignOn } from "./auth/sign-on.ts";
 import type { BusConfig } from "./bus-config.ts";
 import type { Machine } from "./folders.ts";
 import { type Gathered, unknownVariables } from "./gather.ts";
 import { withImageDefaults } from "./image/image.ts";
 import { readLimits } from "./limits.ts";
 import {
-  type OpsConfig,
   readHost,
   readOps,
   readPlainPort,
@@ -35,7 +36,7 @@ import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/develo
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
 import { readServiceBusFiles, readStoredServiceBus, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
 import type { LOG_LEVELS } from "./settings.ts";
-import { EXTERNAL_SYNC_WARNING, readSync, type SyncMode } from "./sync.ts";
+import { EXTERNAL_SYNC_WARNING, readSync } from "./sync.ts";
 import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
 import { readTls, type TlsConfig } from "./tls-config.ts";
 import { bad, profileHas, read, required } from "./values.ts";

@@ -1,4 +1,6 @@
 import { parseNetwork } from "@amqp/broker/internal";
+import { isLoopback } from "../hosts.ts";
+import type { OpsConfig } from "../http/options.ts";
 import type { AuthConfig } from "./auth/auth-config.ts";
 import { userWarnings } from "./auth/users.ts";
 import type { Machine } from "./folders.ts";
@@ -7,19 +9,7 @@ import type { ManagementConfig } from "./management.ts";
 import { DEV } from "./presets.ts";
 import { hasServiceBus } from "./servicebus/service-bus-config.ts";
 import type { TlsConfig } from "./tls-config.ts";
-import { bad, isLoopback, list, profileHas, quoted, read, required } from "./values.ts";
-
-/** The listener of health checks and metrics. */
-export interface OpsConfig {
-  readonly host: string;
-  readonly port: number;
-  /** The port was set, and is not merely the default. */
-  readonly isNamed: boolean;
-  /** `/metrics` lists each queue and entity. */
-  readonly isPerObject?: boolean;
-  /** Each metric also appears under RabbitMQ's name. */
-  readonly hasRabbitMqNames?: boolean;
-}
+import { bad, list, profileHas, quoted, read, required } from "./values.ts";
 
 /** AMQP over WebSocket. */
 export interface WebSocketConfig {

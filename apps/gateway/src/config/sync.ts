@@ -1,12 +1,8 @@
 /** The setting AMQP_SYNC. */
+
+import type { SyncMode } from "../nats/embedded/embedded.ts";
 import type { Gathered } from "./gather.ts";
 import { bad, read, required } from "./values.ts";
-
-/**
- * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
- * every write. `interval`: by nats-server, every two minutes.
- */
-export type SyncMode = "confirm" | "interval" | "always";
 
 /** Only the system account can read a server's sync_interval. */
 export const EXTERNAL_SYNC_WARNING: string =

@@ -1,9 +1,11 @@
 /** Reads the settings of the trust store's HTTP provider, which are named as the `trust_store` keys of rabbitmq.conf. */
+
+import { isLoopback } from "../hosts.ts";
 import type { Given } from "./gather.ts";
 import { toFile } from "./named-file.ts";
 import { fromJson, take } from "./rabbitmq/conf.ts";
 import { integer } from "./setting-types.ts";
-import { bad, isLoopback, parseAs } from "./values.ts";
+import { bad, parseAs } from "./values.ts";
 
 /** A server that lists client certificates. */
 export interface TrustProvider {

@@ -1,25 +1,28 @@
-/**
- * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. They are
- * in the gateway because the packages serve no HTTP (HIP §7).
- */
+/** The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. */
 import { readFile } from "node:fs/promises";
-import { DEFAULT_LIMITS, type RunningBroker } from "@amqp/broker";
+import { DEFAULT_LIMITS, type Limits, type RunningBroker } from "@amqp/broker";
 import type { SharedProtocol } from "@amqp/broker/internal";
-import type { Config } from "../config/config.ts";
-import { CA_PATH } from "../tls/development-ca.ts";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
+import { CA_PATH } from "./options.ts";
 import { AdministrationApi } from "./servicebus/administration.ts";
 import { Health } from "./servicebus/health.ts";
 import type { ManagedIdentity } from "./servicebus/managed-identity.ts";
 import { answerRest, toRestRoute } from "./servicebus/rest.ts";
 import { webSockets } from "./websocket.ts";
 
+export interface EndpointOptions {
+  /** The pages that may open a WebSocket; `*`: any. */
+  readonly origins: readonly string[];
+  readonly limits: Partial<Limits>;
+  /** The file of the development CA, which is served at {@link CA_PATH}. */
+  readonly caFile: string | undefined;
+  readonly identity: ManagedIdentity | undefined;
+}
+
 /** The protocols that share the ports with AMQP. */
 export function otherProtocols(
-  { origins }: NonNullable<Config["webSocket"]>,
-  { limits, tls }: Config,
   broker: RunningBroker,
-  identity?: ManagedIdentity,
+  { origins, limits, caFile, identity }: EndpointOptions,
 ): readonly SharedProtocol[] {
   const { messageSize = DEFAULT_LIMITS.messageSize, frameMax = DEFAULT_LIMITS.frameMax } = limits;
   const { amqp, serviceBus } = broker;
@@ -34,8 +37,8 @@ export function otherProtocols(
         // A queue may have one of these names too, but a request for a queue carries a token.
         const publicPath = request.headers.authorization === undefined ? request.url : undefined;
         if (publicPath === "/health") await health.answer(response);
-        else if (publicPath === CA_PATH && tls?.development !== undefined)
-          response.setHeader("Content-Type", "application/x-pem-file").end(await readFile(tls.development.ca));
+        else if (publicPath === CA_PATH && caFile !== undefined)
+          response.setHeader("Content-Type", "application/x-pem-file").end(await readFile(caFile));
         else if (identity?.isAsked(request) === true) identity.answer(request, response);
         else if (route !== undefined) await answerRest(serviceBus, route, request, response, client);
         else await administration.answer(request, response, client);

@@ -5,16 +5,17 @@
 
 import { deploymentStreams, type InspectOptions, inspectStorage } from "@amqp/broker/internal";
 import { StreamRequests } from "@amqp/jetstream";
-import type { StreamInfo } from "@amqp/jetstream/internal";
 import {
   apiPrefix,
   clientRequests,
   hasSpareSubscriptions,
   permissionViolationIn,
+  type StreamInfo,
   versionRisks,
 } from "@amqp/jetstream/internal";
 import { forEachConcurrently } from "@amqp/jetstream/util";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
+import { size } from "../size.ts";
 import { compareVersions } from "./install/version.ts";
 import { findDifferingReplicas, hasCurrentReplicas } from "./replica-counts.ts";
 import { ARCHIVE_VERSION } from "./snapshots.ts";
@@ -213,10 +214,4 @@ function copies({ config, cluster }: StreamInfo): string {
   const late = (cluster?.replicas ?? []).filter(({ current, offline }) => !current || offline === true);
   const behind = late.length === 0 ? "" : `, behind: ${late.map(({ name }) => name).join(", ")}`;
   return `${config.num_replicas} ${config.num_replicas === 1 ? "replica" : "replicas"}${behind}`;
-}
-
-export function size(octets: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  const step = octets <= 0 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(octets) / 10));
-  return `${Math.round((octets / 1024 ** step) * 10) / 10} ${units[step]}`;
 }

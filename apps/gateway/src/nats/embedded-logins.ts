@@ -1,16 +1,19 @@
 /** The keys that close the embedded server's port when the gateway has users. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nkeys } from "@nats-io/nats-core";
+import { ignoreLateErrors } from "@amqp/jetstream/internal";
+import { type NatsConnection, nkeyAuthenticator, nkeys } from "@nats-io/nats-core";
+import { connect } from "@nats-io/transport-node";
 import { BootError } from "../boot-error.ts";
-import type { Login } from "../config/nats-config.ts";
-import type { Logger } from "../telemetry/log.ts";
-import { connectNats, type NatsAddress } from "./nats.ts";
-import { SnapshotApi } from "./snapshots.ts";
 
 const SEED_FILE = "gateway.nk";
 const CALLOUT_TIMEOUT_S = 5;
-const CONNECT_TIMEOUT_MS = 30_000;
+const CONNECT_TIMEOUT_MS = 5_000;
+
+/** `seed` and `from` are both the path of the key's file. */
+export type EmbeddedLogin =
+  | { readonly kind: "none" }
+  | { readonly kind: "nkey"; readonly seed: string; readonly from: string };
 
 /** The key that signs users' permissions. It is never stored. */
 export function createIssuerSeed(): string {
@@ -18,25 +21,22 @@ export function createIssuerSeed(): string {
 }
 
 /** The login of the gateway and its commands. A server without users ignores it. */
-export function embeddedLogin(dataDir: string): Login {
+export function embeddedLogin(dataDir: string): EmbeddedLogin {
   const file = join(dataDir, SEED_FILE);
   return existsSync(file) ? { kind: "nkey", seed: file, from: file } : { kind: "none" };
 }
 
-/** Whether the bucket on the embedded server holds a user. */
-export async function hasStoredUsers(server: NatsAddress, bucket: string, log: Logger): Promise<boolean> {
-  const connections = await connectNats(server, log, CONNECT_TIMEOUT_MS);
+/** Connects to the server of that folder, with the gateway's key if the folder has one. @throws BootError */
+export async function connectEmbedded(url: string, dataDir: string): Promise<NatsConnection> {
+  const login = embeddedLogin(dataDir);
   try {
-    const api = new SnapshotApi(connections.publishing, undefined);
-    return (await api.stream(`KV_${bucket}`).find()) !== undefined && (await holdsUsers(api, bucket));
-  } finally {
-    await connections.close();
+    const key = login.kind === "nkey" && { authenticator: nkeyAuthenticator(Buffer.from(readSeed(login.seed))) };
+    const options = { servers: url, timeout: CONNECT_TIMEOUT_MS, name: "amqp-gateway probe", ...key };
+    return ignoreLateErrors(await connect(options));
+  } catch (cause) {
+    const what = `the embedded nats-server at ${url} cannot be reached (${String(cause)})`;
+    throw new BootError(what, login.kind === "nkey" ? `check the key in ${login.seed}` : "start again", { cause });
   }
-}
-
-export async function holdsUsers(api: SnapshotApi, bucket: string): Promise<boolean> {
-  for await (const { value } of api.entries(bucket, "u.*", 0)) if (value.length > 0) return true;
-  return false;
 }
 
 /** Lines of the server's configuration. Creates the gateway's key at the first start. @throws BootError */
@@ -57,10 +57,14 @@ function gatewayKey(file: string): string {
       writeFileSync(`${file}.new`, nkeys.createUser().getSeed(), { mode: 0o600, flush: true });
       renameSync(`${file}.new`, file);
     }
-    return publicKey(readFileSync(file, "utf8").trim());
+    return publicKey(readSeed(file));
   } catch (error) {
     throw new BootError(`the key in ${file} cannot be used (${String(error)})`, "delete the file to get a new key");
   }
+}
+
+function readSeed(file: string): string {
+  return readFileSync(file, "utf8").trim();
 }
 
 function publicKey(seed: string): string {

@@ -30,7 +30,7 @@ import { connect as connectClient } from "@nats-io/transport-node";
 import { BootError } from "../boot-error.ts";
 import { readNamedFile } from "../config/named-file.ts";
 import type { Login, NatsTls } from "../config/nats-config.ts";
-import { codeOf } from "../listen-error.ts";
+import { codeOf } from "../error-code.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { MINIMUM_VERSION, newEnough } from "./install/version.ts";
 import { busTls, explainTls } from "./tls.ts";

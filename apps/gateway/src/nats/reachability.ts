@@ -1,7 +1,8 @@
 /** Finds out which NATS servers run. It uses connections of its own and no JetStream, so it works during an outage. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type NatsConnection, TimeoutError } from "@nats-io/nats-core";
-import { codeOf } from "../listen-error.ts";
+import type { Reachability } from "../admin/health/outage.ts";
+import { codeOf } from "../error-code.ts";
 import { connectOnce, type NatsAddress } from "./nats.ts";
 
 /** Every server answers this for any account, if the login may ask. */
@@ -9,17 +10,6 @@ const SERVER_PING_SUBJECT = "$SYS.REQ.ACCOUNT.PING.STATZ";
 const SMALLEST_CLUSTER = 3;
 const NO_ANSWER = "no answer";
 const NETWORK_ERRORS = /^(ECONNREFUSED|ECONNRESET|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|ENOTFOUND|EAI_AGAIN)$/;
-
-export interface Reachability {
-  /** The configured servers that do not answer, each as `host:port` with the reason. */
-  readonly down: readonly { readonly server: string; readonly reason: string }[];
-  /** The names of the most servers that reach each other. Empty without a cluster, or if the login may not ask. */
-  readonly running: readonly string[];
-  /** Too few servers run for JetStream to work. */
-  readonly isLost: boolean;
-  /** Most addresses fail with an error. Unlike a timeout, that cannot come from a busy process. */
-  readonly isRefused: boolean;
-}
 
 /** Never rejects, and answers within the timeout. */
 export async function probeServers(address: NatsAddress, timeoutMs: number): Promise<Reachability> {

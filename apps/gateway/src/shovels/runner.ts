@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type BrokerManagement, changeProperties, isLoginRefused, type Management } from "@amqp/broker/internal";
 import { Lifetime } from "@amqp/jetstream/util";
-import type { Logger } from "../telemetry/log.ts";
+import type { Logger } from "pino";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";
 import { Pump, type PumpEnds, type PumpStatus } from "./pump.ts";

@@ -6,6 +6,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { stat } from "node:fs/promises";
 import type { TlsOptions } from "@amqp/broker";
 import { Lifetime } from "@amqp/jetstream/util";
+import { expiryOf } from "../admin/health/certificates.ts";
 import { BootError } from "../boot-error.ts";
 import { type NamedFile, readNamedFile } from "../config/named-file.ts";
 import type { TlsConfig } from "../config/tls-config.ts";
@@ -18,8 +19,6 @@ type Certificate = TlsOptions & { readonly warnings?: readonly string[] };
 
 /** Each poll is one stat per file. */
 const POLL_INTERVAL_MS = 2_000;
-/** A certificate that expires within this time logs a warning. */
-const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
 
 /** Reads the certificate's files. @throws BootError with the setting that names the file, and the remedy */
 export async function readCertificate(files: TlsConfig): Promise<Certificate> {
@@ -166,17 +165,6 @@ async function fingerprint({ cert, key, chain, ca = chain, trustStore, trustProv
   return [...states.map((state) => (state ? `${state.ino} ${state.size} ${state.mtimeMs}` : "none")), ...listed].join(
     ",",
   );
-}
-
-/** Undefined unless the certificate has expired, or will soon. */
-export function expiryOf({ cert }: TlsOptions): { readonly text: string; readonly isExpired: boolean } | undefined {
-  const { validTo } = new X509Certificate(cert);
-  const left = Date.parse(validTo) - Date.now();
-  if (left >= EXPIRY_WARNING_MS) return undefined;
-  return {
-    text: left < 0 ? `expired on ${validTo}, and clients will refuse it` : `expires on ${validTo}`,
-    isExpired: left < 0,
-  };
 }
 
 function logCertificate(log: Logger, options: Certificate, what: string): void {

@@ -13,14 +13,11 @@ import { dirname, join } from "node:path";
 import type { pki } from "node-forge";
 import { BootError } from "../boot-error.ts";
 import type { DevelopmentTls } from "../config/tls-config.ts";
-import { isAddress } from "../config/values.ts";
-import { codeOf } from "../listen-error.ts";
+import { codeOf } from "../error-code.ts";
+import { isAddress } from "../hosts.ts";
 import { makeFolder } from "../make-folder.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { writeOnce } from "../write-once.ts";
-
-/** Where the Service Bus ports serve ca.pem over HTTP. */
-export const CA_PATH = "/ca.pem";
 
 const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_DAYS = 3650;

@@ -1,9 +1,9 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { RunningBroker } from "@amqp/broker";
+import type { Logger } from "pino";
 import { BootError } from "../../boot-error.ts";
 import { jsonContent } from "../../config/encoding.ts";
 import { jsonFilesOf, type NamedFile, readNamedFile } from "../../config/named-file.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import type { NamespaceLimits } from "../quota.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
 import { planImport, runImport, vhostsIn } from "./import.ts";

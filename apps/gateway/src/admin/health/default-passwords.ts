@@ -1,21 +1,10 @@
 /** Finds the users whose password is RabbitMQ's default, and who can log in from other machines. */
 import type { RunningBroker } from "@amqp/broker";
 import { matchesPassword } from "@amqp/broker/internal";
-import type { Config } from "../../config/config.ts";
-import { isLoopback } from "../../config/values.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 
-export async function ofDefaultPasswords(
-  { users, loopbackUsers = [] }: RunningBroker,
-  { host, management, trustedProxies, oauth }: Config,
-): Promise<readonly Trouble[]> {
-  const isProxied = trustedProxies.length > 0 || management?.url !== undefined;
-  if (
-    users === undefined ||
-    oauth?.isExclusive ||
-    (!isProxied && isLoopback(host) && isLoopback(management?.host ?? host))
-  )
-    return [];
+export async function ofDefaultPasswords({ users, loopbackUsers = [] }: RunningBroker): Promise<readonly Trouble[]> {
+  if (users === undefined) return [];
   return (await users.list())
     .filter(({ name, passwordHash }) => !loopbackUsers.includes(name) && matchesPassword(passwordHash, "guest"))
     .map(({ name: user }) =>

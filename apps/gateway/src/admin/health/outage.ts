@@ -1,7 +1,5 @@
 import type { RunningBroker } from "@amqp/broker";
 import { within } from "@amqp/jetstream/util";
-import type { NatsAddress } from "../../nats/nats.ts";
-import { probeServers, type Reachability } from "../../nats/reachability.ts";
 import { unready } from "./deployment.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 
@@ -29,17 +27,31 @@ export interface Outage {
   readonly since: number;
 }
 
+export interface Reachability {
+  /** The configured servers that do not answer, each as `host:port` with the reason. */
+  readonly down: readonly { readonly server: string; readonly reason: string }[];
+  /** The names of the most servers that reach each other. Empty without a cluster, or if the login may not ask. */
+  readonly running: readonly string[];
+  /** Too few servers run for JetStream to work. */
+  readonly isLost: boolean;
+  /** Most addresses fail with an error. Unlike a timeout, that cannot come from a busy process. */
+  readonly isRefused: boolean;
+}
+
+/** Finds out which NATS servers run. Never rejects, and answers within the timeout. */
+export type ServerProbe = (timeoutMs: number) => Promise<Reachability>;
+
 type Broker = Pick<RunningBroker, "problems" | "storage">;
 
 export class OutageWatch {
   readonly #broker: Broker;
-  readonly #address: NatsAddress;
+  readonly #probeServers: ServerProbe;
   #finding: Promise<Outage | undefined> | undefined;
   #latest: { readonly outage: Outage; readonly at: number } | undefined;
 
-  constructor(broker: Broker, address: NatsAddress) {
+  constructor(broker: Broker, probeServers: ServerProbe) {
     this.#broker = broker;
-    this.#address = address;
+    this.#probeServers = probeServers;
   }
 
   /** Undefined while clients can be served. Concurrent calls share an answer. Never rejects. */
@@ -74,7 +86,7 @@ export class OutageWatch {
     const since = earlier?.since ?? start;
     const mayBeDeposed = earlier?.isLost === true && start - since < LOST_QUORUM_MS;
     if (!mayBeDeposed && (await within(PROBE_AFTER_MS, answering))?.length === 0) return undefined;
-    const servers = await probeServers(this.#address, PROBE_TIMEOUT_MS);
+    const servers = await this.#probeServers(PROBE_TIMEOUT_MS);
     const { isLost, isRefused } = servers;
     // A large reading can itself delay both the list and the probes.
     const found = await (isLost ? within(0, isRefused ? answering : checking) : checking);

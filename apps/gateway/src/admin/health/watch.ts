@@ -4,21 +4,19 @@ import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Alarm, BrokerStatistics, RunningBroker } from "@amqp/broker";
+import type { Alarm, BrokerStatistics, RunningBroker, TlsOptions } from "@amqp/broker";
 import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
 import { UsualDuration, within } from "@amqp/jetstream/util";
-import type { ConfigOnNats } from "../../config/config.ts";
-import { readExpectedGateways } from "../../config/expected-gateways.ts";
-import { expiryOf, servedCertificate } from "../../tls/certificate.ts";
 import { Backlogs, ENTITY_USES_TOPIC } from "./backlogs.ts";
 import { BlockedPublishers } from "./blocked.ts";
+import { ofCertificate } from "./certificates.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ofDefaultPasswords } from "./default-passwords.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
 import { ofKeys } from "./keys.ts";
 import { LARGEST_TOPIC, Largest } from "./largest.ts";
-import { type Outage, OutageWatch } from "./outage.ts";
+import { type Outage, OutageWatch, type ServerProbe } from "./outage.ts";
 import { Rise } from "./rise.ts";
 import { KEYS_REMEDY, nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
@@ -49,10 +47,30 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "clock-differs": `on ${hostname()}: it differs from NATS's by more than 5 seconds`,
 };
 
+export interface HealthOptions {
+  /** The AMQP port, by which the workers of one gateway count as one. */
+  readonly port: number | undefined;
+  readonly stream: string;
+  readonly bucket: string;
+  /** Undefined if the operator has not chosen a number. */
+  readonly streamReplicas: number | undefined;
+  /** The data folder, if the server is the embedded one. */
+  readonly storeDir: string | undefined;
+  /** How long a queue's trouble must last before it is reported. */
+  readonly queueTroubleAfterMs: number | undefined;
+  /** Other machines can log in with a password. */
+  readonly acceptsRemotePasswords: boolean;
+  readonly probeServers: ServerProbe;
+  /** Resolves to the number of gateways that should run now. */
+  readExpectedGateways(): Promise<number>;
+  /** The certificates that clients get now, each with the path of its file. */
+  servedCertificates(): readonly { readonly file: string; readonly certificate: TlsOptions }[];
+}
+
 export class HealthWatch {
   readonly outage: OutageWatch;
   readonly #broker: RunningBroker;
-  readonly #config: ConfigOnNats;
+  readonly #options: HealthOptions;
   readonly #gateway: string;
   readonly #closed: AbortController = new AbortController();
   readonly #refusedLogins: Rise = new Rise(0);
@@ -69,16 +87,14 @@ export class HealthWatch {
   #defaultPasswords: readonly Trouble[] = [];
   #keys: readonly Trouble[] = [];
 
-  constructor(broker: RunningBroker, config: ConfigOnNats) {
+  constructor(broker: RunningBroker, options: HealthOptions) {
     this.#broker = broker;
-    this.#config = config;
-    this.#gateway = cluster.isWorker
-      ? `${hostname()} ${process.ppid} ${config.port ?? config.tls?.port}`
-      : randomUUID();
-    const { queueTroubleAfterMs = QUEUE_TROUBLE_AFTER_MS } = config;
+    this.#options = options;
+    this.#gateway = cluster.isWorker ? `${hostname()} ${process.ppid} ${options.port}` : randomUUID();
+    const { queueTroubleAfterMs = QUEUE_TROUBLE_AFTER_MS } = options;
     // The counter belongs to the process, in which a program may have run another gateway before.
     this.#failedSyncs = new Rise(failedSyncsOf(broker.statistics()));
-    this.outage = new OutageWatch(broker, config.nats);
+    this.outage = new OutageWatch(broker, options.probeServers);
     this.#backlogs = new Backlogs(queueTroubleAfterMs);
     this.#blocked = new BlockedPublishers(broker, queueTroubleAfterMs);
     this.#largest = new Largest(broker);
@@ -149,14 +165,14 @@ export class HealthWatch {
       const start = performance.now();
       this.#share();
       this.#readCounters();
-      this.#expectedGateways = await readExpectedGateways(this.#config).catch(() => this.#expectedGateways);
-      this.#freeDiskBytes = await freeBytesIn(this.#config.nats.storeDir);
+      this.#expectedGateways = await this.#options.readExpectedGateways().catch(() => this.#expectedGateways);
+      this.#freeDiskBytes = await freeBytesIn(this.#options.storeDir);
       if ((await this.#broker.problems()).length > 0) this.#backlogs.interrupt();
       else await this.#backlogs.read(this.#broker);
       if (!this.#broker.isAway) {
-        this.#keys = await ofKeys(this.#config.nats.storeDir).catch(() => this.#keys);
-        const known = this.#defaultPasswords;
-        this.#defaultPasswords = await ofDefaultPasswords(this.#broker, this.#config).catch(() => known);
+        this.#keys = await ofKeys(this.#options.storeDir).catch(() => this.#keys);
+        if (this.#options.acceptsRemotePasswords)
+          this.#defaultPasswords = await ofDefaultPasswords(this.#broker).catch(() => this.#defaultPasswords);
         await this.#deadLetters.count(this.#broker);
         // A deep backlog takes a while to measure, so that begins before an operator asks.
         if (this.#broker.statistics().fullStreams?.length) void this.#largest.refresh();
@@ -181,7 +197,7 @@ export class HealthWatch {
         () => this.#largest.refresh(),
       );
       inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => {
-        const { streamReplicas, stream, bucket } = this.#config;
+        const { streamReplicas, stream, bucket } = this.#options;
         const health = {
           gateway: this.#gateway,
           expectedGateways: this.#expectedGateways,
@@ -232,21 +248,12 @@ export class HealthWatch {
     recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
     for (const { labels, rise } of this.#deadLetters.unattended)
       recently("dead-letters-growing", rise, `new dead letter(s) in ${nameOf(labels)}`, labels);
-    for (const files of [this.#config.tls, this.#config.management?.tls]) {
-      const served = files && servedCertificate(files);
-      if (files && served) troubles.push(...ofCertificate(files.cert.path, served));
-    }
+    for (const { file, certificate } of this.#options.servedCertificates())
+      troubles.push(...ofCertificate(file, certificate));
     return troubles;
   }
 }
 
 function failedSyncsOf({ backgroundFailures }: BrokerStatistics): number {
   return backgroundFailures?.["disk-sync"] ?? 0;
-}
-
-export function ofCertificate(file: string, certificate: Parameters<typeof expiryOf>[0]): readonly Trouble[] {
-  const expiry = expiryOf(certificate);
-  if (expiry === undefined) return [];
-  const found = trouble("certificate-expiring", `the certificate ${file} ${expiry.text}`, { file });
-  return [expiry.isExpired ? { ...found, severity: "critical" } : found];
 }

@@ -1,28 +1,12 @@
 /** Reads AMQP_MANAGEMENT_OAUTH, which holds the `management.oauth_` keys of rabbitmq.conf. */
 import type { OAuthOptions } from "@amqp/broker";
 import { discoveryUrlOf } from "@amqp/broker/internal";
+import { isLoopback } from "../../hosts.ts";
+import type { SignOn } from "../../http/options.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { type Conf, fromJson, take, takeAll, takeGroups } from "../rabbitmq/conf.ts";
-import { isLoopback, toggle } from "../values.ts";
+import { toggle } from "../values.ts";
 import type { ResourceServer } from "./oauth.ts";
-
-/** How the page logs a user in at an OpenID provider. Every browser can read it, except for `clientSecret` and `tokenParams`. */
-export interface SignOn {
-  /** The page also asks for a user and a password. */
-  readonly hasPasswords: boolean;
-  /** One for each resource server. */
-  readonly clients: readonly {
-    readonly id: string;
-    readonly label: string;
-    readonly clientId: string;
-    readonly clientSecret: string | undefined;
-    readonly scopes: string;
-    readonly metadataUrl: string;
-    readonly endpoints: Readonly<Record<string, string>>;
-    readonly authorizationParams: Readonly<Record<string, string>>;
-    readonly tokenParams: Readonly<Record<string, string>>;
-  }[];
-}
 
 /** As in RabbitMQ, an incomplete set-up only turns the sign-on off: it opens nothing. @throws BadSetting */
 export function readSignOn(

@@ -2,8 +2,9 @@
 import { resolve } from "node:path";
 import type { ServiceBusTokens } from "@amqp/broker";
 import { TOKEN_ALGORITHMS } from "@amqp/broker/internal";
+import { isLoopback } from "../../hosts.ts";
 import type { Gathered, Given } from "../gather.ts";
-import { bad, isLoopback, list, needed, quoted } from "../values.ts";
+import { bad, list, needed, quoted } from "../values.ts";
 
 /** The rules for accepting tokens. @throws BadSetting */
 export function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identities"> {

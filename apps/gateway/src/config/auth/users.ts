@@ -2,9 +2,10 @@
 
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
+import { isLoopback } from "../../hosts.ts";
 import { BadSetting, type Gathered, type Given } from "../gather.ts";
 import { isObject } from "../named-file.ts";
-import { bad, isLoopback, profileHas, read, required } from "../values.ts";
+import { bad, profileHas, read, required } from "../values.ts";
 
 const NO_RIGHTS = { configure: "", write: "", read: "" };
 const TEXT = { type: "string" };

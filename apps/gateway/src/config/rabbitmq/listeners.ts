@@ -2,11 +2,13 @@
  * Maps the listeners of rabbitmq.conf, with their TLS options, onto settings. No port serves more addresses or more clients than
  * the file allows, unless one of the gateway's own settings names that port or address.
  */
+
+import { isLoopback } from "../../hosts.ts";
 import type { Gathered, Given } from "../gather.ts";
 import { choice } from "../setting-types.ts";
 import type { SettingName } from "../settings.ts";
 import { TLS_OPTION } from "../tls-options.ts";
-import { bad, isLoopback, parseAs, toggle } from "../values.ts";
+import { bad, parseAs, toggle } from "../values.ts";
 import { type Conf, take, takeAll, takeJson } from "./conf.ts";
 
 const EVERY_ADDRESS = ["0.0.0.0", "::"];

@@ -3,8 +3,9 @@
  * access is applied, or stops the start. Without a row, an Erlang term stops the start too, and a key of rabbitmq.conf only warns.
  */
 import leven from "leven";
+import { isLoopback } from "../../hosts.ts";
 import type { Gathered, Given } from "../gather.ts";
-import { bad, isLoopback, read, required } from "../values.ts";
+import { bad, read, required } from "../values.ts";
 import type { Conf } from "./conf.ts";
 import { HARMLESS_KEYS } from "./harmless-keys.ts";
 

@@ -1,8 +1,9 @@
 /** Reads AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY, which gives every right to programs on this machine. */
 import { join, resolve } from "node:path";
+import { isLoopback } from "../../hosts.ts";
 import { dataFolder, type Machine } from "../folders.ts";
 import type { Gathered } from "../gather.ts";
-import { bad, isLoopback, required, toggle } from "../values.ts";
+import { bad, required, toggle } from "../values.ts";
 
 /** Turns on Service Bus and TLS with the identity. The setting is left in the result only if it is on. @throws BadSetting */
 export function withDevelopmentIdentity({ serviceBusDevelopmentIdentity: setting, ...given }: Gathered): Gathered {

@@ -1,30 +1,23 @@
 /**
- * The management listener: RabbitMQ's HTTP API under `/api/`, and the page built on it. It is in the gateway because the
- * packages register no HTTP route (HIP §7).
+ * The management listener: RabbitMQ's HTTP API under `/api/`, and the page built on it.
  *
  * Each request carries a login, checked as over AMQP. Nothing that a browser sends automatically counts as one, so other sites
  * cannot abuse it. If no password is needed, a loopback port answers only to this machine's host names.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { InvalidUser, type RunningBroker, type TlsOptions } from "@amqp/broker";
-import { AdministrationError, ExplorerError, isLocal, NotStored, serves, textIn } from "@amqp/broker/internal";
+import { InvalidUser, type OAuthOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
+import { AdministrationError, ExplorerError, isLocal, NotStored, textIn } from "@amqp/broker/internal";
 import { limitIn } from "@amqp/jetstream/internal";
-import { createCheck } from "../../admin/check.ts";
-import type { HealthWatch } from "../../admin/health/watch.ts";
+import type { Logger } from "pino";
 import { BootError } from "../../boot-error.ts";
-import type { AuthConfig } from "../../config/auth/auth-config.ts";
-import type { ConfigOnNats } from "../../config/config.ts";
-import type { ManagementConfig } from "../../config/management.ts";
-import type { TlsConfig } from "../../config/tls-config.ts";
-import { isLoopback } from "../../config/values.ts";
+import type { NamedFile } from "../../config/named-file.ts";
+import { isLoopback } from "../../hosts.ts";
 import { InvalidInput, parse } from "../../input/fields.ts";
 import { refuseListen } from "../../listen-error.ts";
-import type { Logger } from "../../telemetry/log.ts";
-import { CertificateWatch, readCertificate } from "../../tls/certificate.ts";
-import { readVersion } from "../../version.ts";
 import { reserveBody } from "../body.ts";
 import { clientAddress } from "../client-address.ts";
+import type { SignOn } from "../options.ts";
 import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";
 import { authorize } from "./access.ts";
@@ -58,6 +51,30 @@ const FAILURES = {
   unavailable: [503, "unavailable"],
 } as const;
 
+/** How the API and the page are served over TCP. */
+export interface WebOptions {
+  readonly host: string;
+  /** The origin at which a proxy serves the API. */
+  readonly url?: string;
+  /** Everything is also served below this path. */
+  readonly pathPrefix?: string;
+  readonly isReadOnly?: boolean;
+  /** Only a `Bearer` token logs in. */
+  readonly isTokensOnly?: boolean;
+}
+
+export interface ManagementOptions extends Pick<Api, "auth" | "limits" | "check" | "health" | "hasPolicies" | "log"> {
+  /** Undefined if only the control socket is served. */
+  readonly web: WebOptions | undefined;
+  /** The gateway's version. */
+  readonly version: string;
+  /** The folder of the page's built files. */
+  readonly pageFolder: URL;
+  readonly amqpListeners: readonly Listener[];
+  readonly signOn: SignOn | undefined;
+  readonly oauth: OAuthOptions | undefined;
+}
+
 export class ManagementListener {
   readonly portNumbers: { managementPort?: number; managementTlsPort?: number } = {};
   readonly #ports: HttpPort[] = [];
@@ -66,84 +83,42 @@ export class ManagementListener {
   readonly #publicUrl: URL | undefined;
   readonly #pathPrefix: string;
   readonly #isTokensOnly: boolean;
-  #signOn: SignOnProxy | undefined;
+  readonly #pageFolder: URL;
+  readonly #signOn: SignOnProxy | undefined;
+  readonly #listeners: Listener[];
   readonly #log: Logger;
   readonly #sessions: Sessions;
   readonly #api: Api;
-  #certificate: CertificateWatch | undefined;
 
-  private constructor(
-    { host = "localhost", url, isReadOnly = false, pathPrefix = "", isTokensOnly = false }: Partial<ManagementConfig>,
-    auth: AuthConfig["kind"],
-    broker: RunningBroker,
-    log: Logger,
-    listeners: Listener[],
-    parts: Pick<Api, "limits" | "check" | "health" | "hasPolicies">,
-  ) {
+  /** Opens no port: call `listen` or `listenForControl`, and `close` even if they fail. */
+  constructor(broker: RunningBroker, options: ManagementOptions) {
+    const { web, auth, limits, check, health, hasPolicies, log } = options;
+    const { host = "localhost", url, isReadOnly = false, pathPrefix = "", isTokensOnly = false } = web ?? {};
     this.#host = host;
     this.#publicUrl = url === undefined ? undefined : new URL(url);
     this.#pathPrefix = pathPrefix;
     this.#isTokensOnly = isTokensOnly;
+    this.#pageFolder = options.pageFolder;
+    this.#signOn = options.signOn && new SignOnProxy(options.signOn, options.oauth, log);
+    this.#listeners = [...options.amqpListeners];
     this.#log = log;
     this.#sessions = new Sessions(broker);
-    const about = { version: readVersion(), clusterName: "amqp", listeners };
+    const about = { version: options.version, clusterName: "amqp", listeners: this.#listeners };
     const sampler = new Sampler(broker, auth, log);
-    this.#api = { broker, auth, isReadOnly, about, rates: new Rates(), sampler, log, ...parts };
-  }
-
-  /** `ports`: those of AMQP. @throws BootError */
-  static async open(
-    gateway: ConfigOnNats,
-    broker: RunningBroker,
-    health: HealthWatch,
-    log: Logger,
-    ports: Readonly<Record<"port" | "tlsPort", number | undefined>>,
-  ): Promise<ManagementListener> {
-    const { management: config, controlSocket } = gateway;
-    const auth = broker.users ? "users" : gateway.auth.kind;
-    const listeners: Listener[] = [];
-    if (ports.port !== undefined) listeners.push({ protocol: "amqp", host: gateway.host, port: ports.port });
-    if (ports.tlsPort !== undefined)
-      listeners.push({ protocol: "amqp/ssl", host: gateway.host, port: ports.tlsPort, certificate: gateway.tls?.cert });
-    const listener = new ManagementListener(config ?? {}, auth, broker, log, listeners, {
-      limits: gateway.limits,
-      check: createCheck(gateway, broker),
-      health,
-      hasPolicies: serves(gateway.profile, "live-policies"),
-    });
-    listener.#signOn = gateway.signOn && new SignOnProxy(gateway.signOn, gateway.oauth, log);
     // rabbitmqctl shows no history.
-    if (config === undefined) listener.#api.sampler.close();
-    const tls = config?.tls;
-    try {
-      if (controlSocket !== undefined) await listener.#listenForControl(controlSocket);
-      if (config !== undefined && config.isTlsOnly !== true) await listener.#listen(config.port, listeners);
-      if (tls !== undefined) {
-        const certificate = await readCertificate(tls);
-        const port = await listener.#listen(tls.port, listeners, certificate, tls);
-        listener.#certificate = await CertificateWatch.start(tls, certificate, log, (renewed) => port.renew(renewed));
-      }
-    } catch (error) {
-      await listener.close();
-      throw error;
-    }
-    return listener;
-  }
-
-  /** Reads the certificate again. */
-  async reload(): Promise<void> {
-    await this.#certificate?.reload();
+    if (web === undefined) sampler.close();
+    const rates = new Rates();
+    this.#api = { broker, auth, isReadOnly, about, rates, sampler, log, limits, check, health, hasPolicies };
   }
 
   async close(): Promise<void> {
-    this.#certificate?.stop();
     this.#api.sampler.close();
     await Promise.all(this.#ports.map((port) => port.close()));
     await this.#sessions.close();
   }
 
-  /** @throws BootError */
-  async #listen(port: number, listeners: Listener[], tls?: TlsOptions, files?: TlsConfig): Promise<HttpPort> {
+  /** Opens a port, with HTTPS if `tls` is given. A health check reads `certificateFile` for its expiry. @throws BootError */
+  async listen(port: number, tls?: TlsOptions, certificateFile?: NamedFile): Promise<Pick<HttpPort, "renew">> {
     const host = this.#host;
     const [protocol, field, setting] = tls
       ? (["https", "managementTlsPort", "AMQP_MANAGEMENT_TLS_PORT"] as const)
@@ -155,14 +130,14 @@ export class ManagementListener {
     });
     this.#ports.push(opened);
     this.portNumbers[field] = opened.number;
-    listeners.push({ protocol, host, port: opened.number, certificate: files?.cert });
+    this.#listeners.push({ protocol, host, port: opened.number, certificate: certificateFile });
     const shown = host.includes(":") ? `[${host}]` : host;
     this.#log.info({ [field]: opened.number }, `serving the management API on ${protocol}://${shown}:${opened.number}`);
     return opened;
   }
 
-  /** @throws BootError */
-  async #listenForControl(path: string): Promise<void> {
+  /** Opens the control socket, on which the operator needs no login. @throws BootError */
+  async listenForControl(path: string): Promise<void> {
     const opened = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response, true));
     await opened.openPrivate(path).catch((cause: Error) => {
       const remedy = "set AMQP_CONTROL_SOCKET to an unused path in a writable folder, or to an empty value";
@@ -187,7 +162,8 @@ export class ManagementListener {
         return;
       }
       if (!pathname.startsWith("/api/")) {
-        const { status, headers, body } = findFile(method, pathname, request.headers, this.#signOn?.published);
+        const signOn = this.#signOn?.published;
+        const { status, headers, body } = findFile(this.#pageFolder, method, pathname, request.headers, signOn);
         response.writeHead(status, headers).end(method === "HEAD" ? undefined : body);
         return;
       }

@@ -7,8 +7,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { gzipSync } from "node:zlib";
-import type { SignOn } from "../../config/auth/sign-on.ts";
-import { PACKAGE } from "../../version.ts";
+import type { SignOn } from "../options.ts";
 import { MethodNotAllowed, notFound } from "./answer.ts";
 
 /** By their paths. */
@@ -47,10 +46,16 @@ export interface FileAnswer {
 const read: Map<string, PageFile> = new Map<string, PageFile>();
 
 /** @throws Failure */
-export function findFile(method: string, path: string, headers: IncomingHttpHeaders, signOn?: SignOn): FileAnswer {
+export function findFile(
+  folder: URL,
+  method: string,
+  path: string,
+  headers: IncomingHttpHeaders,
+  signOn?: SignOn,
+): FileAnswer {
   // Only the provider's configuration names its token endpoint, which may be on another host.
   const providers = signOn ? ["https:", ...signOn.clients.map(({ metadataUrl }) => new URL(metadataUrl).origin)] : [];
-  const file = read.get(path) ?? readFile(path);
+  const file = readFile(folder, path);
   if (method !== "GET" && method !== "HEAD") throw new MethodNotAllowed(["GET"]);
   const common = {
     etag: file.tag,
@@ -73,12 +78,15 @@ export function findFile(method: string, path: string, headers: IncomingHttpHead
   };
 }
 
-function readFile(path: string): PageFile {
+function readFile(folder: URL, path: string): PageFile {
   if (!Object.hasOwn(FILES, path)) throw notFound("there are the page at / and the API under /api/");
   const [name, type] = FILES[path] ?? ["", ""];
-  const body = readFileSync(new URL(`dist/ui/${name}`, PACKAGE));
+  const url = new URL(name, folder);
+  const cached = read.get(url.href);
+  if (cached !== undefined) return cached;
+  const body = readFileSync(url);
   const tag = `"${createHash("sha256").update(body).digest("base64url").slice(0, 20)}"`;
   const file = { type, body, gzipped: gzipSync(body), tag };
-  read.set(path, file);
+  read.set(url.href, file);
   return file;
 }

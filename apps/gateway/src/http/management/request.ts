@@ -1,13 +1,13 @@
 /** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
-import type { Check } from "../../admin/check.ts";
+import type { Logger } from "pino";
 import type { HealthWatch } from "../../admin/health/watch.ts";
 import type { NamespaceLimits } from "../../admin/quota.ts";
-import type { AuthConfig } from "../../config/auth/auth-config.ts";
-import type { Logger } from "../../telemetry/log.ts";
+import type { AuthMode } from "../../config/auth/tenants.ts";
 import type { Rates } from "./reports/rates.ts";
 import type { About } from "./reports/reports.ts";
 import type { Sampler } from "./reports/sampler.ts";
+import type { Finding } from "./responses.ts";
 import type { Session } from "./sessions.ts";
 
 export interface ApiRequest {
@@ -26,13 +26,14 @@ export interface ApiRequest {
 }
 
 export interface Api {
-  readonly auth: AuthConfig["kind"];
+  readonly auth: AuthMode;
   readonly isReadOnly: boolean;
   readonly broker: Pick<
     RunningBroker,
     "problems" | "inspectors" | "isAway" | "users" | "serviceBus" | "storage" | "streams"
   >;
-  readonly check: Check;
+  /** Resolves to the findings of the command `check` for this gateway. */
+  readonly check: () => Promise<readonly Finding[]>;
   readonly health: Pick<HealthWatch, "all" | "outage">;
   /** The profile has policies and parameters. */
   readonly hasPolicies: boolean;

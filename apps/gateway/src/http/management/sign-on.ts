@@ -5,10 +5,10 @@
 import type { IncomingMessage } from "node:http";
 import type { OAuthOptions } from "@amqp/broker";
 import { postForm, requestJson } from "@amqp/broker/internal";
-import type { SignOn } from "../../config/auth/sign-on.ts";
+import type { Logger } from "pino";
 import { isObject } from "../../config/named-file.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import { readBody } from "../body.ts";
+import type { SignOn } from "../options.ts";
 import { type Answer, ok } from "./answer.ts";
 
 type Client = SignOn["clients"][number];

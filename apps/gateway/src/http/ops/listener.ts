@@ -7,13 +7,13 @@
  *     GET /metrics/per-object   the same, with the numbers of each queue
  *     GET /metrics/detailed     the families of queue metrics that the query names, as in RabbitMQ
  *
- * It opens before anything else is started and closes last, so that a gateway that starts or stops says so. It is in the
- * gateway because the packages register no HTTP route (HIP §7).
+ * It opens before anything else is started and closes last, so that a gateway that starts or stops says so.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { OpsConfig } from "../../config/listeners.ts";
-import { codeOf, refuseListen } from "../../listen-error.ts";
-import type { Logger } from "../../telemetry/log.ts";
+import type { Logger } from "pino";
+import { codeOf } from "../../error-code.ts";
+import { refuseListen } from "../../listen-error.ts";
+import type { OpsConfig } from "../options.ts";
 import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";
 import { PREFIX, toDetailedText, toText } from "./metrics.ts";
@@ -27,6 +27,11 @@ export interface Reporting {
   reports(detail: Detail): Promise<{ readonly reports: readonly Report[]; readonly problems: readonly string[] }>;
   /** A process that serves clients itself is in its report already. */
   readonly isSeparate: boolean;
+}
+
+export interface OpsOptions extends OpsConfig {
+  /** The gateway's version, for the metric `build_info`. */
+  readonly version: string;
 }
 
 interface Answer {
@@ -44,12 +49,12 @@ const LIMITS = { connections: 100, requestTimeout: 10_000 };
 
 export class OpsListener {
   readonly #port: HttpPort;
-  #config: OpsConfig;
+  #config: OpsOptions;
   readonly #log: Logger;
   #stage: Stage = "starting";
   #reporting: Reporting | undefined;
 
-  private constructor(config: OpsConfig, log: Logger) {
+  private constructor(config: OpsOptions, log: Logger) {
     this.#config = config;
     this.#log = log;
     this.#port = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response));
@@ -60,7 +65,7 @@ export class OpsListener {
    * @param warn is called in that case
    * @throws BootError
    */
-  static async open(config: OpsConfig, log: Logger, warn: (text: string) => void): Promise<OpsListener | undefined> {
+  static async open(config: OpsOptions, log: Logger, warn: (text: string) => void): Promise<OpsListener | undefined> {
     const { host, port, isNamed } = config;
     const listener = new OpsListener(config, log);
     try {
@@ -133,7 +138,11 @@ export class OpsListener {
         return this.#metrics(target.searchParams.get("prefix"), "queues");
       case "/metrics/detailed": {
         const { reports = [] } = (await this.#reporting?.reports("queues")) ?? {};
-        return { status: 200, text: await toDetailedText(reports, target.searchParams), type: METRICS_TYPE };
+        return {
+          status: 200,
+          text: await toDetailedText(reports, target.searchParams, this.#config.version),
+          type: METRICS_TYPE,
+        };
       }
       default:
         return {
@@ -165,6 +174,7 @@ export class OpsListener {
     const { reports, problems } = (await reporting?.reports(detail)) ?? { reports: [], problems: [] };
     const own = reporting?.isSeparate === false ? [] : await processMetrics();
     const isReady = this.#stage === "serving" && problems.length === 0;
-    return { status: 200, text: await toText(reports, { own, isReady, prefixes }), type: METRICS_TYPE };
+    const { version } = this.#config;
+    return { status: 200, text: await toText(reports, { own, isReady, prefixes, version }), type: METRICS_TYPE };
   }
 }

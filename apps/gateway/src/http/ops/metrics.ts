@@ -13,7 +13,6 @@ import type {
   TrafficCounts,
 } from "@amqp/broker";
 import { processResources } from "@amqp/broker/internal";
-import { readVersion } from "../../version.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
 /** What the names of the gateway's own metrics begin with. */
@@ -65,6 +64,7 @@ function deliveredOf(traffic: TrafficCounts): number {
 
 /** The gateway's state beside the reports. */
 export interface Gateway {
+  readonly version: string;
   /** The metrics of a process that serves no clients itself. */
   readonly own: readonly object[];
   /** No process is missing or about to stop. */
@@ -74,7 +74,7 @@ export interface Gateway {
 }
 
 /** The text for these processes together. */
-export function toText(reports: readonly Report[], { own, isReady, prefixes }: Gateway): Promise<string> {
+export function toText(reports: readonly Report[], { own, isReady, prefixes, version }: Gateway): Promise<string> {
   // RabbitMQ has the metrics of the process only under its prefix.
   const renamed = (metrics: readonly object[]): readonly object[] => [
     ...metrics,
@@ -91,7 +91,10 @@ export function toText(reports: readonly Report[], { own, isReady, prefixes }: G
       ...prefixes.flatMap((prefix) => toMetrics(report, prefix)),
       ...renamed(report.process),
     ]),
-    [...prefixes.flatMap((prefix) => [...identity(prefix), ...ready(reports, isReady, prefix)]), ...renamed(own)],
+    [
+      ...prefixes.flatMap((prefix) => [...identity(version, prefix), ...ready(reports, isReady, prefix)]),
+      ...renamed(own),
+    ],
   ]);
 }
 
@@ -103,7 +106,7 @@ const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. */
-export function toDetailedText(reports: readonly Report[], query: URLSearchParams): Promise<string> {
+export function toDetailedText(reports: readonly Report[], query: URLSearchParams, version: string): Promise<string> {
   const prefix = "rabbitmq_detailed";
   const names = query
     .getAll("family")
@@ -116,7 +119,7 @@ export function toDetailedText(reports: readonly Report[], query: URLSearchParam
       .filter(({ name }) => names.includes(name))
       .map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })),
   );
-  return aggregate([...queues, identity("rabbitmq", "detailed")]);
+  return aggregate([...queues, identity(version, "rabbitmq", "detailed")]);
 }
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {
@@ -124,8 +127,7 @@ async function aggregate(processes: (readonly object[])[]): Promise<string> {
   return await AggregatorRegistry.aggregate(processes).metrics();
 }
 
-function identity(prefix: string, endpoint = "aggregated"): readonly Metric[] {
-  const version = readVersion();
+function identity(version: string, prefix: string, endpoint = "aggregated"): readonly Metric[] {
   const build = { [`${prefix}_version`]: version, product_name: "amqp", product_version: version };
   const node = `${prefix}@${hostname()}`;
   const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: "amqp", [`${prefix}_endpoint`]: endpoint };

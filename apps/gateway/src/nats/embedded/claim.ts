@@ -8,11 +8,10 @@
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Logger } from "pino";
 import { BootError } from "../../boot-error.ts";
 import { makeFolder } from "../../make-folder.ts";
-import type { Logger } from "../../telemetry/log.ts";
-import { embeddedLogin } from "../embedded-logins.ts";
-import { connectNats } from "../nats.ts";
+import { connectEmbedded } from "../embedded-logins.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
 import { portServedFrom } from "./process.ts";
@@ -117,7 +116,7 @@ function inUse(folder: string, holder: string): BootError {
 async function stopOrphan(folder: string, file: string, log: Logger): Promise<void> {
   const recorded = read(file);
   // Without a start time, as on Windows without PowerShell, the id may belong to any process unless the server still answers.
-  const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder, log)));
+  const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder)));
   if (isUnproved) return;
   const server = recorded.started === "" ? identityOf(recorded.pid) : recorded;
   if (server === undefined || !stillRuns(server)) return;
@@ -129,18 +128,12 @@ async function stopOrphan(folder: string, file: string, log: Logger): Promise<vo
 }
 
 /** Whether the folder's own nats-server answers on the port that it has recorded. */
-async function isServed(folder: string, log: Logger): Promise<boolean> {
+async function isServed(folder: string): Promise<boolean> {
   const port = portServedFrom(folder);
   if (port === undefined) return false;
-  const address = {
-    servers: [`nats://127.0.0.1:${port}`],
-    tls: undefined,
-    login: embeddedLogin(folder),
-    domain: undefined,
-  };
-  const connections = await connectNats(address, log).catch(() => undefined);
-  const name = connections?.publishing.info?.server_name;
-  await connections?.close();
+  const connection = await connectEmbedded(`nats://127.0.0.1:${port}`, folder).catch(() => undefined);
+  const name = connection?.info?.server_name;
+  await connection?.close();
   return name === serverNameOf(folder);
 }
 

@@ -14,16 +14,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
 import { diskSpace } from "@amqp/jetstream/util";
+import type { Logger } from "pino";
 import { BootError } from "../../boot-error.ts";
-import type { SyncMode } from "../../config/sync.ts";
-import type { Logger } from "../../telemetry/log.ts";
-import { authorization, embeddedLogin } from "../embedded-logins.ts";
-import { connectNats } from "../nats.ts";
+import { authorization, connectEmbedded } from "../embedded-logins.ts";
 import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
 import { findFileSystemObstacle, findSyncObstacle } from "./disk/probe.ts";
 import { SyncedStore } from "./disk/synced-store.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
 import { stopServer } from "./stop.ts";
+
+/**
+ * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
+ * every write. `interval`: by nats-server, every two minutes.
+ */
+export type SyncMode = "confirm" | "interval" | "always";
 
 /** What an embedded server is started with. */
 export interface EmbeddedOptions {
@@ -119,13 +123,12 @@ export class EmbeddedServer {
   }
 
   async #findSyncObstacle(): Promise<string | undefined> {
-    const { dataDir, log } = this.#options;
-    const address = { servers: [this.url], tls: undefined, login: embeddedLogin(dataDir), domain: undefined };
-    const connections = await connectNats(address, log).catch(async (error: unknown) => {
+    const { dataDir } = this.#options;
+    const connection = await connectEmbedded(this.url, dataDir).catch(async (error: unknown) => {
       await this.stop();
       throw error;
     });
-    return await findSyncObstacle(connections.publishing, dataDir).finally(() => connections.close());
+    return await findSyncObstacle(connection, dataDir).finally(() => connection.close());
   }
 
   /** The mode in force: `always` if `confirm` was requested and is not possible. */

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { memoryLimit } from "@amqp/jetstream/util";
-import type { Logger } from "../../telemetry/log.ts";
+import type { Logger } from "pino";
 import { signalServer } from "./stop.ts";
 
 /** How a run ended. */

@@ -2,8 +2,9 @@
  * Stops a nats-server in order. It closes its consumers one after the other, and only then writes its streams' indexes. It shows no
  * progress meanwhile, so the timeout grows with the number of consumers.
  */
-import { codeOf } from "../../listen-error.ts";
-import type { Logger } from "../../telemetry/log.ts";
+
+import type { Logger } from "pino";
+import { codeOf } from "../../error-code.ts";
 import { listConsumerFolders } from "./disk/layout.ts";
 
 const BASE_TIMEOUT_MS = 8_000;

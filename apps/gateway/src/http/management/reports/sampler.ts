@@ -6,9 +6,8 @@
 import type { RunningBroker } from "@amqp/broker";
 import type { Inspector } from "@amqp/broker/internal";
 import { UsualDuration } from "@amqp/jetstream/util";
-import type { AuthConfig } from "../../../config/auth/auth-config.ts";
-import { hasTenants } from "../../../config/auth/tenants.ts";
-import type { Logger } from "../../../telemetry/log.ts";
+import type { Logger } from "pino";
+import { type AuthMode, hasTenants } from "../../../config/auth/tenants.ts";
 import type { Point } from "../responses.ts";
 import type { Session } from "../sessions.ts";
 import { readUses, toReading } from "./entities.ts";
@@ -37,7 +36,7 @@ export class Sampler {
   #timer: NodeJS.Timeout | undefined;
   #isClosed: boolean = false;
 
-  constructor(broker: Broker, auth: AuthConfig["kind"], log: Logger) {
+  constructor(broker: Broker, auth: AuthMode, log: Logger) {
     this.#broker = broker;
     this.#hasTenants = hasTenants(auth);
     this.#log = log;

@@ -9,7 +9,7 @@
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { codeOf } from "../../../listen-error.ts";
+import { codeOf } from "../../../error-code.ts";
 import { compareVersions } from "../../install/version.ts";
 
 export const BLOCKS_FOLDER = "msgs";

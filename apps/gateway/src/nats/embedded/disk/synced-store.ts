@@ -7,7 +7,7 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Logger } from "../../../telemetry/log.ts";
+import type { Logger } from "pino";
 import { ConsumerStates } from "./consumer-states.ts";
 import { flushFolder, flushTree } from "./flush.ts";
 import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";

@@ -1,0 +1,32 @@
+/** Derives the options of the health watch from the configuration. */
+import type { HealthOptions } from "../admin/health/watch.ts";
+import type { Config, ConfigOnNats } from "../config/config.ts";
+import { readExpectedGateways } from "../config/expected-gateways.ts";
+import { isLoopback } from "../hosts.ts";
+import { probeServers } from "../nats/reachability.ts";
+import { servedCertificate } from "../tls/certificate.ts";
+
+export function healthOptions(config: ConfigOnNats): HealthOptions {
+  const { stream, bucket, streamReplicas, queueTroubleAfterMs, nats, tls, management } = config;
+  return {
+    port: config.port ?? tls?.port,
+    stream,
+    bucket,
+    streamReplicas,
+    storeDir: nats.storeDir,
+    queueTroubleAfterMs,
+    acceptsRemotePasswords: isReachableRemotely(config) && !config.oauth?.isExclusive,
+    probeServers: (timeoutMs) => probeServers(nats, timeoutMs),
+    readExpectedGateways: () => readExpectedGateways(config),
+    servedCertificates: () =>
+      [tls, management?.tls].flatMap((files) => {
+        const certificate = files && servedCertificate(files);
+        return files && certificate ? [{ file: files.cert.path, certificate }] : [];
+      }),
+  };
+}
+
+function isReachableRemotely({ host, management, trustedProxies }: Config): boolean {
+  const isProxied = trustedProxies.length > 0 || management?.url !== undefined;
+  return isProxied || !isLoopback(host) || !isLoopback(management?.host ?? host);
+}
