@@ -147,9 +147,15 @@ importers:
 
   apps/gateway:
     dependencies:
+      '@amqp/admin':
+        specifier: workspace:*
+        version: link:../../packages/admin
       '@amqp/broker':
         specifier: workspace:*
         version: link:../../packages/broker
+      '@amqp/embedded-nats':
+        specifier: workspace:*
+        version: link:../../packages/embedded-nats
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../../packages/jetstream
@@ -165,21 +171,9 @@ importers:
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0
-      '@valibot/to-json-schema':
-        specifier: 1.8.1
-        version: 1.8.1(valibot@1.6.0)
-      '@xmldom/xmldom':
-        specifier: 0.9.12
-        version: 0.9.12
-      amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
       commander:
         specifier: 15.1.0
         version: 15.1.0
-      fflate:
-        specifier: 0.8.4
-        version: 0.8.4
       leven:
         specifier: 4.1.0
         version: 4.1.0
@@ -192,21 +186,12 @@ importers:
       pino-pretty:
         specifier: 13.2.0
         version: 13.2.0
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
       smol-toml:
         specifier: 1.9.1
         version: 1.9.1
-      undici:
-        specifier: 7.30.4
-        version: 7.30.4
       valibot:
         specifier: 1.6.0
         version: 1.6.0
-      ws:
-        specifier: 8.23.0
-        version: 8.23.0
     devDependencies:
       '@nats-io/jetstream':
         specifier: 3.4.0
@@ -214,9 +199,9 @@ importers:
       '@types/node-forge':
         specifier: 1.3.14
         version: 1.3.14
-      '@types/ws':
-        specifier: 8.18.2
-        version: 8.18.2
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
     optionalDependencies:
       '@opentelemetry/core':
         specifier: 3.1.2
@@ -417,6 +402,49 @@ importers:
         specifier: 3.4.0
         version: 3.4.0
 
+  packages/admin:
+    dependencies:
+      '@amqp/broker':
+        specifier: workspace:*
+        version: link:../broker
+      '@amqp/embedded-nats':
+        specifier: workspace:*
+        version: link:../embedded-nats
+      '@amqp/jetstream':
+        specifier: workspace:*
+        version: link:../jetstream
+      '@valibot/to-json-schema':
+        specifier: 1.8.1
+        version: 1.8.1(valibot@1.6.0)
+      '@xmldom/xmldom':
+        specifier: 0.9.12
+        version: 0.9.12
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
+      leven:
+        specifier: 4.1.0
+        version: 4.1.0
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      valibot:
+        specifier: 1.6.0
+        version: 1.6.0
+      ws:
+        specifier: 8.23.0
+        version: 8.23.0
+    devDependencies:
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
+
   packages/broker:
     dependencies:
       '@amqp/core':
@@ -477,6 +505,34 @@ importers:
         specifier: 3.4.0
         version: 3.4.0
       '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+
+  packages/embedded-nats:
+    dependencies:
+      '@amqp/broker':
+        specifier: workspace:*
+        version: link:../broker
+      '@amqp/jetstream':
+        specifier: workspace:*
+        version: link:../jetstream
+      '@nats-io/nats-core':
+        specifier: 3.4.0
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 3.4.0
+        version: 3.4.0
+      fflate:
+        specifier: 0.8.4
+        version: 0.8.4
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      undici:
+        specifier: 7.30.4
+        version: 7.30.4
+    devDependencies:
+      '@nats-io/jetstream':
         specifier: 3.4.0
         version: 3.4.0
 

@@ -182,21 +182,36 @@ const protocols = zone(
   ),
 );
 
-const GATEWAY_LAYERS = [
-  ["cli"],
-  ["boot"],
-  ["http"],
-  ["admin"],
-  ["shovels", "nats", "tls"],
-  ["telemetry"],
-  ["config", "input"],
-];
+const GATEWAY_RULES = [natsClient, jetStreamClient, sockets];
+
+const embeddedNats = zone(
+  "packages/embedded-nats/src",
+  [jetStreamClient, sockets],
+  ...layered("this package's", [["server", "install"], ["disk"], ["util"]]),
+);
 
 /**
  * These files connect only to learn whether somebody listens, and exchange no data.
  * @type {Record<string, Zone[]>}
  */
 const PROBES = { cli: [exempt("rabbitmqctl/checks.ts", sockets)], http: [exempt("port.ts", sockets)] };
+
+const ADMIN_LAYERS = [
+  ["http"],
+  ["migrate", "backup", "health"],
+  ["definitions"],
+  ["shovels", "vhosts", "storage"],
+  ["input"],
+  ["util"],
+];
+
+const admin = zone(
+  "packages/admin/src",
+  GATEWAY_RULES,
+  ...layered("admin's", ADMIN_LAYERS, (name, rules) => zone(name, rules, ...(PROBES[name] ?? []))),
+);
+
+const GATEWAY_LAYERS = [["cli"], ["boot"], ["nats", "tls"], ["telemetry"], ["config"]];
 
 const gatewayFolders = layered("the gateway's", GATEWAY_LAYERS, (name, rules) =>
   name === "nats"
@@ -231,14 +246,17 @@ const repository = zone(
   protocols,
   serviceBus,
   zone("packages/broker/src", BROKER_RULES, exempt("{index,internal,deprecated}.ts", natsClient)),
+  embeddedNats,
+  admin,
   // These tests use the rigs and the internals of the layers below them.
   exempt("packages/{protocols,servicebus,broker}/test", deepImport),
+  exempt("apps/gateway/test", deepImport),
   exempt("apps/console/{api,keys}.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
   exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),
   exempt("e2e/faults/environments/aging.mjs", deepImport),
   exempt("e2e/harness/each-file.ts", deepImport),
-  zone("apps/*/src", [natsClient, jetStreamClient, sockets], ...natsAdapters, ...gatewayFolders),
+  zone("apps/*/src", GATEWAY_RULES, ...natsAdapters, ...gatewayFolders),
 );
 
 /**

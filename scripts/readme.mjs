@@ -119,8 +119,8 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
   const { DIFFERENCES } = await load("e2e/spec/differences.ts");
-  const { ROUTES } = await load("apps/gateway/src/http/management/routes/routes.ts");
-  const { RABBITMQ_PLUGINS: plugins } = await load("apps/gateway/src/rabbitmq-plugins.ts");
+  const { ROUTES } = await load("packages/admin/src/http/management/routes/routes.ts");
+  const { RABBITMQ_PLUGINS: plugins } = await load("packages/admin/src/rabbitmq-plugins.ts");
   const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES, plugins };
   for (const path of DOCUMENTS) {
     const file = new URL(`../${path}`, import.meta.url);

@@ -5,7 +5,7 @@
 import { currentLogin, dropLogin, startLogin } from "./login.ts";
 import type { ProviderSession } from "./sign-on.ts";
 
-export type * from "../gateway/src/http/management/responses.ts";
+export type * from "../../packages/admin/src/http/management/responses.ts";
 
 /** The login is missing, wrong or expired. */
 class NotLoggedIn extends Error {}

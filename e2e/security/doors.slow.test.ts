@@ -1,5 +1,5 @@
 // Every door of the gateway: each authentication mode, with Service Bus on and off, against each port, protocol and HTTP route, from
-// this machine and from another address. A port without a row fails here, and a route in apps/gateway/test/door-routes.test.ts.
+// this machine and from another address. A port without a row fails here, and a route in packages/admin/test/door-routes.test.ts.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -5,13 +5,13 @@
  * can take precedence.
  */
 
+import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { AuthConfig } from "./config/auth/auth-config.ts";
-import type { BusConfig } from "./config/bus-config.ts";
 import type { Config } from "./config/config.ts";
-import { type NamedFile, toFile } from "./config/named-file.ts";
-import type { NatsConfig } from "./config/nats-config.ts";
-import { SETTINGS as CURRENT_SETTINGS, type Setting, type SettingName } from "./config/settings.ts";
-import type { TlsConfig } from "./config/tls-config.ts";
+import type { TlsConfig } from "./config/listeners/tls-config.ts";
+import { SETTINGS as CURRENT_SETTINGS, type Setting, type SettingName } from "./config/settings/settings.ts";
+import type { BusConfig } from "./config/storage/bus-config.ts";
+import type { NatsConfig } from "./config/storage/nats-config.ts";
 
 /**
  * A configuration with `bus` in place of `nats`, and files as plain paths.

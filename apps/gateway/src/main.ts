@@ -3,14 +3,14 @@
  * standard error, and exit code 1. Started by bin/amqp-gateway.js.
  */
 import process from "node:process";
+import { BootError } from "@amqp/embedded-nats/util";
 import { isUnanswered, limitIn } from "@amqp/jetstream/internal";
 import { CommanderError } from "commander";
-import { BootError } from "./boot-error.ts";
 import { printError } from "./cli/output.ts";
 import { program } from "./cli/program.ts";
 import { Interrupted } from "./cli/visit.ts";
-import { BadSetting } from "./config/gather.ts";
-import { explainUsage } from "./config/options.ts";
+import { BadSetting } from "./config/sources/gather.ts";
+import { explainUsage } from "./config/sources/options.ts";
 
 // `| head` closes the pipe. Long-running commands notice that and stop themselves.
 process.stdout.on("error", () => undefined);

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { BootError } from "@amqp/embedded-nats/util";
 import { addressesOf } from "./boot/addresses.ts";
 import { boot, type Gateway } from "./boot/boot.ts";
-import { BootError } from "./boot-error.ts";
 import type { Config } from "./config/config.ts";
 import { parseWithDefaults } from "./config/parse.ts";
-import { withTestDefaults } from "./config/presets.ts";
+import { withTestDefaults } from "./config/sources/presets.ts";
 import { createErrorLog } from "./telemetry/log.ts";
 import type { StartResult } from "./test-broker.ts";
 

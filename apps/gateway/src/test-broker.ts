@@ -6,8 +6,8 @@ import { fork } from "node:child_process";
 import { request } from "node:http";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { Addresses } from "./boot/addresses.ts";
-import { BootError } from "./boot-error.ts";
 
 /** Options of {@link startTestBroker}. */
 export interface TestBrokerOptions {

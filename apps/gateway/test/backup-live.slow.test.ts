@@ -2,6 +2,8 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { SnapshotApi } from "@amqp/admin";
+import { backUp, type Job, restore, verifyArchive } from "@amqp/admin/commands";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, headers } from "@nats-io/transport-node";
 import amqp, { type ConfirmChannel } from "amqplib";
@@ -11,11 +13,6 @@ import { type Gateway, startGateway } from "../../../e2e/harness/gateway.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
-import { verifyArchive } from "../src/admin/backup/archive.ts";
-import { backUp } from "../src/admin/backup/backup.ts";
-import type { Job } from "../src/admin/backup/job.ts";
-import { restore } from "../src/admin/backup/restore.ts";
-import { SnapshotApi } from "../src/nats/snapshots.ts";
 
 afterAll(releaseAll);
 

@@ -1,5 +1,7 @@
 /** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests the commands. */
 import { join } from "node:path";
+import { SnapshotApi } from "@amqp/admin";
+import { backUp, checkTarget, type Job, restore, verifyArchive } from "@amqp/admin/commands";
 import { streamNames } from "@amqp/jetstream";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
@@ -9,12 +11,7 @@ import { failToStart } from "../../../e2e/harness/gateway.ts";
 import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { verifyArchive } from "../src/admin/backup/archive.ts";
-import { backUp } from "../src/admin/backup/backup.ts";
-import type { Job } from "../src/admin/backup/job.ts";
-import { checkTarget, restore } from "../src/admin/backup/restore.ts";
 import { checkNats } from "../src/nats/check.ts";
-import { SnapshotApi } from "../src/nats/snapshots.ts";
 
 const folder = temporaryFolder("backup");
 afterAll(releaseAll);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { showConfig } from "../src/cli/config.ts";
-import { gatherSettings, parseConfigFile } from "../src/config/gather.ts";
+import { gatherSettings, parseConfigFile } from "../src/config/sources/gather.ts";
 import { config, error } from "./parsed.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "config-"));

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parseConfig } from "../src/config/parse.ts";
-import { SETTINGS } from "../src/config/settings.ts";
+import { SETTINGS } from "../src/config/settings/settings.ts";
 import { config, type Env, error, machine } from "./parsed.ts";
 
 describe("defaults", () => {

@@ -6,7 +6,7 @@ import { bootGateway } from "../../../e2e/harness/booted.ts";
 import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../e2e/harness/owned.ts";
-import { Rise } from "../src/admin/health/rise.ts";
+import { Rise } from "../../../packages/admin/src/health/rise.ts";
 
 afterAll(releaseAll);
 

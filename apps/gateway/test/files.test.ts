@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { parseJsonFile } from "@amqp/broker/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { readDefinitionsFile } from "../src/admin/definitions/load.ts";
+import { readDefinitionsFile } from "../../../packages/admin/src/definitions/load.ts";
 import { readDefinitions } from "../src/cli/definitions.ts";
 import { readAccounts } from "../src/config/auth/accounts.ts";
-import { gatherSettings } from "../src/config/gather.ts";
 import { readServiceBus } from "../src/config/servicebus/service-bus.ts";
+import { gatherSettings } from "../src/config/sources/gather.ts";
 import { config, error } from "./parsed.ts";
 import { Site } from "./site.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { cacheFolder, dataFolder } from "../src/config/folders.ts";
+import { cacheFolder, dataFolder } from "../../../packages/embedded-nats/src/util/folders.ts";
 import { config, type Env } from "./parsed.ts";
 
 describe("the per-user folders", () => {

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { describe, expect, it } from "vitest";
-import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
+import { identityOf, stillRuns } from "../../../packages/embedded-nats/src/server/identity.ts";
 import { accepts, main } from "./program.ts";
 import { Site } from "./site.ts";
 

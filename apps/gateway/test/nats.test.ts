@@ -4,13 +4,13 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { findNatsServer } from "@amqp/embedded-nats/install";
+import { BootError } from "@amqp/embedded-nats/util";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { freePorts } from "../../../e2e/harness/free-ports.ts";
 import { NatsCluster } from "../../../e2e/harness/nats-cluster.ts";
-import { BootError } from "../src/boot-error.ts";
-import type { Login } from "../src/config/nats-config.ts";
-import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
-import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { type Serving, serveNats } from "../../../packages/embedded-nats/src/server/process.ts";
+import type { Login } from "../src/config/storage/nats-config.ts";
 import { connectNats, dialer } from "../src/nats/nats.ts";
 import { createLog } from "../src/telemetry/log.ts";
 

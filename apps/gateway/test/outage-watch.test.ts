@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../e2e/harness/free-ports.ts";
-import { OutageWatch } from "../src/admin/health/outage.ts";
+import { OutageWatch } from "../../../packages/admin/src/health/outage.ts";
 import { probeServers } from "../src/nats/reachability.ts";
 
 afterEach(() => void vi.restoreAllMocks());

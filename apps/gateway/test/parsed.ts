@@ -1,7 +1,7 @@
 /** What the configuration makes of a command line and an environment. */
 
+import type { Machine } from "@amqp/embedded-nats/util";
 import type { Config } from "../src/config/config.ts";
-import type { Machine } from "../src/config/folders.ts";
 import { parseConfig } from "../src/config/parse.ts";
 
 export type Env = Readonly<Record<string, string>>;

@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { BARE_ENV } from "../../../e2e/harness/gateway.ts";
-import { identityOf } from "../src/nats/embedded/identity.ts";
+import { identityOf } from "../../../packages/embedded-nats/src/server/identity.ts";
 
 /** The program's path. */
 export const main: string = fileURLToPath(new URL("../bin/amqp-gateway.js", import.meta.url));

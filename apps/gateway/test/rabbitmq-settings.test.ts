@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { expect, it } from "vitest";
 import { showConfig } from "../src/cli/config.ts";
-import { gatherSettings } from "../src/config/gather.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
+import { gatherSettings } from "../src/config/sources/gather.ts";
 import { config, type Env, error } from "./parsed.ts";
 import { Site } from "./site.ts";
 

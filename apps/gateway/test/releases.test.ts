@@ -2,9 +2,9 @@
 import { devNull } from "node:os";
 import { describe, expect, it } from "vitest";
 import { listCommands, RELEASES, recorded } from "../../../e2e/operations/releases/releases.ts";
+import { findRoute } from "../../../packages/admin/src/http/management/routes/routes.ts";
 import { program } from "../src/cli/program.ts";
-import { gatherSettings, parseConfigFile } from "../src/config/gather.ts";
-import { findRoute } from "../src/http/management/routes/routes.ts";
+import { gatherSettings, parseConfigFile } from "../src/config/sources/gather.ts";
 
 describe.each(RELEASES)("release %s", (release) => {
   it("keeps its commands and flags", () => {

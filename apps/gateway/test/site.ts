@@ -7,9 +7,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { findNatsServer } from "@amqp/embedded-nats/install";
 import { afterEach, beforeEach } from "vitest";
-import { type Serving, serveNats } from "../src/nats/embedded/process.ts";
-import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { type Serving, serveNats } from "../../../packages/embedded-nats/src/server/process.ts";
 import { createLog } from "../src/telemetry/log.ts";
 import { Program } from "./program.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { readTrustProvider } from "../src/config/trust-provider.ts";
+import { readTrustProvider } from "../src/config/listeners/trust-provider.ts";
 import { listingOf } from "../src/tls/trust-provider.ts";
 
 it("a provider that never answers lists nobody after its timeout", async () => {

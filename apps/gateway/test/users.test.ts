@@ -1,7 +1,7 @@
 // The settings that select users or Service Bus keys.
 import { expect, it } from "vitest";
 import { showConfig } from "../src/cli/config.ts";
-import { gatherSettings } from "../src/config/gather.ts";
+import { gatherSettings } from "../src/config/sources/gather.ts";
 import { config, error } from "./parsed.ts";
 
 const LAN = ["--host", "0.0.0.0"];

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { identityOf } from "../src/nats/embedded/identity.ts";
+import { identityOf } from "../../../packages/embedded-nats/src/server/identity.ts";
 import { accepts, type Program } from "./program.ts";
 import { Site } from "./site.ts";
 

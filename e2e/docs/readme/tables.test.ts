@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { notImplemented } from "@amqp/broker";
 import { SETTINGS } from "@amqp/gateway";
 import { expect, test } from "vitest";
-import { ROUTES } from "../../../apps/gateway/src/http/management/routes/routes.ts";
-import { RABBITMQ_PLUGINS } from "../../../apps/gateway/src/rabbitmq-plugins.ts";
+import { ROUTES } from "../../../packages/admin/src/http/management/routes/routes.ts";
+import { RABBITMQ_PLUGINS } from "../../../packages/admin/src/rabbitmq-plugins.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
 import { DIFFERENCES } from "../../spec/differences.ts";
 

@@ -19,7 +19,11 @@ const settings = Object.values(release.SETTINGS);
 const has = (setting: string): boolean => setting in release.SETTINGS;
 
 const program = inGateway("src/cli/program.ts");
-const routesFile = ["src/http/management/routes/routes.ts", "src/http/management/routes.ts"]
+const routesFile = [
+  "../../packages/admin/src/http/management/routes/routes.ts",
+  "src/http/management/routes/routes.ts",
+  "src/http/management/routes.ts",
+]
   .map(inGateway)
   .find((file) => existsSync(file));
 if (routesFile === undefined) throw new Error(`${checkout} has no table of routes`);

@@ -1,6 +1,6 @@
 // The judgement of a queue's consumers from its readings, one every ten seconds.
 import { expect, it } from "vitest";
-import { Backlog, type Reading } from "../src/admin/health/backlog.ts";
+import { Backlog, type Reading } from "../src/health/backlog.ts";
 
 const IDLE = { ready: 0, unacked: 0, consumers: 0, delivered: 0, redelivered: 0, acknowledged: 0, settled: 0 };
 const client = { name: "billing", user: "app", peer: "10.0.0.7:50412" };

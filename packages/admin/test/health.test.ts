@@ -2,8 +2,8 @@
 import type { StreamStorage } from "@amqp/broker";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { ofCopies, ofStorage } from "../src/admin/health/deployment.ts";
-import { Rise } from "../src/admin/health/rise.ts";
+import { ofCopies, ofStorage } from "../src/health/deployment.ts";
+import { Rise } from "../src/health/rise.ts";
 import { TotalsHistory } from "../src/http/management/reports/totals.ts";
 
 const GIB = 2 ** 30;

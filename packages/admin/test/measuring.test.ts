@@ -5,8 +5,8 @@ import { afterAll, expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../../e2e/harness/amqplib/logins.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../e2e/harness/owned.ts";
-import { Backlogs } from "../src/admin/health/backlogs.ts";
-import { DeadLetters } from "../src/admin/health/dead-letters.ts";
+import { Backlogs } from "../src/health/backlogs.ts";
+import { DeadLetters } from "../src/health/dead-letters.ts";
 
 const QUEUES = 40;
 const log = { debug() {}, info() {}, warn() {}, error() {} };

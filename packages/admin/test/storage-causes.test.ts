@@ -1,8 +1,8 @@
 // Whom a trouble of the storage names, and the time until the storage is full.
 import { expect, it } from "vitest";
-import type { Keeper } from "../src/admin/health/largest.ts";
-import { withStorageCauses } from "../src/admin/health/storage-causes.ts";
-import { trouble } from "../src/admin/health/troubles.ts";
+import type { Keeper } from "../src/health/largest.ts";
+import { withStorageCauses } from "../src/health/storage-causes.ts";
+import { trouble } from "../src/health/troubles.ts";
 
 const stream = { name: "AMQP", bytes: 900, maxBytes: 1_000, limitedBy: "stream", queue: undefined } as const;
 const queue = (name: string, bytes: number, stream: string = "AMQP"): Keeper => ({

@@ -10,12 +10,12 @@ import { expect, it, onTestFinished } from "vitest";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { needs } from "../../../e2e/harness/platform.ts";
-import { createStreamSync } from "../src/nats/embedded/disk/confirm-sync.ts";
-import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/nats/embedded/disk/layout.ts";
-import { findSyncObstacle } from "../src/nats/embedded/disk/probe.ts";
-import { recoverStream } from "../src/nats/embedded/disk/recovery.ts";
-import { EmbeddedServer } from "../src/nats/embedded/embedded.ts";
-import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { createStreamSync } from "../src/disk/confirm-sync.ts";
+import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/disk/layout.ts";
+import { findSyncObstacle } from "../src/disk/probe.ts";
+import { recoverStream } from "../src/disk/recovery.ts";
+import { findNatsServer } from "../src/install/nats-server.ts";
+import { EmbeddedServer } from "../src/server/embedded.ts";
 
 const { path: binary } = await findNatsServer();
 const log = pino({ level: "silent" });

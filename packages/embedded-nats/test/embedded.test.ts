@@ -14,10 +14,10 @@ import { type Logger, pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
 import { needs } from "../../../e2e/harness/platform.ts";
-import { type EmbeddedOptions, EmbeddedServer } from "../src/nats/embedded/embedded.ts";
-import { identityOf, stillRuns } from "../src/nats/embedded/identity.ts";
-import { environmentOf, portServedFrom } from "../src/nats/embedded/process.ts";
-import { findNatsServer } from "../src/nats/install/nats-server.ts";
+import { findNatsServer } from "../src/install/nats-server.ts";
+import { type EmbeddedOptions, EmbeddedServer } from "../src/server/embedded.ts";
+import { identityOf, stillRuns } from "../src/server/identity.ts";
+import { environmentOf, portServedFrom } from "../src/server/process.ts";
 
 let folder: string;
 let lines: string[];
@@ -151,7 +151,7 @@ describe("a start", () => {
 
   it.each(["known", "unknown"])("stops the server of a killed gateway, with its start time %s", async (time) => {
     const dataDir = join(folder, "data");
-    const module = new URL("../src/nats/embedded/embedded.ts", import.meta.url).href;
+    const module = new URL("../src/server/embedded.ts", import.meta.url).href;
     const script = `
       const { EmbeddedServer } = await import(${JSON.stringify(module)});
       const { default: pino } = await import(${JSON.stringify(import.meta.resolve("pino"))});

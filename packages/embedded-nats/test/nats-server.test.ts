@@ -20,10 +20,10 @@ import { versionRisks } from "@amqp/jetstream/internal";
 import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { needs } from "../../../e2e/harness/platform.ts";
-import { aptSources } from "../src/nats/install/debian.ts";
-import { FETCHERS, type Fetcher, type FindOptions, findNatsServer } from "../src/nats/install/nats-server.ts";
-import { fetchRelease, RELEASE } from "../src/nats/install/release.ts";
-import { compareVersions, newEnough } from "../src/nats/install/version.ts";
+import { aptSources } from "../src/install/debian.ts";
+import { FETCHERS, type Fetcher, type FindOptions, findNatsServer } from "../src/install/nats-server.ts";
+import { fetchRelease, RELEASE } from "../src/install/release.ts";
+import { compareVersions, newEnough } from "../src/install/version.ts";
 
 let folder: string;
 let told: string[];

@@ -4,27 +4,22 @@
  */
 
 import cluster from "node:cluster";
+import { HealthWatch, loadDefinitions, report, runsShovels } from "@amqp/admin";
+import type { Reporting } from "@amqp/admin/ops";
 import { type BrokerOptions, openAccounts, openBroker, type Profile, type RunningBroker } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
-import { loadDefinitions } from "../admin/definitions/load.ts";
-import { HealthWatch } from "../admin/health/watch.ts";
-import { BootError } from "../boot-error.ts";
+import { createIssuerSeed, createStreamSync, EmbeddedServer, embeddedLogin } from "@amqp/embedded-nats";
+import { findNatsServer } from "@amqp/embedded-nats/install";
+import { BootError } from "@amqp/embedded-nats/util";
 import { readAccounts } from "../config/auth/accounts.ts";
+import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
-import { readExpectedGateways } from "../config/expected-gateways.ts";
 import { readServiceBus } from "../config/servicebus/service-bus.ts";
-import { readTenantStreams } from "../config/tenant-streams.ts";
+import { readTenantStreams } from "../config/storage/tenant-streams.ts";
 import { type LegacyConfig, upgradeConfig } from "../deprecated.ts";
-import type { Reporting } from "../http/ops/listener.ts";
-import { report } from "../http/ops/report.ts";
 import { logCommands } from "../nats/command-audit.ts";
-import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
-import { EmbeddedServer } from "../nats/embedded/embedded.ts";
-import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
-import { findNatsServer } from "../nats/install/nats-server.ts";
 import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "../nats/nats.ts";
 import { hasStoredUsers } from "../nats/stored-users.ts";
-import { runsShovels } from "../shovels/store.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { startTracing } from "../telemetry/tracing.ts";
 import { readCertificate } from "../tls/certificate.ts";
@@ -87,7 +82,7 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const ops = await steps.take(
       async () => {
         if (config.ops === undefined) return undefined;
-        const { OpsListener } = await import("../http/ops/listener.ts");
+        const { OpsListener } = await import("@amqp/admin/ops");
         return await OpsListener.open({ ...config.ops, version: readVersion() }, log, warn);
       },
       async (opened) => opened?.close(),

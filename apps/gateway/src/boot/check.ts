@@ -1,5 +1,6 @@
 /** The parts of `check` that the command and the management API share, and the check of a running gateway. */
 
+import { type Health, ofCertificate, readHealth, replicatedQueuesOf, type Trouble } from "@amqp/admin";
 import type { RunningBroker } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
 import type { Config, ConfigOnNats } from "../config/config.ts";
@@ -7,9 +8,6 @@ import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { connectNats } from "../nats/nats.ts";
 import { createErrorLog } from "../telemetry/log.ts";
 import { readCertificate } from "../tls/certificate.ts";
-import { ofCertificate } from "./health/certificates.ts";
-import { type Health, readHealth, replicatedQueuesOf } from "./health/deployment.ts";
-import type { Trouble } from "./health/troubles.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 

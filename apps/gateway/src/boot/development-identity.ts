@@ -1,14 +1,14 @@
 /** Opens the development identity of Service Bus, and tells the user how applications reach it. */
 import cluster from "node:cluster";
+import type { ManagedIdentity } from "@amqp/admin/managed-identity";
 import type { Config } from "../config/config.ts";
-import type { ManagedIdentity } from "../http/servicebus/managed-identity.ts";
 import type { Logger } from "../telemetry/log.ts";
 
 /** Undefined unless it is configured. @throws BootError */
 export async function openIdentity({ serviceBus }: Pick<Config, "serviceBus">): Promise<ManagedIdentity | undefined> {
   const folder = serviceBus?.identityFolder;
   if (folder === undefined) return undefined;
-  return await (await import("../http/servicebus/managed-identity.ts")).ManagedIdentity.open(folder);
+  return await (await import("@amqp/admin/managed-identity")).ManagedIdentity.open(folder);
 }
 
 export function announceIdentity(

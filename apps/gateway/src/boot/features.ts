@@ -5,15 +5,14 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { featuresIn, PROFILE_FILE, SnapshotApi, type StoredFeatures, withFeatures } from "@amqp/admin";
+import { hasTenants } from "@amqp/admin/util";
 import { serviceBusStream } from "@amqp/broker/internal";
+import { createStreamSync } from "@amqp/embedded-nats";
 import { streamNames } from "@amqp/jetstream";
 import { retryUnanswered } from "@amqp/jetstream/internal";
-import { hasTenants } from "../config/auth/tenants.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
-import { featuresIn, PROFILE_FILE, type StoredFeatures, withFeatures } from "../config/stored-features.ts";
-import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
 import type { NatsConnections } from "../nats/nats.ts";
-import { SnapshotApi } from "../nats/snapshots.ts";
 import { holdsUsers } from "../nats/stored-users.ts";
 import type { Logger } from "../telemetry/log.ts";
 

@@ -1,8 +1,8 @@
 /** Derives the options of the health watch from the configuration. */
-import type { HealthOptions } from "../admin/health/watch.ts";
+import type { HealthOptions } from "@amqp/admin";
+import { isLoopback } from "@amqp/admin/util";
+import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
-import { readExpectedGateways } from "../config/expected-gateways.ts";
-import { isLoopback } from "../hosts.ts";
 import { probeServers } from "../nats/reachability.ts";
 import { servedCertificate } from "../tls/certificate.ts";
 

@@ -1,14 +1,14 @@
 /** Opens the management API's control socket and ports, and follows the certificate of its HTTPS port. */
+
+import type { HealthWatch } from "@amqp/admin";
+import { type Listener, ManagementListener } from "@amqp/admin/management";
 import type { RunningBroker } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
-import { createCheck } from "../admin/check.ts";
-import type { HealthWatch } from "../admin/health/watch.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
-import { ManagementListener } from "../http/management/listener.ts";
-import type { Listener } from "../http/management/reports/reports.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { CertificateWatch, readCertificate } from "../tls/certificate.ts";
 import { PACKAGE, readVersion } from "../version.ts";
+import { createCheck } from "./check.ts";
 import type { Ports } from "./ports.ts";
 
 export interface OpenManagement extends Pick<ManagementListener, "portNumbers" | "close"> {

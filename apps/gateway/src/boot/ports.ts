@@ -2,16 +2,16 @@
  * Opens the AMQP ports (plain, TLS or both) as the last step of boot. A port that cannot be opened becomes an error with a
  * remedy.
  */
+
+import type { Reporting } from "@amqp/admin/ops";
+import { refuseListen } from "@amqp/admin/util";
 import type { Listening, ListenOptions, Profile, RunningBroker, TlsOptions } from "@amqp/broker";
 import { findFreePort, serves } from "@amqp/broker/internal";
-import { BootError } from "../boot-error.ts";
+import { BootError, codeOf } from "@amqp/embedded-nats/util";
 import type { Config } from "../config/config.ts";
-import type { ManagementConfig } from "../config/management.ts";
+import type { ManagementConfig } from "../config/listeners/management.ts";
+import type { TlsConfig } from "../config/listeners/tls-config.ts";
 import type { ServiceBusConfig } from "../config/servicebus/service-bus-config.ts";
-import type { TlsConfig } from "../config/tls-config.ts";
-import { codeOf } from "../error-code.ts";
-import type { Reporting } from "../http/ops/listener.ts";
-import { refuseListen } from "../listen-error.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { CertificateWatch, readCertificate } from "../tls/certificate.ts";
 import { readVersion } from "../version.ts";
@@ -107,7 +107,7 @@ export async function openPorts(config: Config, broker: RunningBroker, log: Logg
   const protocols =
     config.webSocket === undefined
       ? []
-      : (await import("../http/endpoint.ts")).otherProtocols(broker, {
+      : (await import("@amqp/admin/endpoint")).otherProtocols(broker, {
           origins: config.webSocket.origins,
           limits,
           caFile: tls?.development?.ca,

@@ -1,7 +1,7 @@
 /** The steps of a start that only the RabbitMQ profile has. */
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { BootError } from "../boot-error.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { Config } from "../config/config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Steps } from "./steps.ts";
@@ -31,7 +31,7 @@ export async function startShovels(
   log: Logger,
   steps: Steps,
 ): Promise<void> {
-  const { Shovels } = await import("../shovels/runner.ts");
+  const { Shovels } = await import("@amqp/admin/shovels");
   await steps.take(
     async () => new Shovels((await broker.manage("/")) as Management, { broker, hosts: shovelHosts, log }),
     (shovels) => shovels.close(),

@@ -4,8 +4,8 @@
  * killed. Exit codes are those of main.ts.
  */
 import process from "node:process";
-import { BootError } from "../boot-error.ts";
-import type { Detail } from "../http/ops/report.ts";
+import type { Detail } from "@amqp/admin";
+import { BootError } from "@amqp/embedded-nats/util";
 import { createLog, type Logger } from "../telemetry/log.ts";
 import { boot, type Gateway } from "./boot.ts";
 import { tuneHeap } from "./heap.ts";

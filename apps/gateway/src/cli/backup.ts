@@ -2,25 +2,32 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { profileInFolder, SnapshotApi } from "@amqp/admin";
+import {
+  backUp,
+  checkTarget,
+  type Job,
+  type Manifest,
+  restore,
+  verifyArchive,
+  whyUnreadable,
+} from "@amqp/admin/commands";
 import type { Profile } from "@amqp/broker";
+import {
+  createIssuerSeed,
+  EmbeddedServer,
+  embeddedLogin,
+  flushTree,
+  hasRunningGateway,
+  isLockedElsewhere,
+  returnToOwner,
+} from "@amqp/embedded-nats";
+import { findNatsServer } from "@amqp/embedded-nats/install";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import type { Command } from "commander";
-import { type Manifest, verifyArchive, whyUnreadable } from "../admin/backup/archive.ts";
-import { backUp } from "../admin/backup/backup.ts";
-import type { Job } from "../admin/backup/job.ts";
-import { checkTarget, restore } from "../admin/backup/restore.ts";
-import { BootError } from "../boot-error.ts";
-import type { Machine } from "../config/folders.ts";
-import { gatherSettings } from "../config/gather.ts";
-import { addSettings, settingFlags } from "../config/options.ts";
-import { profileInFolder } from "../config/stored-features.ts";
-import { read } from "../config/values.ts";
-import { hasRunningGateway, isLockedElsewhere } from "../nats/embedded/claim.ts";
-import { flushTree } from "../nats/embedded/disk/flush.ts";
-import { returnToOwner } from "../nats/embedded/disk/ownership.ts";
-import { EmbeddedServer } from "../nats/embedded/embedded.ts";
-import { createIssuerSeed, embeddedLogin } from "../nats/embedded-logins.ts";
-import { findNatsServer } from "../nats/install/nats-server.ts";
-import { SnapshotApi } from "../nats/snapshots.ts";
+import { gatherSettings } from "../config/sources/gather.ts";
+import { addSettings, settingFlags } from "../config/sources/options.ts";
+import { read } from "../config/sources/values.ts";
 import { createErrorLog } from "../telemetry/log.ts";
 import { print, printError, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, type Place, readPlace, withNats } from "./visit.ts";

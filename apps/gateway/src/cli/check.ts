@@ -1,21 +1,19 @@
 /** `amqp-gateway check`: whether a gateway could serve with these settings, and which requirements fail. */
 
+import { featuresIn, readHealth, SnapshotApi } from "@amqp/admin";
+import { freeBytesIn, ofDisk } from "@amqp/admin/commands";
 import { serves } from "@amqp/broker/internal";
-import { distinct, noteHealth, noteRisks } from "../admin/check.ts";
-import { readHealth } from "../admin/health/deployment.ts";
-import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { distinct, noteHealth, noteRisks } from "../boot/check.ts";
 import { readConfig } from "../config/config.ts";
-import type { Machine } from "../config/folders.ts";
-import type { Gathered } from "../config/gather.ts";
 import { withImageDefaults } from "../config/image/image.ts";
-import { isChosen } from "../config/presets.ts";
 import { hasServiceBus } from "../config/servicebus/service-bus-config.ts";
-import { featuresIn } from "../config/stored-features.ts";
-import { readTenantStreamsConfig } from "../config/tenant-streams.ts";
-import { read } from "../config/values.ts";
+import type { Gathered } from "../config/sources/gather.ts";
+import { isChosen } from "../config/sources/presets.ts";
+import { read } from "../config/sources/values.ts";
+import { readTenantStreamsConfig } from "../config/storage/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
-import { SnapshotApi } from "../nats/snapshots.ts";
 import { printJson, render } from "./output.ts";
 import { COMMAND_TIMEOUT_MS, type Place, placesOf, visit, withNats } from "./visit.ts";
 

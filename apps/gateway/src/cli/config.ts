@@ -4,8 +4,8 @@
  */
 import { stringify } from "smol-toml";
 import { readAuthMode } from "../config/auth/users.ts";
-import { fileKey, type Gathered, type Given } from "../config/gather.ts";
-import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings.ts";
+import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings/settings.ts";
+import { fileKey, type Gathered, type Given } from "../config/sources/gather.ts";
 
 const MASK = "***";
 

@@ -1,17 +1,26 @@
 /** `amqp-gateway definitions`: exports and imports the definitions file of RabbitMQ. */
 
 import { readFileSync } from "node:fs";
+import {
+  BadDefinitions,
+  type Definitions,
+  type Exported,
+  exportDefinitions,
+  exportUsers,
+  globalParameters,
+  type NamespaceLimits,
+  type Plan,
+  parseDefinitions,
+  phasesOf,
+  planImport,
+  runImport,
+  type Step,
+  withVirtualHosts,
+} from "@amqp/admin/commands";
+import { decodeText, jsonContent } from "@amqp/admin/util";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { type Exported, exportDefinitions, globalParameters } from "../admin/definitions/export.ts";
-import { BadDefinitions, type Definitions, parseDefinitions } from "../admin/definitions/format.ts";
-import { type Plan, phasesOf, planImport, runImport } from "../admin/definitions/import.ts";
-import type { Step } from "../admin/definitions/step.ts";
-import { withVirtualHosts } from "../admin/definitions/virtual-hosts.ts";
-import type { NamespaceLimits } from "../admin/quota.ts";
-import { exportUsers } from "../admin/users/definitions.ts";
-import { BootError } from "../boot-error.ts";
-import { decodeText, jsonContent } from "../config/encoding.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
 import { writePrivateFile } from "./private-file.ts";

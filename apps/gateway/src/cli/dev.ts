@@ -1,10 +1,11 @@
 /** `amqp-gateway dev`: serves with the defaults for a laptop, and prints the addresses that clients need. */
+
+import { CA_PATH } from "@amqp/admin";
+import { isLoopback } from "@amqp/admin/util";
+import { findNatsServer } from "@amqp/embedded-nats/install";
 import { addressesOf, EMULATOR_KEY } from "../boot/addresses.ts";
 import type { Gateway } from "../boot/boot.ts";
 import type { Config } from "../config/config.ts";
-import { isLoopback } from "../hosts.ts";
-import { CA_PATH } from "../http/options.ts";
-import { findNatsServer } from "../nats/install/nats-server.ts";
 import { readVersion } from "../version.ts";
 import { print, printError } from "./output.ts";
 import { serve } from "./serve.ts";

@@ -1,11 +1,10 @@
 /** The `servicebus` commands for this broker's own entities: `list`, `show`, `send` and `match`. */
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
+import { entityToJson, sessionToJson, toRestMessage } from "@amqp/admin/commands";
 import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/broker/internal";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import type { Command } from "commander";
-import { BootError } from "../boot-error.ts";
-import type { Machine } from "../config/folders.ts";
-import { entityToJson, sessionToJson, toRestMessage } from "../http/servicebus/json.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { addPlace, visitEntities } from "./visit.ts";
 

@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
+import { isObject } from "@amqp/admin/util";
 import {
   type BrowsedMessage,
   ExplorerError,
@@ -14,10 +15,8 @@ import {
   readPage,
   repairMessage,
 } from "@amqp/broker/internal";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { BootError } from "../boot-error.ts";
-import type { Machine } from "../config/folders.ts";
-import { isObject } from "../config/named-file.ts";
 import { toCount } from "./count.ts";
 import { payloadToJson } from "./message-lines.ts";
 import { formatFacts, formatMessage } from "./messages.ts";

@@ -1,10 +1,9 @@
 /** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
 import { isUtf8 } from "node:buffer";
+import { Content, decodePayload, only, parse, text } from "@amqp/admin/commands";
+import { isObject } from "@amqp/admin/util";
 import type { ManagedMessage, MessageToPublish } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { isObject } from "../config/named-file.ts";
-import { only, parse, text } from "../input/fields.ts";
-import { Content, decodePayload } from "../input/objects.ts";
 import { escapeLine } from "./output.ts";
 
 const Line = only({

@@ -1,9 +1,8 @@
-/** `amqp-gateway migrate`: its options and output. `admin/migrate/` does the work, and is imported on demand. */
+/** `amqp-gateway migrate`: its options and output. `@amqp/admin/migrate` does the work, and is imported on demand. */
 import process from "node:process";
+import type { MigrateOptions, Report } from "@amqp/admin/migrate";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { MigrateOptions, Report } from "../admin/migrate/migrate.ts";
-import { BootError } from "../boot-error.ts";
-import type { Machine } from "../config/folders.ts";
 import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, readPlace, stoppable, visit } from "./visit.ts";
 
@@ -54,8 +53,8 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
       ...(isOneVhost && { vhost }),
       selects: (queue) => (!isOneVhost || queue.vhost === vhost) && queues?.test(queue.name) !== false,
     };
-    const rabbit = new (await import("../admin/migrate/rabbitmq.ts")).RabbitMq(url);
-    const { Migration } = await import("../admin/migrate/migrate.ts");
+    const { Migration, RabbitMq } = await import("@amqp/admin/migrate");
+    const rabbit = new RabbitMq(url);
     await visit({ ...readPlace(command, machine), timeoutMs: NATS_TIMEOUT_MS }, async (broker) => {
       const migration = new Migration(broker, rabbit, options, {
         report: json ? printJson : printReport,

@@ -1,8 +1,7 @@
 /** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
 import type { JsonObject, Management, PolicyKind, SettingsChange } from "@amqp/broker/internal";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import { type Command, InvalidArgumentError } from "commander";
-import { BootError } from "../boot-error.ts";
-import type { Machine } from "../config/folders.ts";
 import { printJson } from "./output.ts";
 import { addPlace, granted, manage } from "./visit.ts";
 

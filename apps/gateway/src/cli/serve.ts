@@ -5,11 +5,11 @@
 
 import process from "node:process";
 import { serves } from "@amqp/broker/internal";
+import { BootError } from "@amqp/embedded-nats/util";
 import { boot, type Gateway } from "../boot/boot.ts";
 import { tuneHeap } from "../boot/heap.ts";
-import { BootError } from "../boot-error.ts";
 import type { Config } from "../config/config.ts";
-import { DEV } from "../config/presets.ts";
+import { DEV } from "../config/sources/presets.ts";
 import { createLog, type Logger } from "../telemetry/log.ts";
 
 /** A longer stop is abandoned, because orchestrators kill the process at 30 s. */

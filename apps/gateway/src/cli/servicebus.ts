@@ -4,7 +4,7 @@ import { print, printError, withProgress } from "./output.ts";
 
 /** To a file, or standard output. @throws BootError */
 export async function writeEntities(connection: string, file: string | undefined): Promise<void> {
-  const { exportNamespace } = await import("../http/servicebus/export.ts");
+  const { exportNamespace } = await import("@amqp/admin/servicebus-export");
   const { config, notes } = await withProgress("reading the namespace", () => exportNamespace(connection));
   for (const note of notes) printError(`note: ${note}`);
   const text = JSON.stringify(config, undefined, 2);

@@ -1,13 +1,5 @@
 /** `amqp-gateway shovel`: the dynamic shovels of the RabbitMQ profile. The gateways run them. */
 import { readFileSync } from "node:fs";
-import type { Management } from "@amqp/broker/internal";
-import type { Command } from "commander";
-import { BootError } from "../boot-error.ts";
-import { decodeText, jsonContent } from "../config/encoding.ts";
-import type { Machine } from "../config/folders.ts";
-import { gatherSettings } from "../config/gather.ts";
-import { settingFlags } from "../config/options.ts";
-import { addToAudit } from "../nats/command-audit.ts";
 import {
   describeEnds,
   findShovel,
@@ -17,8 +9,15 @@ import {
   runsShovels,
   shovelStates,
   toShovelParameter,
-} from "../shovels/store.ts";
-import { InvalidShovel } from "../shovels/uri.ts";
+} from "@amqp/admin";
+import { InvalidShovel } from "@amqp/admin/commands";
+import { decodeText, jsonContent } from "@amqp/admin/util";
+import type { Management } from "@amqp/broker/internal";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Command } from "commander";
+import { gatherSettings } from "../config/sources/gather.ts";
+import { settingFlags } from "../config/sources/options.ts";
+import { addToAudit } from "../nats/command-audit.ts";
 import { printJson, printTable } from "./output.ts";
 import { addPlace, granted, manage } from "./visit.ts";
 

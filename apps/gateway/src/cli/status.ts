@@ -1,10 +1,8 @@
 /** `amqp-gateway status`: what is wrong with a running broker now, and what to do about it. */
-import { type Health, readHealth, unready } from "../admin/health/deployment.ts";
-import { freeBytesIn, ofDisk } from "../admin/health/disk.ts";
-import { ofServers } from "../admin/health/outage.ts";
-import type { Trouble } from "../admin/health/troubles.ts";
+import { type Health, ofServers, readHealth, type Trouble, unready } from "@amqp/admin";
+import { freeBytesIn, ofDisk } from "@amqp/admin/commands";
+import { size } from "@amqp/admin/util";
 import { probeServers } from "../nats/reachability.ts";
-import { size } from "../size.ts";
 import { escapeLine, print, printJson } from "./output.ts";
 import { Interrupted, type Place, placesOf, visit } from "./visit.ts";
 

@@ -1,8 +1,7 @@
 /** `amqp-gateway topology` and `queue list`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
 
+import { listedBindings, toByteFields } from "@amqp/admin/commands";
 import { type JsonObject, type Management, type QueueSize, queuePolicy } from "@amqp/broker/internal";
-import { listedBindings } from "../admin/definitions/bindings.ts";
-import { toByteFields } from "../admin/queue-bytes.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { warnOfMissing } from "./visit.ts";
 

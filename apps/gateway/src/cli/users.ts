@@ -1,12 +1,11 @@
 /** `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator. */
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
+import { decodeText } from "@amqp/admin/util";
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { permissionIn, type Users, withPermission } from "@amqp/broker/internal";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import type { Command } from "commander";
-import { BootError } from "../boot-error.ts";
-import { decodeText } from "../config/encoding.ts";
-import type { Machine } from "../config/folders.ts";
 import { printJson, printTable } from "./output.ts";
 import { addPlace, readPlace, visit } from "./visit.ts";
 

@@ -5,6 +5,7 @@
  */
 
 import process from "node:process";
+import { type NamedFile, nearest } from "@amqp/admin/util";
 import { openBroker, type RunningBroker } from "@amqp/broker";
 import {
   ExplorerError,
@@ -15,26 +16,19 @@ import {
   textIn,
   visitServiceBus,
 } from "@amqp/broker/internal";
+import { createStreamSync, embeddedLogin, isServerOf, portServedFrom, syncsBeforeConfirm } from "@amqp/embedded-nats";
+import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import type { Command } from "commander";
-import { BootError } from "../boot-error.ts";
 import { readAccounts } from "../config/auth/accounts.ts";
 import { readNats } from "../config/auth/auth-config.ts";
 import type { LogLevel } from "../config/config.ts";
-import type { Machine } from "../config/folders.ts";
-import { gatherSettings, unknownVariables } from "../config/gather.ts";
 import { withRabbitMqVolume } from "../config/image/volume.ts";
-import type { NamedFile } from "../config/named-file.ts";
-import { type NatsConfig, readNatsConfig } from "../config/nats-config.ts";
-import { nearest } from "../config/nearest.ts";
-import { addSettings, settingFlags } from "../config/options.ts";
-import type { SettingName } from "../config/settings.ts";
-import { read } from "../config/values.ts";
+import type { SettingName } from "../config/settings/settings.ts";
+import { gatherSettings, unknownVariables } from "../config/sources/gather.ts";
+import { addSettings, settingFlags } from "../config/sources/options.ts";
+import { read } from "../config/sources/values.ts";
+import { type NatsConfig, readNatsConfig } from "../config/storage/nats-config.ts";
 import { describeCommand, isChange, reporting } from "../nats/command-audit.ts";
-import { isServerOf } from "../nats/embedded/claim.ts";
-import { createStreamSync } from "../nats/embedded/disk/confirm-sync.ts";
-import { syncsBeforeConfirm } from "../nats/embedded/disk/synced-store.ts";
-import { portServedFrom } from "../nats/embedded/process.ts";
-import { embeddedLogin } from "../nats/embedded-logins.ts";
 import { connectNats, explain, type NatsConnections } from "../nats/nats.ts";
 import { createErrorLog } from "../telemetry/log.ts";
 import { warn } from "./output.ts";

@@ -3,20 +3,20 @@
  * lookups and opens no file except RabbitMQ's configuration.
  */
 
+import type { OpsConfig, SignOn } from "@amqp/admin";
+import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { CertificateLogin, Keep, Limits, NameRule, OAuthOptions, Profile } from "@amqp/broker";
-import type { OpsConfig, SignOn } from "../http/options.ts";
-import type { SyncMode } from "../nats/embedded/embedded.ts";
+import type { SyncMode } from "@amqp/embedded-nats";
+import type { Machine } from "@amqp/embedded-nats/util";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
 import { readCertificateLogin } from "./auth/certificates.ts";
 import { readLoopbackUsers } from "./auth/loopback.ts";
 import { readMechanisms } from "./auth/mechanisms.ts";
 import { readOAuth } from "./auth/oauth.ts";
 import { readSignOn } from "./auth/sign-on.ts";
-import type { BusConfig } from "./bus-config.ts";
-import type { Machine } from "./folders.ts";
-import { type Gathered, unknownVariables } from "./gather.ts";
+import { readLimits } from "./broker/limits.ts";
+import { readProfileSettings } from "./broker/profile-settings.ts";
 import { withImageDefaults } from "./image/image.ts";
-import { readLimits } from "./limits.ts";
 import {
   readHost,
   readOps,
@@ -25,21 +25,21 @@ import {
   readWebSocket,
   requireProfileForLogin,
   type WebSocketConfig,
-} from "./listeners.ts";
-import { type ManagementConfig, readManagement } from "./management.ts";
-import { type NamedFile, toFile } from "./named-file.ts";
-import { type NatsConfig, readNatsConfig } from "./nats-config.ts";
-import { hasStrictNames, isChosen, withDevTls, withRememberedProfile } from "./presets.ts";
-import { readProfileSettings } from "./profile-settings.ts";
+} from "./listeners/listeners.ts";
+import { type ManagementConfig, readManagement } from "./listeners/management.ts";
+import { readTls, type TlsConfig } from "./listeners/tls-config.ts";
 import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
 import { readServiceBusFiles, readStoredServiceBus, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
-import type { LOG_LEVELS } from "./settings.ts";
-import { EXTERNAL_SYNC_WARNING, readSync } from "./sync.ts";
-import { readTenantStreamsConfig, type TenantStreamsConfig } from "./tenant-streams.ts";
-import { readTls, type TlsConfig } from "./tls-config.ts";
-import { bad, profileHas, read, required } from "./values.ts";
+import type { LOG_LEVELS } from "./settings/settings.ts";
+import { type Gathered, unknownVariables } from "./sources/gather.ts";
+import { hasStrictNames, isChosen, withDevTls, withRememberedProfile } from "./sources/presets.ts";
+import { bad, profileHas, read, required } from "./sources/values.ts";
+import type { BusConfig } from "./storage/bus-config.ts";
+import { type NatsConfig, readNatsConfig } from "./storage/nats-config.ts";
+import { EXTERNAL_SYNC_WARNING, readSync } from "./storage/sync.ts";
+import { readTenantStreamsConfig, type TenantStreamsConfig } from "./storage/tenant-streams.ts";
 
 /** The least severe lines that are logged. */
 export type LogLevel = (typeof LOG_LEVELS)[number];

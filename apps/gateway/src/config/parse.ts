@@ -1,12 +1,12 @@
 /** Parses a command line into a configuration, for programs that embed a gateway. */
 import { homedir } from "node:os";
+import type { Machine } from "@amqp/embedded-nats/util";
 import { CommanderError, Command as CommandLine } from "commander";
 import { type ParsedConfig, withDeprecatedKeys } from "../deprecated.ts";
 import { readConfig } from "./config.ts";
-import type { Machine } from "./folders.ts";
-import { BadSetting, type Gathered, gatherSettings } from "./gather.ts";
-import { addSettings, explainUsage, settingFlags } from "./options.ts";
-import { SETTING_NAMES } from "./settings.ts";
+import { SETTING_NAMES } from "./settings/settings.ts";
+import { BadSetting, type Gathered, gatherSettings } from "./sources/gather.ts";
+import { addSettings, explainUsage, settingFlags } from "./sources/options.ts";
 
 /** What the command line asks for. An `error` is one line that names the setting and what it may be. */
 export type Command =

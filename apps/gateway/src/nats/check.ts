@@ -3,7 +3,10 @@
  * counts with temporary consumers, and tries permissions with requests that change nothing.
  */
 
+import { ARCHIVE_VERSION } from "@amqp/admin";
+import { size } from "@amqp/admin/util";
 import { deploymentStreams, type InspectOptions, inspectStorage } from "@amqp/broker/internal";
+import { compareVersions } from "@amqp/embedded-nats/install";
 import { StreamRequests } from "@amqp/jetstream";
 import {
   apiPrefix,
@@ -15,10 +18,7 @@ import {
 } from "@amqp/jetstream/internal";
 import { forEachConcurrently } from "@amqp/jetstream/util";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
-import { size } from "../size.ts";
-import { compareVersions } from "./install/version.ts";
 import { findDifferingReplicas, hasCurrentReplicas } from "./replica-counts.ts";
-import { ARCHIVE_VERSION } from "./snapshots.ts";
 
 export interface Finding {
   readonly state: "ok" | "warning" | "failed";

@@ -7,7 +7,10 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { readNamedFile } from "@amqp/admin/util";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
+import { MINIMUM_VERSION, newEnough } from "@amqp/embedded-nats/install";
+import { BootError, codeOf } from "@amqp/embedded-nats/util";
 import { Code, clientRequests, ignoreLateErrors, JetStreamError, limitIn } from "@amqp/jetstream/internal";
 import { within } from "@amqp/jetstream/util";
 import {
@@ -27,12 +30,8 @@ import {
   usernamePasswordAuthenticator,
 } from "@nats-io/nats-core";
 import { connect as connectClient } from "@nats-io/transport-node";
-import { BootError } from "../boot-error.ts";
-import { readNamedFile } from "../config/named-file.ts";
-import type { Login, NatsTls } from "../config/nats-config.ts";
-import { codeOf } from "../error-code.ts";
+import type { Login, NatsTls } from "../config/storage/nats-config.ts";
 import type { Logger } from "../telemetry/log.ts";
-import { MINIMUM_VERSION, newEnough } from "./install/version.ts";
 import { busTls, explainTls } from "./tls.ts";
 
 /** Where NATS is and how to log in. `servers` hold no credentials: they are shown. */

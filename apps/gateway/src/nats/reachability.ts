@@ -1,8 +1,8 @@
 /** Finds out which NATS servers run. It uses connections of its own and no JetStream, so it works during an outage. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Reachability } from "@amqp/admin";
+import { codeOf } from "@amqp/embedded-nats/util";
 import { type NatsConnection, TimeoutError } from "@nats-io/nats-core";
-import type { Reachability } from "../admin/health/outage.ts";
-import { codeOf } from "../error-code.ts";
 import { connectOnce, type NatsAddress } from "./nats.ts";
 
 /** Every server answers this for any account, if the login may ask. */

@@ -1,7 +1,8 @@
 /** Looks for stored users before a broker is open. */
+
+import { SnapshotApi } from "@amqp/admin";
 import type { Logger } from "../telemetry/log.ts";
 import { connectNats, type NatsAddress } from "./nats.ts";
-import { SnapshotApi } from "./snapshots.ts";
 
 const CONNECT_TIMEOUT_MS = 30_000;
 

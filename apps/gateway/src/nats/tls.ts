@@ -1,9 +1,9 @@
 /** TLS for the NATS connections: the client's options, and a one-line remedy for each certificate error. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readNamedFile } from "@amqp/admin/util";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { TlsOptions } from "@nats-io/nats-core";
-import { BootError } from "../boot-error.ts";
-import { readNamedFile } from "../config/named-file.ts";
-import type { NatsTls } from "../config/nats-config.ts";
+import type { NatsTls } from "../config/storage/nats-config.ts";
 
 /**
  * With TLS demanded, a server that offers none is refused before the login goes out. The client reads the files at each

@@ -4,12 +4,12 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { stat } from "node:fs/promises";
+import { expiryOf } from "@amqp/admin";
+import { type NamedFile, readNamedFile } from "@amqp/admin/util";
 import type { TlsOptions } from "@amqp/broker";
+import { BootError } from "@amqp/embedded-nats/util";
 import { Lifetime } from "@amqp/jetstream/util";
-import { expiryOf } from "../admin/health/certificates.ts";
-import { BootError } from "../boot-error.ts";
-import { type NamedFile, readNamedFile } from "../config/named-file.ts";
-import type { TlsConfig } from "../config/tls-config.ts";
+import type { TlsConfig } from "../config/listeners/tls-config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { type Listing, listingOf, refreshListing } from "./trust-provider.ts";
 import { readTrustStore, trustStoreFiles } from "./trust-store.ts";

@@ -10,14 +10,11 @@ import { generateKeyPairSync, randomBytes, X509Certificate } from "node:crypto";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
+import { isAddress, writeOnce } from "@amqp/admin/util";
+import { BootError, codeOf, makeFolder } from "@amqp/embedded-nats/util";
 import type { pki } from "node-forge";
-import { BootError } from "../boot-error.ts";
-import type { DevelopmentTls } from "../config/tls-config.ts";
-import { codeOf } from "../error-code.ts";
-import { isAddress } from "../hosts.ts";
-import { makeFolder } from "../make-folder.ts";
+import type { DevelopmentTls } from "../config/listeners/tls-config.ts";
 import type { Logger } from "../telemetry/log.ts";
-import { writeOnce } from "../write-once.ts";
 
 const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_DAYS = 3650;

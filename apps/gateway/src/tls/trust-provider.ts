@@ -1,9 +1,9 @@
 /** Fetches the client certificates that a server lists, in the protocol of the HTTP provider of RabbitMQ's trust store. */
 import { X509Certificate } from "node:crypto";
+import { isObject } from "@amqp/admin/util";
 import { requestJson, requestText } from "@amqp/broker/internal";
 import { forEachConcurrently } from "@amqp/jetstream/util";
-import { isObject } from "../config/named-file.ts";
-import type { TrustProvider } from "../config/trust-provider.ts";
+import type { TrustProvider } from "../config/listeners/trust-provider.ts";
 
 const PARALLEL_REQUESTS = 8;
 

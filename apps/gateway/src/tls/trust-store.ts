@@ -2,8 +2,8 @@
 import { X509Certificate } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { NamedFile } from "../config/named-file.ts";
-import type { TlsConfig } from "../config/tls-config.ts";
+import type { NamedFile } from "@amqp/admin/util";
+import type { TlsConfig } from "../config/listeners/tls-config.ts";
 import { listingOf } from "./trust-provider.ts";
 
 interface Trusted {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { PROFILE_NAMES } from "@amqp/broker/internal";
-import { BootError } from "../../boot-error.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import { type ArchivedStream, type Manifest, writeManifest, writeSnapshot } from "./archive.ts";
 import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
 import { archiveRunning } from "./live.ts";

@@ -1,6 +1,6 @@
 /** The parts that backup and restore share. */
 import type { ConsumerInfo } from "@amqp/jetstream";
-import type { SnapshotApi } from "../../nats/snapshots.ts";
+import type { SnapshotApi } from "../storage/snapshots.ts";
 
 export interface Job {
   readonly api: SnapshotApi;

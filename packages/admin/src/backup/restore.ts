@@ -1,10 +1,9 @@
 /** Restores a verified backup into a NATS account without a deployment, and deletes the new streams after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { requiredSizeOf } from "@amqp/broker/internal";
-import type { StreamConfig } from "@amqp/jetstream";
-import { fitToAccount, type StreamLeadership, streamNames } from "@amqp/jetstream";
-import { BootError } from "../../boot-error.ts";
-import { featuresIn, type Metadata, withFeatures } from "../../config/stored-features.ts";
+import { BootError } from "@amqp/embedded-nats/util";
+import { fitToAccount, type StreamConfig, type StreamLeadership, streamNames } from "@amqp/jetstream";
+import { featuresIn, type Metadata, withFeatures } from "../storage/stored-features.ts";
 import { type ArchivedStream, type Manifest, readSnapshot, whyUnreadable } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
-import { describeShovel, storedShovels } from "../../shovels/store.ts";
-import { fromVhostLimits } from "../limits.ts";
+import { describeShovel, storedShovels } from "../shovels/store.ts";
+import { fromVhostLimits } from "../vhosts/limits.ts";
 import { listedBindings } from "./bindings.ts";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
 import { fromMetadata } from "./settings.ts";

@@ -5,10 +5,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { isObject } from "../../config/named-file.ts";
-import { nearest } from "../../config/nearest.ts";
-import { describeIssue, text } from "../../input/fields.ts";
-import { Binding, Exchange, Policy, Queue } from "../../input/objects.ts";
+import { describeIssue, text } from "../input/fields.ts";
+import { isObject } from "../input/named-file.ts";
+import { nearest } from "../input/nearest.ts";
+import { Binding, Exchange, Policy, Queue } from "../input/objects.ts";
 
 type Definition<Schema extends v.GenericSchema, Names extends string = "name"> = Readonly<
   v.InferOutput<Schema> & Record<"vhost" | Names, string>

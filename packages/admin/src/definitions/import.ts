@@ -12,14 +12,14 @@ import {
   type Users,
 } from "@amqp/broker/internal";
 import { forEachConcurrently } from "@amqp/jetstream/util";
-import { fromVhostLimits } from "../limits.ts";
-import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../quota.ts";
-import { planUsers } from "../users/definitions.ts";
+import { fromVhostLimits } from "../vhosts/limits.ts";
+import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
 import { metadataIn, planSettings, toStep, withInitialQueueType } from "./settings.ts";
 import type { Step } from "./step.ts";
+import { planUsers } from "./users.ts";
 
 export interface Plan {
   /** In this order: a binding needs its exchange and its queue. */

@@ -1,10 +1,10 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { RunningBroker } from "@amqp/broker";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { Logger } from "pino";
-import { BootError } from "../../boot-error.ts";
-import { jsonContent } from "../../config/encoding.ts";
-import { jsonFilesOf, type NamedFile, readNamedFile } from "../../config/named-file.ts";
-import type { NamespaceLimits } from "../quota.ts";
+import { jsonContent } from "../input/encoding.ts";
+import { jsonFilesOf, type NamedFile, readNamedFile } from "../input/named-file.ts";
+import type { NamespaceLimits } from "../vhosts/quota.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "./format.ts";
 import { planImport, runImport, vhostsIn } from "./import.ts";
 import { withVirtualHosts } from "./virtual-hosts.ts";

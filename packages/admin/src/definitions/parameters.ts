@@ -1,7 +1,7 @@
 /** The parameters of a definitions file. Each is imported or refused, unless it is inert or its password is masked. */
 import { isDeepStrictEqual } from "node:util";
 import type { Management } from "@amqp/broker/internal";
-import { MaskedPassword } from "../../shovels/definition.ts";
+import { MaskedPassword } from "../shovels/definition.ts";
 import {
   describeEnds,
   NEEDS_OWN_USERS,
@@ -9,8 +9,8 @@ import {
   type Parameter,
   SHOVEL,
   toShovelParameter,
-} from "../../shovels/store.ts";
-import { InvalidShovel } from "../../shovels/uri.ts";
+} from "../shovels/store.ts";
+import { InvalidShovel } from "../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "./format.ts";
 import { toStep } from "./settings.ts";
 import { refusedStep, type Step } from "./step.ts";

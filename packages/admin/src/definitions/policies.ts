@@ -3,7 +3,7 @@
  * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
  */
 import { isPlacementKey, type JsonObject, queueSettings } from "@amqp/broker/internal";
-import { matchNames } from "../../patterns.ts";
+import { matchNames } from "../util/patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 import { isFederationKey } from "./parameters.ts";
 

@@ -1,7 +1,7 @@
 /** The policies and virtual hosts of a definitions file, as changes to the settings of the RabbitMQ profile. */
 import { isDeepStrictEqual } from "node:util";
 import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker/internal";
-import { fromVhostLimits, toVhostLimits } from "../limits.ts";
+import { fromVhostLimits, toVhostLimits } from "../vhosts/limits.ts";
 import type { Definitions } from "./format.ts";
 import { refusedStep, type Step } from "./step.ts";
 

@@ -10,9 +10,9 @@ import {
   withPermission,
   withTopicPermission,
 } from "@amqp/broker/internal";
-import type { Definitions } from "../definitions/format.ts";
-import type { Step } from "../definitions/step.ts";
-import { withUserLimits } from "../limits.ts";
+import { withUserLimits } from "../vhosts/limits.ts";
+import type { Definitions } from "./format.ts";
+import type { Step } from "./step.ts";
 
 export interface UsersPlan {
   readonly steps: readonly Step[];

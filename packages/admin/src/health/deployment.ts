@@ -2,7 +2,7 @@
 
 import type { BrokerStatistics, RunningBroker, StreamStorage } from "@amqp/broker";
 import type { GatewayReport, Gathered } from "@amqp/broker/internal";
-import { SHOVEL, type ShovelStatus } from "../../shovels/store.ts";
+import { SHOVEL, type ShovelStatus } from "../shovels/store.ts";
 import { readLargest } from "./largest.ts";
 import { isOfStorage, withStorageCauses } from "./storage-causes.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";

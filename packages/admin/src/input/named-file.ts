@@ -3,8 +3,7 @@ import { readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type JsonFile, parseJsonFile } from "@amqp/broker/internal";
-import { BootError } from "../boot-error.ts";
-import { codeOf } from "../error-code.ts";
+import { BootError, codeOf } from "@amqp/embedded-nats/util";
 import { type Content, decodeText, jsonContent } from "./encoding.ts";
 
 /** A file, and the setting that names it: `--tls-cert`, `AMQP_TLS_CERT` or `tls-cert in gateway.toml`. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { BootError } from "../../boot-error.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { Definitions } from "../definitions/format.ts";
 import { type Plan, phasesOf, planImport, runImport } from "../definitions/import.ts";
 import { NO_FEDERATION } from "../definitions/parameters.ts";

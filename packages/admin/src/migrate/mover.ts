@@ -3,8 +3,8 @@
  * after it is stored here, so a new run resumes an interrupted one.
  */
 import { type BrokerManagement, type Management, Relay } from "@amqp/broker/internal";
-import { RemoteConnection } from "../../shovels/remote.ts";
-import type { AmqpUri } from "../../shovels/uri.ts";
+import { RemoteConnection } from "../shovels/remote.ts";
+import type { AmqpUri } from "../shovels/uri.ts";
 import { QueueMover } from "./queue-mover.ts";
 import type { LiveQueue } from "./rabbitmq.ts";
 import { deliveryLimitOf, labelOf, settingOf } from "./report.ts";

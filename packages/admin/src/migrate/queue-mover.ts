@@ -8,8 +8,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fromRequeuedCopy, isRefusal, type OutgoingMessage, type Relay } from "@amqp/broker/internal";
-import { sizeOf, takeBatch, withRemedy } from "../../shovels/endpoint.ts";
-import type { RemoteDelivery, RemoteEndpoint } from "../../shovels/remote.ts";
+import { sizeOf, takeBatch, withRemedy } from "../shovels/endpoint.ts";
+import type { RemoteDelivery, RemoteEndpoint } from "../shovels/remote.ts";
 import type { LiveQueue } from "./rabbitmq.ts";
 import { consumersRemedy } from "./report.ts";
 import { StoredMessages } from "./stored-messages.ts";

@@ -1,8 +1,8 @@
 /** Reads a running RabbitMQ through its management API, and finds its AMQP port. It changes nothing there. */
 import type { JsonObject } from "@amqp/broker/internal";
-import { BootError } from "../../boot-error.ts";
-import { type AmqpUri, InvalidShovel, parseUri } from "../../shovels/uri.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
+import { type AmqpUri, InvalidShovel, parseUri } from "../shovels/uri.ts";
 
 const REQUEST_TIMEOUT_MS = 60_000;
 

@@ -1,11 +1,11 @@
 /** What would not work here, or cannot move as it is, by a snapshot of a running RabbitMQ. */
 import type { User } from "@amqp/broker";
 import { permissionIn } from "@amqp/broker/internal";
-import { isObject } from "../../config/named-file.ts";
-import { findPlugin, SASL_MECHANISMS } from "../../rabbitmq-plugins.ts";
-import { SHOVEL } from "../../shovels/store.ts";
-import { parseUri } from "../../shovels/uri.ts";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
+import { isObject } from "../input/named-file.ts";
+import { findPlugin, SASL_MECHANISMS } from "../rabbitmq-plugins.ts";
+import { SHOVEL } from "../shovels/store.ts";
+import { parseUri } from "../shovels/uri.ts";
 import type { LiveQueue, Snapshot } from "./rabbitmq.ts";
 
 export interface Finding {

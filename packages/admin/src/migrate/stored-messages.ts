@@ -1,5 +1,5 @@
 /** Recognises the messages that RabbitMQ delivers again because the connection was lost after they were stored here. */
-import type { RemoteDelivery } from "../../shovels/remote.ts";
+import type { RemoteDelivery } from "../shovels/remote.ts";
 
 export class StoredMessages {
   /** Messages that may return without being recognised. */

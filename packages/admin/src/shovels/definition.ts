@@ -3,8 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { changeProperties, type JsonObject } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { isObject } from "../config/named-file.ts";
 import { describeIssue, oneOf } from "../input/fields.ts";
+import { isObject } from "../input/named-file.ts";
 import { type AmqpUri, InvalidShovel, PASSWORD_MASK, parseUri } from "./uri.ts";
 
 /** The source or the destination. It has a queue or an exchange; a destination may have neither. */

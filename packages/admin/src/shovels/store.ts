@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { JsonObject, Management } from "@amqp/broker/internal";
-import { hasTenants } from "../config/auth/tenants.ts";
+import { hasTenants } from "../util/tenants.ts";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
 import type { PumpStatus } from "./pump.ts";
 

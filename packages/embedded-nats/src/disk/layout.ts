@@ -9,8 +9,8 @@
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { codeOf } from "../../../error-code.ts";
-import { compareVersions } from "../../install/version.ts";
+import { compareVersions } from "../install/version.ts";
+import { codeOf } from "../util/error-code.ts";
 
 export const BLOCKS_FOLDER = "msgs";
 export const LINKS_FOLDER = "synced";

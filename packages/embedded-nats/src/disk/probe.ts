@@ -7,7 +7,7 @@ import { existsSync, linkSync, readFileSync, rmSync, statSync, writeFileSync } f
 import { join } from "node:path";
 import { clientRequests, StreamRequests } from "@amqp/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { codeOf } from "../../../error-code.ts";
+import { codeOf } from "../util/error-code.ts";
 import { flushFile, flushFolder } from "./flush.ts";
 import { blockPath, CONFIG_FILES, hasTestedLayout, listBlocks, readMessages, streamsFolder } from "./layout.ts";
 

@@ -9,11 +9,11 @@ import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
-import { BootError } from "../../boot-error.ts";
-import { makeFolder } from "../../make-folder.ts";
-import { connectEmbedded } from "../embedded-logins.ts";
+import { BootError } from "../util/boot-error.ts";
+import { makeFolder } from "../util/make-folder.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
+import { connectEmbedded } from "./logins.ts";
 import { portServedFrom } from "./process.ts";
 import { signalServer, stopServer } from "./stop.ts";
 

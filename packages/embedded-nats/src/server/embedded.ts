@@ -15,11 +15,11 @@ import type { Profile } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
 import { diskSpace } from "@amqp/jetstream/util";
 import type { Logger } from "pino";
-import { BootError } from "../../boot-error.ts";
-import { authorization, connectEmbedded } from "../embedded-logins.ts";
+import { findFileSystemObstacle, findSyncObstacle } from "../disk/probe.ts";
+import { SyncedStore } from "../disk/synced-store.ts";
+import { BootError } from "../util/boot-error.ts";
 import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
-import { findFileSystemObstacle, findSyncObstacle } from "./disk/probe.ts";
-import { SyncedStore } from "./disk/synced-store.ts";
+import { authorization, connectEmbedded } from "./logins.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
 import { stopServer } from "./stop.ts";
 

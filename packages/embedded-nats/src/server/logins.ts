@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ignoreLateErrors } from "@amqp/jetstream/internal";
 import { type NatsConnection, nkeyAuthenticator, nkeys } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { BootError } from "../boot-error.ts";
+import { BootError } from "../util/boot-error.ts";
 
 const SEED_FILE = "gateway.nk";
 const CALLOUT_TIMEOUT_S = 5;

@@ -4,8 +4,8 @@
  */
 
 import type { Logger } from "pino";
-import { codeOf } from "../../error-code.ts";
-import { listConsumerFolders } from "./disk/layout.ts";
+import { listConsumerFolders } from "../disk/layout.ts";
+import { codeOf } from "../util/error-code.ts";
 
 const BASE_TIMEOUT_MS = 8_000;
 /** nats-server sleeps about 10 ms for each consumer, and 100 ms at most. */

@@ -1,5 +1,5 @@
 /** The commands of `rabbitmq-plugins` that Dockerfiles and start scripts run. They need no running gateway. */
-import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
+import { isBuiltInPlugin } from "@amqp/admin/rabbitmq-plugins";
 import { type Command, command } from "./command.ts";
 
 export const PLUGINS: readonly Command[] = ["enable", "is_enabled"].map((name) =>

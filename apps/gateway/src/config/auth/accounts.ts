@@ -4,9 +4,10 @@
  *
  *     { "ACME": { "user": "gateway", "password": "…" }, "OTHER": { "creds": "/etc/amqp/other.creds" } }
  */
-import { BootError } from "../../boot-error.ts";
-import { isObject, type NamedFile, readEntries, toFile } from "../named-file.ts";
-import type { Login } from "../nats-config.ts";
+
+import { isObject, type NamedFile, readEntries, toFile } from "@amqp/admin/util";
+import { BootError } from "@amqp/embedded-nats/util";
+import type { Login } from "../storage/nats-config.ts";
 
 const REMEDY = 'write { "<account>": { "user": …, "password": … } }, or creds, nkey or token in their place';
 

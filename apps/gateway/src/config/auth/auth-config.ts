@@ -1,10 +1,10 @@
+import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { AuthOptions as BrokerAuth } from "@amqp/broker";
-import type { Gathered, Given } from "../gather.ts";
-import { type NamedFile, toFile } from "../named-file.ts";
 import { servesOnlyServiceBusRemotely } from "../servicebus/emulator.ts";
 import { hasServiceBus } from "../servicebus/service-bus-config.ts";
-import type { SettingName } from "../settings.ts";
-import { bad, list, needed, profileHas, quoted, read } from "../values.ts";
+import type { SettingName } from "../settings/settings.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, list, needed, profileHas, quoted, read } from "../sources/values.ts";
 import { readTokens } from "./tokens.ts";
 import { readAuthMode, readUsers } from "./users.ts";
 

@@ -1,8 +1,8 @@
 /** Reads which part of a client's certificate names its user. */
 import type { CertificateLogin } from "@amqp/broker";
-import type { Gathered } from "../gather.ts";
-import type { TlsConfig } from "../tls-config.ts";
-import { bad, quoted } from "../values.ts";
+import type { TlsConfig } from "../listeners/tls-config.ts";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, quoted } from "../sources/values.ts";
 import type { AuthConfig } from "./auth-config.ts";
 
 /** @throws BadSetting */

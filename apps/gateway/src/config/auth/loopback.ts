@@ -1,8 +1,8 @@
 /** Reads the users that may log in only from this machine. */
 
-import { isLoopback } from "../../hosts.ts";
-import type { Gathered } from "../gather.ts";
-import { bad, list, read } from "../values.ts";
+import { isLoopback } from "@amqp/admin/util";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, list, read } from "../sources/values.ts";
 import type { AuthConfig } from "./auth-config.ts";
 
 /** @throws BadSetting */

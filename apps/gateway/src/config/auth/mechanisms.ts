@@ -1,7 +1,7 @@
 /** Reads the SASL mechanisms that clients may use. */
-import { SASL_MECHANISMS } from "../../rabbitmq-plugins.ts";
-import type { Gathered } from "../gather.ts";
-import { bad, list } from "../values.ts";
+import { SASL_MECHANISMS } from "@amqp/admin/rabbitmq-plugins";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, list } from "../sources/values.ts";
 
 /** Other names are left out, as RabbitMQ leaves out those without a plugin. @throws BadSetting */
 export function readMechanisms({ authMechanisms: given, certificateLogin }: Gathered): {

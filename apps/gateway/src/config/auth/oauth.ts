@@ -3,11 +3,11 @@
 import { resolve } from "node:path";
 import type { OAuthOptions } from "@amqp/broker";
 import { isSharedSecret, SHARED_SECRET_ALGORITHMS } from "@amqp/broker/internal";
-import type { Gathered, Given } from "../gather.ts";
 import { type Conf, fromJson, take, takeAll, takeGroups, takeList } from "../rabbitmq/conf.ts";
 import { ADVANCED_FILE } from "../rabbitmq/sources.ts";
-import { integer } from "../setting-types.ts";
-import { bad, parseAs, profileHas, read, toggle } from "../values.ts";
+import { integer } from "../settings/setting-types.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, parseAs, profileHas, read, toggle } from "../sources/values.ts";
 import type { AuthConfig } from "./auth-config.ts";
 import { readSigningKey } from "./signing-key.ts";
 import { algorithms, keySet } from "./tokens.ts";

@@ -1,11 +1,12 @@
 /** Reads AMQP_MANAGEMENT_OAUTH, which holds the `management.oauth_` keys of rabbitmq.conf. */
+
+import type { SignOn } from "@amqp/admin";
+import { isLoopback } from "@amqp/admin/util";
 import type { OAuthOptions } from "@amqp/broker";
 import { discoveryUrlOf } from "@amqp/broker/internal";
-import { isLoopback } from "../../hosts.ts";
-import type { SignOn } from "../../http/options.ts";
-import type { Gathered, Given } from "../gather.ts";
 import { type Conf, fromJson, take, takeAll, takeGroups } from "../rabbitmq/conf.ts";
-import { toggle } from "../values.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { toggle } from "../sources/values.ts";
 import type { ResourceServer } from "./oauth.ts";
 
 /** As in RabbitMQ, an incomplete set-up only turns the sign-on off: it opens nothing. @throws BadSetting */

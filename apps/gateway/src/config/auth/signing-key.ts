@@ -2,8 +2,8 @@
 import { createPublicKey } from "node:crypto";
 import { resolve } from "node:path";
 import type { SigningKey } from "@amqp/broker";
-import type { Given } from "../gather.ts";
-import { bad } from "../values.ts";
+import type { Given } from "../sources/gather.ts";
+import { bad } from "../sources/values.ts";
 
 /** The value is a file's path, a public key in PEM, or a JSON Web Key, also in UAA's spelling. @throws BadSetting */
 export function readSigningKey(given: Given): SigningKey {

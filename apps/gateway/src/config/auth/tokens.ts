@@ -1,10 +1,10 @@
 /** Reads the rules for accepting JWTs. */
 import { resolve } from "node:path";
+import { isLoopback } from "@amqp/admin/util";
 import type { ServiceBusTokens } from "@amqp/broker";
 import { TOKEN_ALGORITHMS } from "@amqp/broker/internal";
-import { isLoopback } from "../../hosts.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { bad, list, needed, quoted } from "../values.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, list, needed, quoted } from "../sources/values.ts";
 
 /** The rules for accepting tokens. @throws BadSetting */
 export function readTokens(given: Gathered, by: string): Omit<ServiceBusTokens, "identities"> {

@@ -1,11 +1,10 @@
 /** Reads the users of the settings, and the auth mode that users or Service Bus keys imply. */
 
+import { isLoopback, isObject } from "@amqp/admin/util";
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
-import { isLoopback } from "../../hosts.ts";
-import { BadSetting, type Gathered, type Given } from "../gather.ts";
-import { isObject } from "../named-file.ts";
-import { bad, profileHas, read, required } from "../values.ts";
+import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
+import { bad, profileHas, read, required } from "../sources/values.ts";
 
 const NO_RIGHTS = { configure: "", write: "", read: "" };
 const TEXT = { type: "string" };

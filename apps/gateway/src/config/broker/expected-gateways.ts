@@ -1,7 +1,8 @@
 /** The number of gateways that should run, which a file can change without a restart. */
-import { BootError } from "../boot-error.ts";
-import type { Config } from "./config.ts";
-import { readNamedFile } from "./named-file.ts";
+
+import { readNamedFile } from "@amqp/admin/util";
+import { BootError } from "@amqp/embedded-nats/util";
+import type { Config } from "../config.ts";
 
 /** @throws BootError */
 export async function readExpectedGateways({

@@ -1,6 +1,6 @@
 import type { Limits } from "@amqp/broker";
-import type { Gathered } from "./gather.ts";
-import { read } from "./values.ts";
+import type { Gathered } from "../sources/gather.ts";
+import { read } from "../sources/values.ts";
 
 /** @throws BadSetting */
 export function readLimits(given: Gathered): Partial<Limits> {

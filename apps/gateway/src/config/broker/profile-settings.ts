@@ -1,8 +1,8 @@
 /** Reads the settings that only the RabbitMQ profile uses. */
 
-import { hasTenants } from "./auth/tenants.ts";
-import type { Gathered } from "./gather.ts";
-import { bad, profileHas, read, required } from "./values.ts";
+import { hasTenants } from "@amqp/admin/util";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, profileHas, read, required } from "../sources/values.ts";
 
 /** @throws BadSetting */
 export function readProfileSettings(given: Gathered): {

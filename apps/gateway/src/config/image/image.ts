@@ -12,12 +12,12 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { isLoopback } from "../../hosts.ts";
-import type { Machine } from "../folders.ts";
-import { BadSetting, type Gathered, type Given } from "../gather.ts";
-import { DEV, isChosen, withDefaults } from "../presets.ts";
+import { isLoopback } from "@amqp/admin/util";
+import type { Machine } from "@amqp/embedded-nats/util";
 import { isJsonText } from "../servicebus/service-bus-config.ts";
-import { read } from "../values.ts";
+import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
+import { DEV, isChosen, withDefaults } from "../sources/presets.ts";
+import { read } from "../sources/values.ts";
 import { findRabbitMqRules, findRabbitMqSign, ignoredRabbitMqFiles, withRabbitMqFiles } from "./rabbitmq.ts";
 import { withRabbitMqVolume } from "./volume.ts";
 

@@ -1,11 +1,11 @@
 /** Finds the variables and the mounted files that were meant for RabbitMQ's image. */
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import type { Machine } from "../folders.ts";
-import { BadSetting } from "../gather.ts";
+import type { Machine } from "@amqp/embedded-nats/util";
 import { isFile } from "../rabbitmq/conf.ts";
 import { type AccessKeys, findAccessKeys } from "../rabbitmq/restrictions.ts";
 import { ADVANCED_FILE, PLUGINS_FILE, readSources, SHELL_FILE } from "../rabbitmq/sources.ts";
+import { BadSetting } from "../sources/gather.ts";
 
 type Env = Machine["env"];
 

@@ -1,8 +1,8 @@
 /** Keeps the image's data on a volume that is mounted where RabbitMQ's image has its own. RabbitMQ's files there stay untouched. */
 import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { BadSetting, type Gathered } from "../gather.ts";
-import { read } from "../values.ts";
+import { BadSetting, type Gathered } from "../sources/gather.ts";
+import { read } from "../sources/values.ts";
 
 /** The Dockerfile's value of AMQP_DATA_DIR. */
 const OWN_VOLUME = "/data";

@@ -1,15 +1,15 @@
+import type { OpsConfig } from "@amqp/admin";
+import { isLoopback } from "@amqp/admin/util";
 import { parseNetwork } from "@amqp/broker/internal";
-import { isLoopback } from "../hosts.ts";
-import type { OpsConfig } from "../http/options.ts";
-import type { AuthConfig } from "./auth/auth-config.ts";
-import { userWarnings } from "./auth/users.ts";
-import type { Machine } from "./folders.ts";
-import type { Gathered, Given } from "./gather.ts";
+import type { Machine } from "@amqp/embedded-nats/util";
+import type { AuthConfig } from "../auth/auth-config.ts";
+import { userWarnings } from "../auth/users.ts";
+import { hasServiceBus } from "../servicebus/service-bus-config.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { DEV } from "../sources/presets.ts";
+import { bad, list, profileHas, quoted, read, required } from "../sources/values.ts";
 import type { ManagementConfig } from "./management.ts";
-import { DEV } from "./presets.ts";
-import { hasServiceBus } from "./servicebus/service-bus-config.ts";
 import type { TlsConfig } from "./tls-config.ts";
-import { bad, list, profileHas, quoted, read, required } from "./values.ts";
 
 /** AMQP over WebSocket. */
 export interface WebSocketConfig {

@@ -1,10 +1,10 @@
 /** Reads the settings of the management API: its ports, its certificate and its public address. */
 
-import type { Gathered } from "./gather.ts";
-import { toFile } from "./named-file.ts";
+import { toFile } from "@amqp/admin/util";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, read, required } from "../sources/values.ts";
 import type { TlsConfig } from "./tls-config.ts";
 import { readTlsOptions } from "./tls-options.ts";
-import { bad, read, required } from "./values.ts";
 
 /** The listener of the management API. */
 export interface ManagementConfig {

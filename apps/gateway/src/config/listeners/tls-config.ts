@@ -1,12 +1,12 @@
 /** Reads the settings of AMQP over TLS. */
 import { join, resolve } from "node:path";
+import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { TlsOptions } from "@amqp/broker";
-import { dataFolder, type Machine } from "./folders.ts";
-import type { Gathered, Given } from "./gather.ts";
-import { type NamedFile, toFile } from "./named-file.ts";
+import { dataFolder, type Machine } from "@amqp/embedded-nats/util";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, list, quoted, read, required } from "../sources/values.ts";
 import { readTlsOptions } from "./tls-options.ts";
 import { readTrustProvider, type TrustProvider } from "./trust-provider.ts";
-import { bad, list, quoted, read, required } from "./values.ts";
 
 /** A port with TLS. The files are PEM. */
 export interface TlsConfig {

@@ -1,11 +1,12 @@
 /** Reads the further options of a port with TLS, which are named as the `ssl_options` of rabbitmq.conf. */
+
+import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { TlsOptions } from "@amqp/broker";
 import { isKnownCipher } from "@amqp/broker/internal";
-import type { Given } from "./gather.ts";
-import { type NamedFile, toFile } from "./named-file.ts";
-import { type Conf, fromJson, take, takeList } from "./rabbitmq/conf.ts";
-import { integer } from "./setting-types.ts";
-import { bad, parseAs, toggle } from "./values.ts";
+import { type Conf, fromJson, take, takeList } from "../rabbitmq/conf.ts";
+import { integer } from "../settings/setting-types.ts";
+import type { Given } from "../sources/gather.ts";
+import { bad, parseAs, toggle } from "../sources/values.ts";
 
 export const TLS_OPTION: RegExp =
   /^((versions|ciphers)\.\w+|password|depth|cacertfile|honor_cipher_order|reuse_sessions|client_renegotiation)$/;

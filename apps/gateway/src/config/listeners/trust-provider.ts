@@ -1,11 +1,10 @@
 /** Reads the settings of the trust store's HTTP provider, which are named as the `trust_store` keys of rabbitmq.conf. */
 
-import { isLoopback } from "../hosts.ts";
-import type { Given } from "./gather.ts";
-import { toFile } from "./named-file.ts";
-import { fromJson, take } from "./rabbitmq/conf.ts";
-import { integer } from "./setting-types.ts";
-import { bad, parseAs } from "./values.ts";
+import { isLoopback, toFile } from "@amqp/admin/util";
+import { fromJson, take } from "../rabbitmq/conf.ts";
+import { integer } from "../settings/setting-types.ts";
+import type { Given } from "../sources/gather.ts";
+import { bad, parseAs } from "../sources/values.ts";
 
 /** A server that lists client certificates. */
 export interface TrustProvider {

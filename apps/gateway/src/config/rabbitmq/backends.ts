@@ -1,5 +1,5 @@
 /** Maps RabbitMQ's logins by certificate and by OAuth 2 token onto settings. */
-import type { Gathered, Given } from "../gather.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
 import { type Conf, take, takeAll, takeJson, takeList } from "./conf.ts";
 import { isInternal, isOAuth, unenforced } from "./restrictions.ts";
 

@@ -1,9 +1,8 @@
 /** Reads the `key = value` files that RABBITMQ_CONFIG_FILE and RABBITMQ_CONFIG_FILES name, with the files that they include. */
 import { existsSync, globSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { decodeText } from "../encoding.ts";
-import { BadSetting, type Given } from "../gather.ts";
-import { isObject, toFile, unreadable } from "../named-file.ts";
+import { decodeText, isObject, toFile, unreadable } from "@amqp/admin/util";
+import { BadSetting, type Given } from "../sources/gather.ts";
 
 /** The keys that no setting has taken yet. */
 export type Conf = Map<string, Given>;

@@ -1,6 +1,6 @@
 /** Reads the `-application name value` arguments of Erlang's command line as the terms of a configuration file. */
-import type { Given } from "../gather.ts";
-import { bad } from "../values.ts";
+import type { Given } from "../sources/gather.ts";
+import { bad } from "../sources/values.ts";
 import { OPAQUE, parseTerm, type Term } from "./erlang-terms.ts";
 
 /** The other flags configure Erlang's runtime. */

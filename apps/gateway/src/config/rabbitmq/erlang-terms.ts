@@ -1,5 +1,5 @@
 /** Parses the Erlang terms in RabbitMQ's configuration. They can hold secrets, so an error names only the line. */
-import { BadSetting } from "../gather.ts";
+import { BadSetting } from "../sources/gather.ts";
 
 /** Atoms, numbers, strings and binaries are all texts. */
 export type Term = string | readonly Term[] | { readonly tuple: readonly Term[] } | ReadonlyMap<Term, Term>;

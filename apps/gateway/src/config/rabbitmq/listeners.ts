@@ -3,12 +3,12 @@
  * the file allows, unless one of the gateway's own settings names that port or address.
  */
 
-import { isLoopback } from "../../hosts.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { choice } from "../setting-types.ts";
-import type { SettingName } from "../settings.ts";
-import { TLS_OPTION } from "../tls-options.ts";
-import { bad, parseAs, toggle } from "../values.ts";
+import { isLoopback } from "@amqp/admin/util";
+import { TLS_OPTION } from "../listeners/tls-options.ts";
+import { choice } from "../settings/setting-types.ts";
+import type { SettingName } from "../settings/settings.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, parseAs, toggle } from "../sources/values.ts";
 import { type Conf, take, takeAll, takeJson } from "./conf.ts";
 
 const EVERY_ADDRESS = ["0.0.0.0", "::"];

@@ -1,9 +1,8 @@
 /** Maps RabbitMQ's default user, its tags and permissions, and the users of loaded definitions onto settings. */
 import { readFileSync } from "node:fs";
-import { decodeText, jsonContent } from "../encoding.ts";
-import { BadSetting, type Gathered, type Given } from "../gather.ts";
-import { isObject, jsonFilesOf, toFile, unreadable } from "../named-file.ts";
-import { bad, required, toggle } from "../values.ts";
+import { decodeText, isObject, jsonContent, jsonFilesOf, toFile, unreadable } from "@amqp/admin/util";
+import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
+import { bad, required, toggle } from "../sources/values.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { isImageDefault } from "./listeners.ts";
 

@@ -1,5 +1,5 @@
 /** Translates the Erlang terms of the OAuth 2 plugin into `auth_oauth2` keys of rabbitmq.conf. */
-import { bad } from "../values.ts";
+import { bad } from "../sources/values.ts";
 import { type Conf, takeAll } from "./conf.ts";
 import { isTexts, pairOf, pairsOf, type Term } from "./erlang-terms.ts";
 

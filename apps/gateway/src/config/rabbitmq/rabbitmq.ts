@@ -3,12 +3,12 @@
  * A key that restricts access is applied, or stops the start.
  */
 
-import type { Machine } from "../folders.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { storesQueueType } from "../profile-settings.ts";
-import { integer } from "../setting-types.ts";
-import type { SettingName } from "../settings.ts";
-import { parseAs, profileHas } from "../values.ts";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { storesQueueType } from "../broker/profile-settings.ts";
+import { integer } from "../settings/setting-types.ts";
+import type { SettingName } from "../settings/settings.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { parseAs, profileHas } from "../sources/values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";

@@ -2,10 +2,11 @@
  * The table that judges RabbitMQ's settings, which sources.ts has read from every syntax as keys of rabbitmq.conf. A key that restricts
  * access is applied, or stops the start. Without a row, an Erlang term stops the start too, and a key of rabbitmq.conf only warns.
  */
+
+import { isLoopback } from "@amqp/admin/util";
 import leven from "leven";
-import { isLoopback } from "../../hosts.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { bad, read, required } from "../values.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, read, required } from "../sources/values.ts";
 import type { Conf } from "./conf.ts";
 import { HARMLESS_KEYS } from "./harmless-keys.ts";
 

@@ -4,10 +4,10 @@
  */
 import { existsSync } from "node:fs";
 import { delimiter } from "node:path";
-import { isBuiltInPlugin } from "../../rabbitmq-plugins.ts";
-import type { Machine } from "../folders.ts";
-import { BadSetting, type Given } from "../gather.ts";
-import { bad } from "../values.ts";
+import { isBuiltInPlugin } from "@amqp/admin/rabbitmq-plugins";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BadSetting, type Given } from "../sources/gather.ts";
+import { bad } from "../sources/values.ts";
 import { type Conf, isFile, parseFile, readRabbitMqConf, readValue } from "./conf.ts";
 import { parseArguments } from "./erlang-arguments.ts";
 import { parseTerm } from "./erlang-terms.ts";

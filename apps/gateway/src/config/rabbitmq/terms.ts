@@ -3,7 +3,7 @@
  * as any others. A term stops the start if the table in restrictions.ts does not know its key.
  */
 import { isDeepStrictEqual } from "node:util";
-import { BadSetting } from "../gather.ts";
+import { BadSetting } from "../sources/gather.ts";
 import { type Conf, takeAll } from "./conf.ts";
 import { isTexts, itemsOf, pairOf, pairsOf, type Term, tupleOf } from "./erlang-terms.ts";
 import { RIGHTS } from "./logins.ts";

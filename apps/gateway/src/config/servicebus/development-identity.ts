@@ -1,9 +1,9 @@
 /** Reads AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY, which gives every right to programs on this machine. */
 import { join, resolve } from "node:path";
-import { isLoopback } from "../../hosts.ts";
-import { dataFolder, type Machine } from "../folders.ts";
-import type { Gathered } from "../gather.ts";
-import { bad, required, toggle } from "../values.ts";
+import { isLoopback } from "@amqp/admin/util";
+import { dataFolder, type Machine } from "@amqp/embedded-nats/util";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, required, toggle } from "../sources/values.ts";
 
 /** Turns on Service Bus and TLS with the identity. The setting is left in the result only if it is on. @throws BadSetting */
 export function withDevelopmentIdentity({ serviceBusDevelopmentIdentity: setting, ...given }: Gathered): Gathered {

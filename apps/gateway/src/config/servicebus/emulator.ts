@@ -1,8 +1,9 @@
 /** The settings with which the gateway takes the place of Microsoft's Service Bus emulator. */
+
+import type { Machine } from "@amqp/embedded-nats/util";
 import { readAuthMode } from "../auth/users.ts";
-import type { Machine } from "../folders.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { read, toggle } from "../values.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { read, toggle } from "../sources/values.ts";
 import { hasServiceBus } from "./service-bus-config.ts";
 
 const SHORT_LIVED = { DefaultMessageTimeToLive: "PT1H" } as const;

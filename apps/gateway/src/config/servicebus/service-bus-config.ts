@@ -1,9 +1,8 @@
+import { hasTenants, type NamedFile, toFile } from "@amqp/admin/util";
 import type { AuthOptions, ServiceBusTokens } from "@amqp/broker";
-import { hasTenants } from "../auth/tenants.ts";
 import { readTokens } from "../auth/tokens.ts";
-import type { Gathered, Given } from "../gather.ts";
-import { type NamedFile, toFile } from "../named-file.ts";
-import { bad, list, quoted, read, required, toggle } from "../values.ts";
+import type { Gathered, Given } from "../sources/gather.ts";
+import { bad, list, quoted, read, required, toggle } from "../sources/values.ts";
 
 /** The Service Bus settings, and the files with its entities and keys. */
 export interface ServiceBusConfig {

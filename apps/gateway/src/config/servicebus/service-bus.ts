@@ -7,6 +7,8 @@
  *     { "RootManageSharedAccessKey": { "key": "…", "rights": ["Listen", "Send", "Manage"] } }
  *     { "<id of an identity of Microsoft Entra>": { "rights": ["Send"] } }
  */
+
+import { isObject, jsonContent, type NamedFile, readEntries, readNamedFile } from "@amqp/admin/util";
 import {
   type EntityFile,
   EntityFileError,
@@ -16,9 +18,7 @@ import {
   type ServiceBusTokens,
   type SharedAccessKey,
 } from "@amqp/broker";
-import { BootError } from "../../boot-error.ts";
-import { jsonContent } from "../encoding.ts";
-import { isObject, type NamedFile, readEntries, readNamedFile } from "../named-file.ts";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { ServiceBusConfig } from "./service-bus-config.ts";
 
 const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';

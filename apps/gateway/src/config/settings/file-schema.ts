@@ -1,6 +1,6 @@
 /** The JSON Schema with which editors complete and check the configuration file. */
-import { USERS_SCHEMA } from "./auth/users.ts";
-import { fileKey } from "./gather.ts";
+import { USERS_SCHEMA } from "../auth/users.ts";
+import { fileKey } from "../sources/gather.ts";
 import { SETTINGS, type Setting } from "./settings.ts";
 
 export function fileSchema(): object {

@@ -1,10 +1,8 @@
 /** Gathers the values of the settings. A flag wins over the environment, then the configuration file, then the default. */
 import { readFileSync } from "node:fs";
+import { decodeText, nearest, toFile, unreadable } from "@amqp/admin/util";
 import { parse, TomlError } from "smol-toml";
-import { decodeText } from "./encoding.ts";
-import { toFile, unreadable } from "./named-file.ts";
-import { nearest } from "./nearest.ts";
-import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
+import { SETTINGS, type Setting, type SettingName } from "../settings/settings.ts";
 
 /** A value and where it was given, as the user wrote it: `--port`, `CLOUD_AMQP_PORT` or `port in gateway.toml`. */
 export interface Given {

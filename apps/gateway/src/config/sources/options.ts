@@ -1,8 +1,9 @@
 /** Exposes the settings as commander options, and turns commander's errors into one line with a remedy. */
+
+import { nearest } from "@amqp/admin/util";
 import { type Command, type CommanderError, Option } from "commander";
+import { SETTING_NAMES, SETTINGS, type SettingName } from "../settings/settings.ts";
 import type { Flags } from "./gather.ts";
-import { nearest } from "./nearest.ts";
-import { SETTING_NAMES, SETTINGS, type SettingName } from "./settings.ts";
 
 /** Adds an option for each of these settings. */
 export function addSettings(command: Command, names: readonly SettingName[]): Command {

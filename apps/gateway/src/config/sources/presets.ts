@@ -1,10 +1,10 @@
 /** Defaults that replace those of the settings table: the ones of `dev` and the test broker, and the profile that a data folder remembers. */
 
-import { hasTenants } from "./auth/tenants.ts";
-import { dataFolder, type Machine } from "./folders.ts";
+import { profileInFolder } from "@amqp/admin";
+import { hasTenants } from "@amqp/admin/util";
+import { dataFolder, type Machine } from "@amqp/embedded-nats/util";
+import type { SettingName } from "../settings/settings.ts";
 import { type Flags, type Gathered, type Given, isSet } from "./gather.ts";
-import type { SettingName } from "./settings.ts";
-import { profileInFolder } from "./stored-features.ts";
 import { read } from "./values.ts";
 
 /** The origin of the defaults of `dev`. */

@@ -1,9 +1,9 @@
 /** Reads the values of settings, and words their errors. */
 
 import { type Behaviour, serves } from "@amqp/broker/internal";
+import { type SettingType, SWITCH } from "../settings/setting-types.ts";
+import { SETTINGS, type Setting, type SettingName } from "../settings/settings.ts";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
-import { type SettingType, SWITCH } from "./setting-types.ts";
-import { SETTINGS, type Setting, type SettingName } from "./settings.ts";
 
 /** The setting's value; empty where it has none. */
 export function required(given: Gathered, name: SettingName): Given {

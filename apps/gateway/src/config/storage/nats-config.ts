@@ -1,9 +1,9 @@
 /** Reads the settings of the gateway's connection to NATS: servers, login and TLS. */
 import { resolve } from "node:path";
-import { dataFolder, type Machine } from "./folders.ts";
-import { BadSetting, type Gathered, type Given } from "./gather.ts";
-import { type NamedFile, toFile } from "./named-file.ts";
-import { bad, read } from "./values.ts";
+import { type NamedFile, toFile } from "@amqp/admin/util";
+import { dataFolder, type Machine } from "@amqp/embedded-nats/util";
+import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
+import { bad, read } from "../sources/values.ts";
 
 /** The gateway's NATS credentials. `seed` is a seed or the path of its file, and `from` names the setting. */
 export type Login =

@@ -1,8 +1,8 @@
 /** The setting AMQP_SYNC. */
 
-import type { SyncMode } from "../nats/embedded/embedded.ts";
-import type { Gathered } from "./gather.ts";
-import { bad, read, required } from "./values.ts";
+import type { SyncMode } from "@amqp/embedded-nats";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, read, required } from "../sources/values.ts";
 
 /** Only the system account can read a server's sync_interval. */
 export const EXTERNAL_SYNC_WARNING: string =

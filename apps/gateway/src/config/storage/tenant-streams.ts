@@ -1,11 +1,12 @@
 /** The settings that give virtual hosts and Service Bus namespaces streams of their own, and the file with their limits. */
+
+import { isObject, type NamedFile, readObject, toFile } from "@amqp/admin/util";
 import type { StreamLimits, TenantStreams } from "@amqp/broker";
 import type { JsonFile } from "@amqp/broker/internal";
-import { BootError } from "../boot-error.ts";
-import type { Gathered } from "./gather.ts";
-import { isObject, type NamedFile, readObject, toFile } from "./named-file.ts";
-import { bytes, integer } from "./setting-types.ts";
-import { bad, parseAs, required, toggle } from "./values.ts";
+import { BootError } from "@amqp/embedded-nats/util";
+import { bytes, integer } from "../settings/setting-types.ts";
+import type { Gathered } from "../sources/gather.ts";
+import { bad, parseAs, required, toggle } from "../sources/values.ts";
 
 /** New virtual hosts and namespaces get streams of their own. */
 export interface TenantStreamsConfig {

@@ -1,6 +1,6 @@
 /** Parses a request's JSON body. */
-import { decodeText, jsonContent } from "../../config/encoding.ts";
-import { isObject } from "../../config/named-file.ts";
+import { decodeText, jsonContent } from "../../input/encoding.ts";
+import { isObject } from "../../input/named-file.ts";
 import { badRequest } from "./answer.ts";
 
 export type Body = Readonly<Record<string, unknown>>;

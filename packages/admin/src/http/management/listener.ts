@@ -8,13 +8,13 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type OAuthOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { AdministrationError, ExplorerError, isLocal, NotStored, textIn } from "@amqp/broker/internal";
+import { BootError } from "@amqp/embedded-nats/util";
 import { limitIn } from "@amqp/jetstream/internal";
 import type { Logger } from "pino";
-import { BootError } from "../../boot-error.ts";
-import type { NamedFile } from "../../config/named-file.ts";
-import { isLoopback } from "../../hosts.ts";
 import { InvalidInput, parse } from "../../input/fields.ts";
-import { refuseListen } from "../../listen-error.ts";
+import type { NamedFile } from "../../input/named-file.ts";
+import { isLoopback } from "../../util/hosts.ts";
+import { refuseListen } from "../../util/listen-error.ts";
 import { reserveBody } from "../body.ts";
 import { clientAddress } from "../client-address.ts";
 import type { SignOn } from "../options.ts";

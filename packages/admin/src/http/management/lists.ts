@@ -1,6 +1,6 @@
 /** Filters, sorts and pages lists and selects their columns, by the query parameters of RabbitMQ's HTTP API. */
-import { isObject } from "../../config/named-file.ts";
-import { matchNames } from "../../patterns.ts";
+import { isObject } from "../../input/named-file.ts";
+import { matchNames } from "../../util/patterns.ts";
 import { type Answer, badRequest, Failure, found, ok } from "./answer.ts";
 
 type Item = Readonly<Record<string, unknown>>;

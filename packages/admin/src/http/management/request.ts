@@ -1,9 +1,9 @@
 /** The arguments of a management API handler. */
 import type { RunningBroker } from "@amqp/broker";
 import type { Logger } from "pino";
-import type { HealthWatch } from "../../admin/health/watch.ts";
-import type { NamespaceLimits } from "../../admin/quota.ts";
-import type { AuthMode } from "../../config/auth/tenants.ts";
+import type { HealthWatch } from "../../health/watch.ts";
+import type { AuthMode } from "../../util/tenants.ts";
+import type { NamespaceLimits } from "../../vhosts/quota.ts";
 import type { Rates } from "./reports/rates.ts";
 import type { About } from "./reports/reports.ts";
 import type { Sampler } from "./reports/sampler.ts";

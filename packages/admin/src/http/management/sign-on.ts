@@ -6,7 +6,7 @@ import type { IncomingMessage } from "node:http";
 import type { OAuthOptions } from "@amqp/broker";
 import { postForm, requestJson } from "@amqp/broker/internal";
 import type { Logger } from "pino";
-import { isObject } from "../../config/named-file.ts";
+import { isObject } from "../../input/named-file.ts";
 import { readBody } from "../body.ts";
 import type { SignOn } from "../options.ts";
 import { type Answer, ok } from "./answer.ts";

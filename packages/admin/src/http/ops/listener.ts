@@ -10,9 +10,9 @@
  * It opens before anything else is started and closes last, so that a gateway that starts or stops says so.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { codeOf } from "@amqp/embedded-nats/util";
 import type { Logger } from "pino";
-import { codeOf } from "../../error-code.ts";
-import { refuseListen } from "../../listen-error.ts";
+import { refuseListen } from "../../util/listen-error.ts";
 import type { OpsConfig } from "../options.ts";
 import { HttpPort } from "../port.ts";
 import { targetOf } from "../target.ts";

@@ -4,7 +4,7 @@ import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, Virtu
 import type { QueueSize } from "@amqp/broker/internal";
 import { within } from "@amqp/jetstream/util";
 import type { Registry } from "prom-client";
-import type { HealthWatch } from "../../admin/health/watch.ts";
+import type { HealthWatch } from "../../health/watch.ts";
 import { readFreeStorage } from "../free-storage.ts";
 
 /** A scrape goes without sizes rather than wait for them. */

@@ -5,8 +5,8 @@
 import { createHmac } from "node:crypto";
 import type { Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
 import { SEND_DEFAULTS } from "@amqp/broker/internal";
+import { BootError } from "@amqp/embedded-nats/util";
 import type { Element } from "@xmldom/xmldom";
-import { BootError } from "../../boot-error.ts";
 import { NAMESPACE } from "./atom.ts";
 import { readRule } from "./rule-xml.ts";
 import { childOf, childrenOf, readXml, textOf } from "./xml.ts";

@@ -15,9 +15,8 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import type { ServiceBusTokens } from "@amqp/broker";
-import { BootError } from "../../boot-error.ts";
-import { makeFolder } from "../../make-folder.ts";
-import { writeOnce } from "../../write-once.ts";
+import { BootError, makeFolder } from "@amqp/embedded-nats/util";
+import { writeOnce } from "../../util/write-once.ts";
 import { targetOf } from "../target.ts";
 
 const TOKEN_PATH = "/msi/token";

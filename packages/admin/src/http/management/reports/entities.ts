@@ -2,8 +2,8 @@
 import type { EntityUse, RunningBroker } from "@amqp/broker";
 import type { ExploredEntity, Inspector, ServiceBusExplorer } from "@amqp/broker/internal";
 import { natsNow } from "@amqp/jetstream/util";
-import { ENTITY_USES_TOPIC } from "../../../admin/health/backlogs.ts";
-import { toClient } from "../../../admin/health/clients.ts";
+import { ENTITY_USES_TOPIC } from "../../../health/backlogs.ts";
+import { toClient } from "../../../health/clients.ts";
 import { entityToJson } from "../../servicebus/json.ts";
 import type { Costly } from "../lists.ts";
 import type * as shown from "../responses.ts";

@@ -16,12 +16,12 @@ import {
   RABBITMQ_VERSION,
 } from "@amqp/broker/internal";
 import { natsNow } from "@amqp/jetstream/util";
-import { listedBindings } from "../../../admin/definitions/bindings.ts";
-import { fromMetadata } from "../../../admin/definitions/settings.ts";
-import { toClient } from "../../../admin/health/clients.ts";
-import { toByteFields } from "../../../admin/queue-bytes.ts";
-import { hasFlag } from "../../../admin/vhost-flags.ts";
-import type { NamedFile } from "../../../config/named-file.ts";
+import { listedBindings } from "../../../definitions/bindings.ts";
+import { fromMetadata } from "../../../definitions/settings.ts";
+import { toClient } from "../../../health/clients.ts";
+import type { NamedFile } from "../../../input/named-file.ts";
+import { hasFlag } from "../../../vhosts/flags.ts";
+import { toByteFields } from "../../../vhosts/queue-bytes.ts";
 import type { FreeStorage } from "../../free-storage.ts";
 import { notFound } from "../answer.ts";
 import type { Costly } from "../lists.ts";

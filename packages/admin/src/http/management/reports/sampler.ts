@@ -7,7 +7,7 @@ import type { RunningBroker } from "@amqp/broker";
 import type { Inspector } from "@amqp/broker/internal";
 import { UsualDuration } from "@amqp/jetstream/util";
 import type { Logger } from "pino";
-import { type AuthMode, hasTenants } from "../../../config/auth/tenants.ts";
+import { type AuthMode, hasTenants } from "../../../util/tenants.ts";
 import type { Point } from "../responses.ts";
 import type { Session } from "../sessions.ts";
 import { readUses, toReading } from "./entities.ts";

@@ -2,10 +2,10 @@
 
 import { type Management, RABBITMQ_VERSION } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { exportDefinitions, globalParameters } from "../../../admin/definitions/export.ts";
-import { BadDefinitions, type Definitions, parseDefinitions } from "../../../admin/definitions/format.ts";
-import { planImport, runImport, vhostsIn } from "../../../admin/definitions/import.ts";
-import { exportUsers } from "../../../admin/users/definitions.ts";
+import { exportDefinitions, globalParameters } from "../../../definitions/export.ts";
+import { BadDefinitions, type Definitions, parseDefinitions } from "../../../definitions/format.ts";
+import { planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
+import { exportUsers } from "../../../definitions/users.ts";
 import { oneOf, table } from "../../../input/fields.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";

@@ -1,7 +1,7 @@
 /** RabbitMQ's health checks. */
 
 import { X509Certificate } from "node:crypto";
-import { readNamedFile } from "../../../config/named-file.ts";
+import { readNamedFile } from "../../../input/named-file.ts";
 import { HEALTH, MEMBER } from "../access.ts";
 import { badRequest, ok } from "../answer.ts";
 import { listNodes } from "../reports/reports.ts";

@@ -1,7 +1,7 @@
 /** The routes of the management API for the limits of virtual hosts and users. */
 
 import * as v from "valibot";
-import { fromVhostLimits, toVhostLimits, withUserLimits } from "../../../admin/limits.ts";
+import { fromVhostLimits, toVhostLimits, withUserLimits } from "../../../vhosts/limits.ts";
 import { ADMIN, OBSERVER } from "../access.ts";
 import { type Answer, badRequest, done, NO_CONTENT, notFound, ok } from "../answer.ts";
 import * as reports from "../reports/reports.ts";

@@ -3,8 +3,8 @@
 import type { User } from "@amqp/broker";
 import { isUnrestricted, type JsonObject, type Management, permissionIn } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { globalParameters } from "../../../admin/definitions/export.ts";
-import { NO_FEDERATION } from "../../../admin/definitions/parameters.ts";
+import { globalParameters } from "../../../definitions/export.ts";
+import { NO_FEDERATION } from "../../../definitions/parameters.ts";
 import { text } from "../../../input/fields.ts";
 import { hasSameEnds, parseShovel, ShovelValue, urisOf } from "../../../shovels/definition.ts";
 import {

@@ -8,11 +8,11 @@ import {
 } from "@amqp/broker/internal";
 import { limitIn } from "@amqp/jetstream/internal";
 import * as v from "valibot";
-import { toMetadata, withInitialQueueType } from "../../../admin/definitions/settings.ts";
-import { NO_VHOST_LIMITS } from "../../../admin/limits.ts";
-import { flagChange, hasFlag } from "../../../admin/vhost-flags.ts";
+import { toMetadata, withInitialQueueType } from "../../../definitions/settings.ts";
 import { flag } from "../../../input/fields.ts";
 import { Policy } from "../../../input/objects.ts";
+import { flagChange, hasFlag } from "../../../vhosts/flags.ts";
+import { NO_VHOST_LIMITS } from "../../../vhosts/limits.ts";
 import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
 import { type Answer, badRequest, done, Failure, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
 import { named } from "../lists.ts";

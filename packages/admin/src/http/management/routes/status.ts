@@ -1,8 +1,8 @@
 /** The routes that report on the broker as a whole. */
 
-import { readLargest } from "../../../admin/health/largest.ts";
-import { STORAGE_REMEDY } from "../../../admin/health/troubles.ts";
-import { hasTenants } from "../../../config/auth/tenants.ts";
+import { readLargest } from "../../../health/largest.ts";
+import { STORAGE_REMEDY } from "../../../health/troubles.ts";
+import { hasTenants } from "../../../util/tenants.ts";
 import { readFreeStorage } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
 import { type Answer, found, ok } from "../answer.ts";

@@ -1,9 +1,9 @@
 /** The routes for queues, exchanges and bindings. Each change is the AMQP operation, with the same refusals. */
 import type { Management } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { lackOfRoom } from "../../../admin/quota.ts";
 import { text } from "../../../input/fields.ts";
 import { Binding, Exchange, Queue } from "../../../input/objects.ts";
+import { lackOfRoom } from "../../../vhosts/quota.ts";
 import { type Access, MEMBER, USER, userWith } from "../access.ts";
 import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
 import { toItem, toList } from "../lists.ts";

@@ -10,7 +10,7 @@ import {
   withTopicPermission,
 } from "@amqp/broker/internal";
 import * as v from "valibot";
-import { listPermissions, listTopicPermissions } from "../../../admin/users/definitions.ts";
+import { listPermissions, listTopicPermissions } from "../../../definitions/users.ts";
 import { text } from "../../../input/fields.ts";
 import { ADMIN } from "../access.ts";
 import { badRequest, Failure, found, NO_CONTENT, ok, stored } from "../answer.ts";

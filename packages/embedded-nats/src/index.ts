@@ -1,0 +1,10 @@
+/** `@amqp/embedded-nats`: a supervised nats-server, and the sync of its store. Any release may change these exports. */
+
+export { createStreamSync } from "./disk/confirm-sync.ts";
+export { flushTree } from "./disk/flush.ts";
+export { returnToOwner } from "./disk/ownership.ts";
+export { syncsBeforeConfirm } from "./disk/synced-store.ts";
+export { hasRunningGateway, isLockedElsewhere, isServerOf } from "./server/claim.ts";
+export { type EmbeddedOptions, EmbeddedServer, type SyncMode } from "./server/embedded.ts";
+export { createIssuerSeed, embeddedLogin } from "./server/logins.ts";
+export { portServedFrom } from "./server/process.ts";
