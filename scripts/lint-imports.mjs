@@ -187,7 +187,7 @@ const GATEWAY_RULES = [natsClient, jetStreamClient, sockets];
 const embeddedNats = zone(
   "packages/embedded-nats/src",
   [jetStreamClient, sockets],
-  ...layered("this package's", [["server", "install"], ["disk"], ["util"]]),
+  ...layered("this package's", [["server"], ["disk"], ["install"], ["util"]]),
 );
 
 /**

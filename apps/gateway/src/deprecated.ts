@@ -9,7 +9,8 @@ import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { AuthConfig } from "./config/auth/auth-config.ts";
 import type { Config } from "./config/config.ts";
 import type { TlsConfig } from "./config/listeners/tls-config.ts";
-import { SETTINGS as CURRENT_SETTINGS, type Setting, type SettingName } from "./config/settings/settings.ts";
+import type { Setting } from "./config/settings/setting.ts";
+import { SETTINGS as CURRENT_SETTINGS, type SettingName } from "./config/settings/settings.ts";
 import type { BusConfig } from "./config/storage/bus-config.ts";
 import type { NatsConfig } from "./config/storage/nats-config.ts";
 

@@ -26,8 +26,10 @@ export type { DevelopmentTls, TlsConfig } from "./config/listeners/tls-config.ts
 export type { TrustProvider } from "./config/listeners/trust-provider.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
 export type { ServiceBusConfig } from "./config/servicebus/service-bus-config.ts";
+export type { LOG_LEVELS } from "./config/settings/general.ts";
+export type { Setting } from "./config/settings/setting.ts";
 export type { SettingType } from "./config/settings/setting-types.ts";
-export type { LOG_LEVELS, SETTINGS as SETTING_ROWS, Setting, SettingName } from "./config/settings/settings.ts";
+export type { SETTINGS as SETTING_ROWS, SettingName } from "./config/settings/settings.ts";
 export type { BusConfig } from "./config/storage/bus-config.ts";
 export type { Login, NatsConfig, NatsTls } from "./config/storage/nats-config.ts";
 export type { TenantStreamsConfig } from "./config/storage/tenant-streams.ts";

@@ -32,7 +32,7 @@ import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
 import { readServiceBusFiles, readStoredServiceBus, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
-import type { LOG_LEVELS } from "./settings/settings.ts";
+import type { LOG_LEVELS } from "./settings/general.ts";
 import { type Gathered, unknownVariables } from "./sources/gather.ts";
 import { hasStrictNames, isChosen, withDevTls, withRememberedProfile } from "./sources/presets.ts";
 import { bad, profileHas, read, required } from "./sources/values.ts";

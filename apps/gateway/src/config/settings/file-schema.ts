@@ -1,7 +1,8 @@
 /** The JSON Schema with which editors complete and check the configuration file. */
 import { USERS_SCHEMA } from "../auth/users.ts";
 import { fileKey } from "../sources/gather.ts";
-import { SETTINGS, type Setting } from "./settings.ts";
+import type { Setting } from "./setting.ts";
+import { SETTINGS } from "./settings.ts";
 
 export function fileSchema(): object {
   const settings = Object.values<Setting>(SETTINGS).filter((setting) => setting !== SETTINGS.config);

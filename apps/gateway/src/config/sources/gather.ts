@@ -2,7 +2,8 @@
 import { readFileSync } from "node:fs";
 import { decodeText, nearest, toFile, unreadable } from "@amqp/admin/util";
 import { parse, TomlError } from "smol-toml";
-import { SETTINGS, type Setting, type SettingName } from "../settings/settings.ts";
+import type { Setting } from "../settings/setting.ts";
+import { SETTINGS, type SettingName } from "../settings/settings.ts";
 
 /** A value and where it was given, as the user wrote it: `--port`, `CLOUD_AMQP_PORT` or `port in gateway.toml`. */
 export interface Given {

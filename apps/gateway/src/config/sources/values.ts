@@ -1,8 +1,9 @@
 /** Reads the values of settings, and words their errors. */
 
 import { type Behaviour, serves } from "@amqp/broker/internal";
+import type { Setting } from "../settings/setting.ts";
 import { type SettingType, SWITCH } from "../settings/setting-types.ts";
-import { SETTINGS, type Setting, type SettingName } from "../settings/settings.ts";
+import { SETTINGS, type SettingName } from "../settings/settings.ts";
 import { BadSetting, type Gathered, type Given } from "./gather.ts";
 
 /** The setting's value; empty where it has none. */
