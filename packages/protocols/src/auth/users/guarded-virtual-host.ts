@@ -25,7 +25,7 @@ import { type Named, toName } from "@amqp/translator";
 import type { Rights } from "./rights.ts";
 import type { Usage } from "./usage.ts";
 
-type Host = Required<VirtualHost>;
+type Host = Required<Omit<VirtualHost, "upgraded">> & Pick<VirtualHost, "upgraded">;
 type Args<Method extends keyof Host> = Host[Method] extends (...args: infer List) => unknown ? List : never;
 type Result<Method extends keyof Host> = Host[Method] extends (...args: never) => infer Value ? Value : never;
 
