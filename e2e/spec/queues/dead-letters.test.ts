@@ -79,8 +79,12 @@ describe("a time to live", () => {
     const channel = await openConfirmChannel();
     const dead = await newQueue(channel);
     const queue = await declare(channel, { messageTtl: 300, deadLetterExchange: "", deadLetterRoutingKey: dead });
-    await send(channel, queue, "held");
-    await get(channel, queue);
+    // On a busy machine, a message can expire before the client has taken it.
+    for (;;) {
+      await send(channel, queue, "held");
+      if ((await channel.get(queue)) !== false) break;
+      await next(channel, dead);
+    }
     await pause(1_500);
     await send(channel, queue, "late");
     expect((await next(channel, dead)).content.toString()).toBe("late");
