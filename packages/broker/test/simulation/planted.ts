@@ -1,9 +1,11 @@
 // Known faults, as changes of the source that take their remedies out. The simulation has to find each.
+import { PLANTED_IN_OWNER } from "./planted-owner.ts";
 import type { Patch } from "./source.ts";
 
 const WILDCARDS_UNNOTICED: Patch = ["util/wildcards.ts", "!NOT_LITERAL.test(subject)", "true"];
 
 export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
+  ...PLANTED_IN_OWNER,
   "wildcard-planned": [WILDCARDS_UNNOTICED],
   "wildcard-purged": [WILDCARDS_UNNOTICED, ["retention/purge-guard.ts", "each.first < below", "false"]],
   "mirror-lacks": [["api/leaf.ts", "await confirmAbsence(read)", '"{}"']],

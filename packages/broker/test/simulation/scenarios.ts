@@ -4,6 +4,7 @@ import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
+import { OWNER_RULES } from "./owner-rules.ts";
 import { prepare as prepareSite } from "./prepare.ts";
 import { PROOF_RULES } from "./proof-rules.ts";
 import { READER_RULES } from "./reader-rules.ts";
@@ -199,6 +200,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
       .map(([name, run]) => [`${name}, with the reader`, run]),
   ),
   ...READER_RULES,
+  ...OWNER_RULES,
   ...NEIGHBOUR_SCENARIOS,
 
   "stop-unheard: a stop that began while NATS was down is no orderly one, although NATS returns before its end":

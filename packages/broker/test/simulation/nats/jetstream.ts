@@ -22,7 +22,12 @@ const NO_SIDE_STREAMS = {
   ofDelays: () => ({ exists: async () => false }),
 } as unknown as SideStreams;
 
-function openPull({ delivering, onLoss, process }: Link, find: () => Consumer | undefined, sink: PullSink): Pull {
+function openPull(
+  nats: Nats,
+  { delivering, onLoss, process }: Link,
+  find: () => Consumer | undefined,
+  sink: PullSink,
+): Pull {
   const requests = new Set<{ left: number; withdraw?: () => void }>();
   let isDrained = false;
   const lose = () => {
@@ -48,7 +53,7 @@ function openPull({ delivering, onLoss, process }: Link, find: () => Consumer | 
         });
       requests.add(request);
       const overdue = at(time.now + OVERDUE_MS, () => requests.has(request) && lose(), process);
-      const send: PullSink["message"] = (message) => hear(1, () => sink.message(message));
+      const send: PullSink["message"] = (message) => nats.losesDelivery() || hear(1, () => sink.message(message));
       const ended: PullSink["ended"] = (missing, why) => hear(missing, () => sink.ended(missing, why));
       delivering.up(() => {
         const consumer = find();
@@ -155,7 +160,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     publishedAt: read((sequence) => nats.at(sequence)?.time),
     firstSince: read((since) => nats.messages.find((each) => each.time >= since)?.sequence),
 
-    openPull: (name, sink) => openPull(link, () => consumers.get(name), sink),
+    openPull: (name, sink) => openPull(nats, link, () => consumers.get(name), sink),
     openCursor: read((filters, startsAbove) => {
       const cursor = nats.newConsumer({
         queue: "$cursor",
@@ -167,7 +172,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
       });
       nats.cursors.add(cursor);
       return {
-        openPull: (sink) => openPull(link, () => (nats.cursors.has(cursor) ? cursor : undefined), sink),
+        openPull: (sink) => openPull(nats, link, () => (nats.cursors.has(cursor) ? cursor : undefined), sink),
         close: () => void nats.cursors.delete(cursor),
       };
     }),

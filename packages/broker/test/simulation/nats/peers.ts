@@ -1,5 +1,6 @@
 // The bucket, and the calls between replicas, on the model of NATS.
 import type { Bucket, Entry } from "@amqp/topology";
+import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../../core/src/replicas/rpc.ts";
 import { at, time } from "../time.ts";
 import type { Link } from "./link.ts";
@@ -7,15 +8,18 @@ import type { Nats } from "./server.ts";
 
 export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
   const { publishing: connection } = link;
+  const put = (key: string, value: Uint8Array, revision: number, ttl = 0) =>
+    nats.refusesKey(prefix + key, link)
+      ? new JetStreamUnavailable("the bucket is full")
+      : nats.write(prefix + key, value, revision, { ttl });
   return {
     within: (inner) => bucketOf(nats, link, prefix + inner),
-    create: (key, value, check) => connection.write(() => nats.write(prefix + key, value, 0), check),
-    update: (key, value, revision, check) => connection.write(() => nats.write(prefix + key, value, revision), check),
+    create: (key, value, check) => connection.write(() => put(key, value, 0), check),
+    update: (key, value, revision, check) => connection.write(() => put(key, value, revision), check),
     remove: (key, revision, check) =>
       connection.write(() => nats.write(prefix + key, undefined, revision, { isDeleted: true }), check),
     expire: (key, revision) => connection.write(() => nats.write(prefix + key, undefined, revision)),
-    refresh: (key, value, revision, ttl) =>
-      connection.write(() => nats.write(prefix + key, value, revision, { ttl }), undefined, ttl / 3),
+    refresh: (key, value, revision, ttl) => connection.write(() => put(key, value, revision, ttl), undefined, ttl / 3),
     read: (key) => connection.write(() => ({ value: undefined, revision: 0, ...nats.entries.get(prefix + key), key })),
     lastRevision: () => connection.write(() => nats.revision),
     watch: async (listener) => {
@@ -78,6 +82,7 @@ export function rpcOf(nats: Nats, { served, publishing }: Link): ReplicaRpc {
     },
     send: (replica, frame) =>
       publishing.up(() => {
+        if (nats.losesFrame()) return;
         const other = linkOf(replica);
         other?.publishing.down(() => other.served.get(replica)?.receive?.(frame));
       }),

@@ -52,6 +52,12 @@ export class Nats {
   mirror: readonly WholeMessage[] | undefined;
   /** The publishes that never arrive. */
   loses: (subject: string) => boolean = () => false;
+  /** Decides whether the next frame between two gateways is lost. */
+  losesFrame: () => boolean = () => false;
+  /** Decides whether a consumer's next delivery is lost. */
+  losesDelivery: () => boolean = () => false;
+  /** Decides whether the bucket refuses a gateway's value for a key. */
+  refusesKey: (key: string, link: Link) => boolean = () => false;
   /** How long a route holds back a call between gateways. */
   delayOf: (question: string) => number = () => 0;
 

@@ -1,0 +1,19 @@
+// Faults of a queue's owner, its takeover and its sessions. The scenarios of owner-rules.ts find them.
+import type { Patch } from "./source.ts";
+
+export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
+  "handover-lost": [["owner/owner.ts", "return { ...handover,", "void { ...handover,"]],
+  "owner-stale": [["queue/claim.ts", "this.#drop(this.owner.abort())", "undefined"]],
+  "census-skipped": [["owner/gateways.ts", "!this.#isShared", "true"]],
+  "frame-lost": [["queue/link.ts", "number !== this.#received", "false"]],
+  "last-checkpoint": [["owner/owner.ts", "checkpoints.close()", "undefined"]],
+  "held-settled": [["state/progress.ts", "unsettled.sort(", "unsettled.slice(1).sort("]],
+  "acks-forgotten": [["state/recent-acks.ts", "this.#sequences.push(sequence)", "0"]],
+  "delivery-lost": [
+    [
+      "consumer/consumer-storage.ts",
+      "this.#parts.state.takeoverNeeded(",
+      "if (this.level.isSynced && arguments.length === 0) return; this.#parts.state.takeoverNeeded(",
+    ],
+  ],
+};
