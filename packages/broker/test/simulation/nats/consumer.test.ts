@@ -1,22 +1,28 @@
-// The model of JetStream and a real nats-server get the same random steps, and must give the same answers.
+// The model of a consumer and a real nats-server get the same random steps, and must give the same answers.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Fetch } from "@amqp/jetstream/internal";
 import { expect, it } from "vitest";
 import { randomOf } from "../../../../../e2e/random/torture/random.ts";
-import type { ConsumerState, PulledMessage } from "../../../src/ports/jetstream.ts";
-import { setStage } from "../stage.ts";
-import { VirtualTime } from "./clock.ts";
-import { ModelConsumer, ModelStream } from "./jetstream.ts";
+import type { ConsumerState, PulledMessage } from "../../../../core/src/ports/jetstream.ts";
+import { setStage } from "../../../../core/test/queue/stage.ts";
+import { Nats } from "./server.ts";
 
 const stage = setStage("model");
 const ACK_WAIT_MS = 20;
+const CONTENT = {
+  properties: new Uint8Array(2),
+  body: new Uint8Array(0),
+  format: "amqp-0-9-1",
+  routed: undefined,
+} as const;
 
 it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server: seed %i", async (seed) => {
   const { site, name, subject } = stage;
   const random = randomOf(seed, "model");
-  const stream = new ModelStream(new VirtualTime());
-  const model = new ModelConsumer(stream, name, subject);
-  stream.consumers.set(name, model);
+  const nats = new Nats(1);
+  const consumer = nats.newConsumer({ queue: name, filters: [subject], revision: 0, queueId: 1, isSingleCopy: true });
+  nats.consumers.set(name, consumer);
+  const { model } = consumer;
   // A purge has to remove something.
   await site.publish("amqp.unwanted.k", 100);
   const base = await site.js.lastSequence();
@@ -35,7 +41,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
     deliveredSequence,
   ];
   const other = await site.connect();
-  // The simulations assume the worse behaviour of the earlier servers.
+  // The simulation assumes the worse behaviour of the earlier servers.
   const purgeKeepsNaks = `${other.info?.version}`.localeCompare("2.15.4", "en", { numeric: true }) >= 0;
   const settle = async (sequence: number, how: string) => {
     other.publish(`$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`, how);
@@ -56,18 +62,18 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
       model.expire();
     }
     // Also messages that are settled, or not delivered yet.
-    const sequence = random.integer(1, stream.messages.length + 1);
+    const sequence = random.integer(1, nats.last + 1);
     if (action === "publish") {
       await site.publish(subject, 1);
-      stream.store(subject, new Uint8Array(0));
+      nats.store([{ ...CONTENT, subject }]);
     } else if (action === "pull") {
       const [count, expected] = [random.integer(1, 3), [] as PulledMessage[]];
       model.request({ left: count, send: (message) => expected.push(message), ended() {} }, false);
       expect((await fetch.request(count)).messages.map(facts(base)), `step ${step}`).toEqual(expected.map(facts(0)));
     } else if (action === "purge") {
       await site.js.trim(purged++, () => undefined);
-      if (!purgeKeepsNaks) stream.purge();
-    } else if (sequence <= stream.messages.length && !model.redeliveries.includes(sequence)) {
+      if (!purgeKeepsNaks) nats.remove(() => false, true);
+    } else if (sequence <= nats.last && !model.redeliveries.includes(sequence)) {
       // A plain nak: the adapter's delayed one would bring a purged nak back after a second.
       await settle(sequence, action === "ack" ? "+ACK" : "-NAK");
       model.settle(sequence, action);

@@ -1,6 +1,5 @@
-// A model of a stream and its pull consumers. `assumptions.test.ts` checks its rules against a real nats-server.
-import type { ConsumerState, PulledMessage, PullSink, WholeMessage } from "../../../src/ports/jetstream.ts";
-import type { VirtualTime } from "./clock.ts";
+// A model of a pull consumer. `consumer.test.ts` checks its rules against a real nats-server.
+import type { ConsumerState, PulledMessage, PullSink, WholeMessage } from "../../../../core/src/ports/jetstream.ts";
 
 const PULL_EXPIRY_MS = 2_500;
 
@@ -102,66 +101,6 @@ export class ModelConsumer {
       request.send({ ...this.#stream.at(sequence), ...known, ackSubject: `${this.name} ${sequence}` });
       this.requests.shift();
       if (--request.left > 0) this.requests.push(request);
-    }
-  }
-}
-
-export class ModelStream {
-  readonly time: VirtualTime;
-  readonly consumers: Map<string, ModelConsumer> = new Map();
-  readonly messages: ReturnType<ModelStream["at"]>[] = [];
-
-  constructor(time: VirtualTime) {
-    this.time = time;
-  }
-
-  at(sequence: number): Omit<PulledMessage, "attempts" | "deliverySequence" | "ackSubject"> {
-    return this.messages[sequence - 1] as PulledMessage;
-  }
-
-  above(subject: string, sequence: number) {
-    return this.messages.slice(sequence).filter((message) => message.subject === subject);
-  }
-
-  store(subject: string, body: Uint8Array): number {
-    const content = {
-      subject,
-      properties: new Uint8Array(2),
-      format: "amqp-0-9-1",
-      body,
-      routed: undefined,
-      pending: 0,
-    } as const;
-    const sequence = this.messages.push({ ...content, sequence: this.messages.length + 1, time: this.time.epoch });
-    for (const consumer of this.consumers.values()) consumer.serve();
-    return sequence;
-  }
-
-  lastOn(subject: string) {
-    return this.messages.findLast((message) => message.subject === subject);
-  }
-
-  /** Messages of other queues. */
-  pad(count: number): void {
-    const foreign = { subject: "amqp._.other" } as PulledMessage;
-    this.messages.push(...Array.from({ length: count }, () => foreign));
-  }
-
-  /** Every purge makes the consumers forget their naks. */
-  purge(): void {
-    for (const consumer of this.consumers.values()) consumer.redeliveries = [];
-  }
-
-  flush(): void {
-    for (const consumer of this.consumers.values()) consumer.flushed = structuredClone(consumer.position);
-  }
-
-  /** Requests and naks are lost; after a kill, so is everything since the last flush. */
-  interrupt(isKilled: boolean): void {
-    this.purge();
-    for (const consumer of this.consumers.values()) {
-      consumer.requests = [];
-      if (isKilled) consumer.position = structuredClone(consumer.flushed);
     }
   }
 }

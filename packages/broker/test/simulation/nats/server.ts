@@ -1,8 +1,8 @@
 // A model of NATS: one server or three, with a stream, its consumers and a bucket. It has no Raft, no disks and no overload.
 import type { Entry } from "@amqp/topology";
 import type { ConsumerSpec, ConsumerState, StreamState, WholeMessage } from "../../../../core/src/ports/jetstream.ts";
-import { ModelConsumer } from "../../../../core/test/queue/simulation/jetstream.ts";
 import { at, random, sleep, time } from "../time.ts";
+import { ModelConsumer } from "./consumer.ts";
 import type { Link } from "./link.ts";
 
 /** NATS writes a consumer's state this long after a change. */
