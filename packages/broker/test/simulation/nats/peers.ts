@@ -8,7 +8,7 @@ import type { Nats } from "./server.ts";
 
 export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
   const { publishing: connection } = link;
-  const put = (key: string, value: Uint8Array, revision: number, ttl = 0) =>
+  const put = (key: string, value: Uint8Array, revision: number, ttl = 0): number | "conflict" | Error =>
     nats.refusesKey(prefix + key, link)
       ? new JetStreamUnavailable("the bucket is full")
       : nats.write(prefix + key, value, revision, { ttl });

@@ -2,7 +2,7 @@ import { type Delivery, refuse } from "@amqp/core/ports";
 import { expect, it } from "vitest";
 import { AckProof } from "../../../src/amqp091/channel/ack-proof.ts";
 
-const COUNTS = { messages: 1, consumers: 0 };
+const COUNTS = { name: "work", messages: 1, consumers: 0 };
 const LATER = Number.POSITIVE_INFINITY;
 const refusal = (text: string) => ({ name: "forced", text: expect.stringContaining(text) });
 
