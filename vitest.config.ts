@@ -15,12 +15,13 @@ const notFast = [...defaultExclude, SLOW];
 /** The packages' part of `npm test`. Most of their other files start servers, and belong to `npm run test:integration`. */
 const QUICK_PACKAGES = [
   "packages/{codec,codec10,engine10,selector,translator,jetstream,protocols,admin,embedded-nats}/test/**/*",
-  "packages/topology/test/{records,intervals,keys,bucket}",
+  "packages/topology/test/{cache,manifest}",
   "packages/core/test/{rules,retention,util}/*",
   "packages/core/test/{reader,queue/checkpoint}",
-  "packages/servicebus/test/{auth,descriptions,rules}/*",
-  "packages/broker/test/{*,simulation/simulation}",
-  "apps/gateway/test/{config,features,releases}",
+  "packages/servicebus/test/{auth,descriptions}/*",
+  "packages/servicebus/test/{freshness,replication,queue/session-reader}",
+  "packages/broker/test/*",
+  "apps/gateway/test/{adopted-features,config,releases}",
 ].map((name) => `${name}.test.ts`);
 
 /** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */
@@ -31,7 +32,7 @@ const QUICK_E2E = [
   "e2e/spec/exchanges/{bindings,routing.profile}",
   "e2e/spec/queues/{declare,quorum.profile}",
   "e2e/spec/refusals/*",
-  "e2e/spec/servicebus/{queues,sessions,transactions,management}",
+  "e2e/spec/servicebus/{queues,sessions,transactions}",
 ].map((name) => `${name}.test.ts`);
 
 /**
