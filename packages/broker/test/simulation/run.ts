@@ -64,6 +64,12 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
     nats.delayOf = () => 0;
     await sleep(11_000);
   },
+  losses: async ({ nats }, _, ms) => {
+    const loss = random.pick(["losesFrame", "losesDelivery"] as const);
+    nats[loss] = () => random.chance(0.05);
+    await sleep(ms);
+    nats[loss] = () => false;
+  },
   // It lasts into the next faults.
   full: async ({ nats }) => {
     nats.isFull = !nats.isFull;

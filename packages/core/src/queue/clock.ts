@@ -1,4 +1,4 @@
-/** Time and scheduling, as far as queues use them. The simulation replaces them. */
+/** Time and scheduling, as far as queues use them. */
 
 import { natsNow } from "@amqp/jetstream/util";
 
