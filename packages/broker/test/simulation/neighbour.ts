@@ -78,6 +78,17 @@ export const NEIGHBOUR_SCENARIOS: Record<string, () => Promise<void>> = {
   "wildcard-planned: a stored wildcard does not become the filter of a purge": besideWildcard,
   "wildcard-purged: only the message on a subject with a wildcard is removed": besideWildcard,
 
+  "head-deleted: a queue continues after the deletion of messages that it has listed": async () => {
+    const { site, client, handle, remaining } = await prepare();
+    await client.publish("", "unread");
+    await handle("-".repeat(40));
+    await client.count("work");
+    await sleep(20_000);
+    const deleted = site.nats.messages.filter(({ subject }) => subject === `${PREFIX}.key`).slice(0, -1);
+    site.nats.remove((message) => deleted.includes(message), false);
+    deepStrictEqual(await Promise.race([remaining(), sleep(5_000)]), "39");
+  },
+
   "mirror-lacks: a backlog survives beside an empty mirror": async () => {
     const { site, handle, remaining } = await prepare({}, { isBehindLeaf: true });
     site.nats.mirror = [];

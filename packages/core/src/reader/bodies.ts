@@ -46,6 +46,8 @@ export class Bodies {
   #aheadBytes: number = FIRST_BYTES;
   #latestBytes: number = MAX_BYTES;
   #reader: Reader<PulledMessage> | undefined;
+  /** The last sequence that a cursor has delivered. It outlasts the cursor. */
+  #passedUpTo = 0;
   #isReading: boolean = false;
   #hasFailed: boolean = false;
   /** The ticks since the cursor last delivered, and since a message was last asked for. */
@@ -96,7 +98,8 @@ export class Bodies {
     if (this.#isReading || this.#hasFailed) return;
     for (const [each, message] of this.#loaded)
       if (each < sequence && this.#loaded.delete(each)) this.#bytes -= sizeOf(message);
-    this.#reader ??= this.#open(sequence - 1);
+    // A message that a cursor has passed over is probably deleted, and a new cursor would pass over it again.
+    if (sequence > this.#passedUpTo) this.#reader ??= this.#open(sequence - 1);
     this.#reader?.resume();
     if (this.#reader === undefined || this.#reader.position >= sequence || this.#silentTicks > 1)
       void this.#readSingly();
@@ -134,6 +137,7 @@ export class Bodies {
   #received(message: PulledMessage, isFiltered: boolean): void {
     const { sequences, owner } = this.#feed;
     this.#silentTicks = 0;
+    this.#passedUpTo = message.sequence;
     this.#keep(message);
     const next = sequences.next(message.sequence);
     const isOver = next === undefined || (!isFiltered && next - message.sequence > SAMPLE_MESSAGES * MAX_SPACING);
