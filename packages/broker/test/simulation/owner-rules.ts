@@ -269,6 +269,22 @@ export const OWNER_RULES: Readonly<Scenarios> = {
       },
     ),
 
+  "stop-not-last: a crash flags its deliveries although another gateway stopped during a lapse": async () => {
+    const { site, leader, follower, connect, publish, remaining } = await prepare();
+    const frozen = follower.freeze(RECOVERY_MS);
+    await sleep(RECOVERY_MS - 2_000);
+    await leader.stop();
+    await frozen;
+    await sleep(RECOVERY_MS);
+    const client = connect();
+    await publish(client);
+    await client.get("work");
+    follower.kill();
+    await sleep(RECOVERY_MS);
+    await site.start();
+    deepStrictEqual(await remaining(), "0!");
+  },
+
   "a gateway does no work for a queue until it has a lease again": async () => {
     const { site, follower, client, connect, publish } = await prepare();
     const { queue } = await own(client);

@@ -5,6 +5,7 @@ export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
   "handover-lost": [["owner/owner.ts", "return { ...handover,", "void { ...handover,"]],
   "owner-stale": [["queue/claim.ts", "this.#drop(this.owner.abort())", "undefined"]],
   "census-skipped": [["owner/gateways.ts", "!this.#isShared", "true"]],
+  "stop-not-last": [["host/replica.ts", "await this.#markFleet({ clean: false });", "undefined;"]],
   "frame-lost": [["queue/link.ts", "number !== this.#received", "false"]],
   "last-checkpoint": [["owner/owner.ts", "checkpoints.close()", "undefined"]],
   "held-settled": [["state/progress.ts", "unsettled.sort(", "unsettled.slice(1).sort("]],

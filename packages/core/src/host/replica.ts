@@ -160,7 +160,7 @@ export class Replica {
       // Checks again, because another replica may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
-      if (starting || flaggedUpTo > 0)
+      if (starting || flaggedUpTo > 0 || (!visits && topology.fleet().clean))
         await replica.#markFleet({
           clean: false,
           ...(flaggedUpTo > 0 && { suspect: flaggedUpTo, unbounded: flaggedUpTo }),
@@ -605,6 +605,8 @@ export class Replica {
       if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
+    // A gateway that stopped during the lapse took itself for the last one. Its record would hide a later crash.
+    if (!this.#visits && this.context.topology.fleet().clean) await this.#markFleet({ clean: false });
     await this.#election.campaign();
     // Stops retrying if the new lease lapses too. If all replicas kept waiting without a lease, none could lead.
     const shouldRetry = (): boolean => this.#lease.held();
