@@ -84,7 +84,10 @@ describe("signals", () => {
 
   it("no script of the root needs a POSIX shell", () => {
     const { scripts } = JSON.parse(readFileSync(new URL("package.json", root), "utf8")) as { scripts: object };
-    for (const [name, script] of Object.entries(scripts))
-      expect(script).toBe(name === "prepare" ? "node scripts/prepare.mjs" : `node scripts/run.mjs ${name}`);
+    for (const [name, script] of Object.entries(scripts)) {
+      // Turbo runs these with the tools already installed.
+      if (name.startsWith("typecheck:")) expect(script).toMatch(/^tsc -p [\w./]+$/);
+      else expect(script).toBe(name === "prepare" ? "node scripts/prepare.mjs" : `node scripts/run.mjs ${name}`);
+    }
   });
 });
