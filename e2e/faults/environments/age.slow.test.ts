@@ -88,7 +88,7 @@ it("heap, listeners and descriptors stay level while the periodic tasks run", { 
   await furnish(gateway);
   const running = async () => (await signal(gateway, "SIGWINCH", "rounds")).running as string[];
   const tasks = [...LOOPS, ...intervalFiles(), ...(await running()).filter((file) => !file.endsWith("leader-client"))];
-  expect(tasks).toEqual(expect.arrayContaining(["core/retention/trim", "core/leader/conversion"]));
+  expect(tasks).toEqual(expect.arrayContaining(["retention/trim", "leader/conversion"]));
   const readRounds = async (): Promise<readonly number[]> => {
     const rounds = Object.entries((await signal(gateway, "SIGWINCH", "rounds")).rounds as Record<string, number>);
     return tasks.map((task) => rounds.find(([file]) => file.endsWith(task))?.[1] ?? 0);
