@@ -6,45 +6,99 @@ export const STORAGE_REMEDY =
 export const KEYS_REMEDY =
   "consume the messages with distinct keys, take the ids out of their routing keys, or give the broker more memory";
 
+/** The severity, title and default remedy of each kind. */
 const KINDS = {
-  "not-ready": ["critical", "check the NATS servers, and the network between them and the gateway"],
+  "not-ready": [
+    "critical",
+    "Gateway not ready",
+    "check the NATS servers, and the network between them and the gateway",
+  ],
   "nats-server-down": [
     "critical",
+    "NATS server down",
     "start the NATS servers that are down, or repair the network; gateways reconnect by themselves",
   ],
-  "stream-unavailable": ["critical", "start the NATS servers that are down, or repair the network between them"],
-  "storage-full": ["critical", STORAGE_REMEDY],
-  "disk-sync-failing": ["critical", "repair the disk, mount it again, and restart the gateway"],
-  "queue-stalled": ["critical", "check NATS; if it is healthy, restart the gateway that reports the stall"],
-  "consumers-missing": ["warning", "start the consumer, and read its log; delete the queue if nobody needs it"],
+  "stream-unavailable": [
+    "critical",
+    "Stream unavailable",
+    "start the NATS servers that are down, or repair the network between them",
+  ],
+  "storage-full": ["critical", "Storage full", STORAGE_REMEDY],
+  "disk-sync-failing": ["critical", "Disk sync failing", "repair the disk, mount it again, and restart the gateway"],
+  "queue-stalled": [
+    "critical",
+    "Queue stalled",
+    "check NATS; if it is healthy, restart the gateway that reports the stall",
+  ],
+  "consumers-missing": [
+    "warning",
+    "No consumers",
+    "start the consumer, and read its log; delete the queue if nobody needs it",
+  ],
   "consumers-stuck": [
     "warning",
+    "Stuck consumer",
     "restart that client or close its connection, which requeues its messages; for long jobs, raise AMQP_QUEUE_TROUBLE_AFTER",
   ],
-  "backlog-growing": ["warning", "add consumers or raise their prefetch, or slow the publishers down"],
+  "backlog-growing": [
+    "warning",
+    "Growing backlog",
+    "add consumers or raise their prefetch, or slow the publishers down",
+  ],
   "redelivery-loop": [
     "warning",
+    "Redelivery loop",
     "read that client's log for the message that fails; let the client dead-letter it, or set a delivery limit",
   ],
-  "publishers-blocked": ["warning", "consume that queue, or raise its limit or that of the storage"],
+  "publishers-blocked": [
+    "warning",
+    "Publishers blocked",
+    "consume that queue, or raise its limit or that of the storage",
+  ],
   "single-copy": [
     "warning",
+    "Data not replicated",
     "start the gateways with AMQP_STREAM_REPLICAS=3 on three servers, or with 1 to accept the risk",
   ],
-  "copies-missing": ["warning", "start or repair that NATS server, because another failure can stop the broker"],
-  "gateways-missing": ["warning", "read the end of the missing gateway's log, and start it again"],
-  "many-keys": ["warning", KEYS_REMEDY],
-  "storage-low": ["warning", STORAGE_REMEDY],
-  "due-message-late": ["warning", "drain the full queue, or free storage"],
-  "dead-letters-growing": ["warning", "read their reasons, fix the consumer, and move them back"],
-  "shovel-failed": ["warning", "correct the shovel, or bring back the broker that it connects to"],
-  "logins-refused": ["warning", "correct or block the clients whose addresses the gateway's log names"],
-  "issuer-unavailable": ["warning", "start the issuer, let the gateway reach it, or correct its URL or CA"],
-  "default-password": ["warning", "change the password, or name the user in AMQP_LOOPBACK_USERS"],
-  "certificate-expiring": ["warning", "renew it; the gateway reloads the changed files by itself"],
-  "clock-differs": ["warning", "synchronise the clocks of the gateways and the NATS servers, for example with NTP"],
+  "copies-missing": [
+    "warning",
+    "Replicas missing",
+    "start or repair that NATS server, because another failure can stop the broker",
+  ],
+  "gateways-missing": ["warning", "Gateway missing", "read the end of the missing gateway's log, and start it again"],
+  "many-keys": ["warning", "Too many routing keys", KEYS_REMEDY],
+  "storage-low": ["warning", "Storage almost full", STORAGE_REMEDY],
+  "due-message-late": ["warning", "Delayed message overdue", "drain the full queue, or free storage"],
+  "dead-letters-growing": ["warning", "New dead letters", "read their reasons, fix the consumer, and move them back"],
+  "shovel-failed": ["warning", "Shovel failed", "correct the shovel, or bring back the broker that it connects to"],
+  "logins-refused": [
+    "warning",
+    "Logins refused",
+    "correct or block the clients whose addresses the gateway's log names",
+  ],
+  "issuer-unavailable": [
+    "warning",
+    "Token issuer unavailable",
+    "start the issuer, let the gateway reach it, or correct its URL or CA",
+  ],
+  "default-password": [
+    "warning",
+    "Default password in use",
+    "change the password, or name the user in AMQP_LOOPBACK_USERS",
+  ],
+  "certificate-expiring": [
+    "warning",
+    "Certificate expiring",
+    "renew it; the gateway reloads the changed files by itself",
+  ],
+  "clock-differs": [
+    "warning",
+    "Clocks out of sync",
+    "synchronise the clocks of the gateways and the NATS servers, for example with NTP",
+  ],
   "replicated-queues": [
     "warning",
+    "Too many replicated queues",
     "delete some that are empty and unused, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
   ],
 } as const;
@@ -70,8 +124,13 @@ export interface Trouble {
 }
 
 export function trouble(kind: TroubleKind, text: string, labels: Trouble["labels"] = {}): Trouble {
-  const [severity, remedy] = KINDS[kind];
+  const [severity, , remedy] = KINDS[kind];
   return { kind, severity, labels, text, remedy };
+}
+
+/** A gateway of a later release may report a kind that is unknown here. */
+export function titleOf(kind: TroubleKind): string {
+  return KINDS[kind]?.[1] ?? kind;
 }
 
 /** Sorts the critical ones first, and drops those that several processes report alike. */

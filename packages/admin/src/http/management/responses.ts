@@ -16,6 +16,10 @@ const count = v.nullable(number);
 const rate = v.object({ rate: number });
 const stats = v.record(text, v.union([number, rate]));
 export type MessageStats = Readonly<v.InferOutput<typeof stats>>;
+const DISCARDS = {
+  discards: v.optional(about(v.record(text, number), "The messages that were discarded for good, by reason.")),
+  dead_lettered: v.optional(about(v.record(text, number), "The messages that became dead letters, by reason.")),
+};
 const place = v.nullable(v.object({ vhost: text, name: text }));
 
 export const listOf = <S extends v.GenericSchema>(item: S) => v.pipe(v.array(item), v.readonly());
@@ -40,10 +44,12 @@ export type Overview = Readonly<v.InferOutput<typeof Overview>>;
 
 export const Trouble = v.object({
   kind: text,
+  title: text,
   severity: v.picklist(["critical", "warning"]),
   labels: about(texts, "The affected object, as in the metric amqp_trouble."),
   text,
   remedy: text,
+  returned_by: v.optional(about(text, "How the messages of a redelivery loop came back.")),
   causes: v.optional(about(listOf(texts), "The queues, entities and NATS consumers that the remedy names, as labels.")),
   connection: v.optional(
     about(v.object({ vhost: text, peer: text }), "The connection of the client that the text names."),
@@ -124,6 +130,7 @@ export const Queue = v.object({
   messages_unacknowledged: number,
   consumers: number,
   owner_gateway: v.nullable(text),
+  ...DISCARDS,
   message_stats: v.optional(stats),
   message_bytes: v.optional(about(number, "Absent until the queue is measured.")),
 });
@@ -183,6 +190,7 @@ export const Message = v.object({
   routing_key: v.optional(text),
   redelivered: v.optional(flag),
   state: v.optional(text),
+  returns: v.optional(about(number, "With `looping=true`: how often consumers have returned it.")),
   death: v.optional(v.object({ reason: text, origin: text })),
   properties: table,
   published_at: time,
@@ -194,6 +202,22 @@ export const Message = v.object({
   ),
 });
 export type Message = Readonly<v.InferOutput<typeof Message>>;
+
+export const Discard = v.object({
+  time,
+  vhost: text,
+  kind: v.picklist(["queue", "exchange", "entity"]),
+  name: text,
+  reason: text,
+  outcome: about(text, "The message still exists only if this is `dead_lettered`."),
+  explanation: text,
+  messages: about(count, "More than 1 for a purge or a deletion; null if the number is unknown."),
+  exchange: v.optional(text),
+  routing_key: v.optional(about(text, "For Service Bus, the subject.")),
+  message_id: v.optional(text),
+  publisher: v.optional(v.object({ client: text, user: text, peer: text })),
+});
+export type Discard = Readonly<v.InferOutput<typeof Discard>>;
 
 export const TakenMessage = v.object({
   ...Payload.entries,
@@ -311,6 +335,7 @@ export const Entity = v.object({
   ),
   message_stats: v.optional(stats),
   receivers: v.optional(number),
+  ...DISCARDS,
   properties: texts,
   rules: listOf(Rule),
 });

@@ -1,7 +1,7 @@
 /** The routes that report on the broker as a whole. */
 
 import { readLargest } from "../../../health/largest.ts";
-import { STORAGE_REMEDY } from "../../../health/troubles.ts";
+import { STORAGE_REMEDY, titleOf } from "../../../health/troubles.ts";
 import { hasTenants } from "../../../util/tenants.ts";
 import { readFreeStorage } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
@@ -86,6 +86,7 @@ export const STATUS_ROUTES: readonly Route[] = [
         entity === undefined || seesEntities(request, api);
       const troubles = all
         .filter(({ labels }) => isShown(labels))
+        .map((each) => ({ ...each, title: titleOf(each.kind) }))
         .map((each) =>
           each.causes?.every(isShown) === false ? { ...each, causes: [], remedy: STORAGE_REMEDY } : each,
         );
