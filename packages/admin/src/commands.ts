@@ -11,6 +11,7 @@ export { type Plan, phasesOf, planImport, runImport } from "./definitions/import
 export type { Step } from "./definitions/step.ts";
 export { exportUsers } from "./definitions/users.ts";
 export { withVirtualHosts } from "./definitions/virtual-hosts.ts";
+export { DISCARD_REASONS, discardToJson } from "./health/discard-json.ts";
 export { freeBytesIn, ofDisk } from "./health/disk.ts";
 export { entityToJson, sessionToJson, toRestMessage } from "./http/servicebus/json.ts";
 export { only, parse, text } from "./input/fields.ts";

@@ -2,6 +2,7 @@
 
 export { Health, JetStreamListeners } from "./host/health.ts";
 export { LocalVirtualHost, type LocalVirtualHostOptions } from "./host/local-virtual-host.ts";
+export { discardTotals } from "./monitoring/discards.ts";
 export { queueChurn } from "./monitoring/queue-churn.ts";
 export { processResources } from "./monitoring/resources.ts";
 export type { TracedMessage, Tracer } from "./monitoring/tracer.ts";

@@ -7,6 +7,23 @@ export { type Behaviour, serves } from "./ports/behaviours.ts";
 export type { Settlement } from "./ports/commit.ts";
 export { Credit, type CreditWaiter } from "./ports/credit.ts";
 export { comparedArguments, firstDifference } from "./ports/difference.ts";
+export {
+  addCounts,
+  type Discard,
+  type DiscardCount,
+  type DiscardedMessage,
+  type DiscardOutcome,
+  type DiscardPlace,
+  type DiscardPublisher,
+  type DiscardQuery,
+  type DiscardReason,
+  type DiscardRecorder,
+  type DiscardReport,
+  type DiscardsByReason,
+  type DiscardTotal,
+  discardsByReason,
+  type MessageIdentity,
+} from "./ports/discards.ts";
 export type { Gateways } from "./ports/gateways.ts";
 export {
   Discarded,
@@ -25,14 +42,17 @@ export {
   checkSize,
   type DeadLetter,
   type Death,
+  type DeathReason,
   type Delivery,
   type MessageContent,
   type MessageFormat,
+  MIN_LOOP_RETURNS,
   type Outcome,
   type PastDeath,
   PROFILE_PROPERTIES_MAX_BYTES,
   type Properties,
   type PropertyCodec,
+  type ReturnCause,
   type RoutingFields,
 } from "./ports/message.ts";
 export {
@@ -52,6 +72,7 @@ export type {
   DelayedQuery,
   DelayedReport,
   ExchangeReport,
+  ExchangeTraffic,
   FullTarget,
   GatewayReport,
   Gathered,

@@ -28,6 +28,7 @@ export { toField, toValue } from "./message/convert.ts";
 export { changesTo, inTypeOf, type MessageEdit, withChanges } from "./message/edit.ts";
 export {
   type BrowsedMessage,
+  checkLoopingMove,
   ExplorerError,
   editing,
   isSelected,
@@ -39,3 +40,4 @@ export {
   type QueueExplorer,
 } from "./message/explorer.ts";
 export type { JsonObject } from "./message/json.ts";
+export { idToText } from "./message/message-id.ts";

@@ -166,6 +166,7 @@ export class DueMessages implements DeliverySink {
     if (stored === undefined) return [];
     const message = withId(readMessage(stored.payload));
     const copies = routed((route) => target.copies(message, route));
+    if (copies.length === 0) this.#store.discarded(subject, { reason: "unroutable", message });
     return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent)];
   }
 

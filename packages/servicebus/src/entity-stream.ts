@@ -1,11 +1,20 @@
 // One stream with the entities stored in it: the shared stream, or that of a namespace with its own.
 
-import { ALARM_AFTER_MS, type AlarmLabels, AlarmWatch, type Gateways, logWait, Stalls } from "@amqp/core/ports";
+import {
+  ALARM_AFTER_MS,
+  type AlarmLabels,
+  AlarmWatch,
+  type DiscardRecorder,
+  type Gateways,
+  logWait,
+  Stalls,
+} from "@amqp/core/ports";
 import { BootError } from "@amqp/jetstream/internal";
 import { Lifetime, natsNow, within } from "@amqp/jetstream/util";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./descriptions/addresses.ts";
 import { TooManyEntities } from "./descriptions/description-error.ts";
+import { EntityDiscards } from "./discards.ts";
 import { DueMessages } from "./due.ts";
 import { countsIn, type EntityStatus } from "./entities/counts.ts";
 import { finishDeletion } from "./entities/deletion.ts";
@@ -30,6 +39,7 @@ export interface EntityStreamOptions extends StoreOptions {
   readonly entities?: EntityFile | undefined;
   readonly entityKeys: EntityKeys;
   readonly gateways: Gateways;
+  readonly discards?: DiscardRecorder | undefined;
 }
 
 export class EntityStream {
@@ -99,7 +109,10 @@ export class EntityStream {
     store.restarted = () => {
       for (const queue of entities.queues) queue.loseLocks();
     };
+    const discards = options.discards && new EntityDiscards(options.discards, records, store.root);
+    store.discarded = (subject, discard) => discards?.record(subject, discard);
     records.changed = (path) => {
+      discards?.recordChanged(path);
       entityKeys.update(path, records.get(path));
       entities.update(path);
     };

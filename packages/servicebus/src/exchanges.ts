@@ -50,6 +50,7 @@ export class TopicExchanges implements Subscriber {
   readonly #client: Client;
   readonly #status: TaskStatus;
   readonly #encoder: DeliveryEncoder = new DeliveryEncoder();
+  readonly #dropped: WeakSet<Delivery> = new WeakSet();
   readonly #credit: Credit = new Credit(MAX_WAITING_MESSAGES);
   #waiting: Delivery[] = [];
   /** Undefined while no message waits. */
@@ -132,14 +133,21 @@ export class TopicExchanges implements Subscriber {
     if (target === undefined || queue !== undefined) return []; // the topic was deleted a moment ago
     links?.touch();
     const message = withSubject(withId(readMessage(Buffer.concat(this.#encoder.encode(delivery)))), routingKey);
+    // A batch that cannot be stored is planned again.
+    const drop = (reason: "too_large" | "unroutable"): readonly NewMessage[] => {
+      if (!this.#dropped.has(delivery)) store.discarded(target.due, { reason, message });
+      this.#dropped.add(delivery);
+      return [];
+    };
     const { octets } = message;
     if (octets.length > store.largest) {
       // Only a NATS client can publish this much: AMQP clients have a lower limit.
       log.warn({ exchange, octets: octets.length }, "a message was dropped: it is too large for its topic");
-      return [];
+      return drop("too_large");
     }
     // With the time, because a stream that has lost data assigns sequences again.
-    return copiesOf(target, message, toMark(`${store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS));
+    const copies = copiesOf(target, message, toMark(`${store.root}.$exchange.${sequence}-${time}`, COPY_MARK_TTL_MS));
+    return copies.length === 0 ? drop("unroutable") : copies;
   }
 
   /** Copies all that wait, in order. */

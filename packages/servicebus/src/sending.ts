@@ -4,7 +4,7 @@ import { ErrorCondition, type Message } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
 import { readWhole, scheduledTime, toStored } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
-import type { Store } from "./nats/store.ts";
+import type { EntityDiscard, Store } from "./nats/store.ts";
 import { toScheduled } from "./queue/schedule.ts";
 import type { Session } from "./queue/sessions.ts";
 import { copiesOf, type Target } from "./queue/target.ts";
@@ -58,6 +58,17 @@ function toSent(target: Target, message: Message): SentMessage {
 /** The copies to store, by the rules and the forwarding that apply now. */
 export function toCopies({ target, message, scheduled }: SentMessage): readonly NewMessage[] {
   return scheduled ?? copiesOf(target, message);
+}
+
+/** As {@link toCopies}, for a message that is sent now. One that no subscription takes counts as discarded. */
+export function routeSent(
+  store: Store,
+  sent: SentMessage,
+  publisher?: EntityDiscard["publisher"],
+): readonly NewMessage[] {
+  const copies = toCopies(sent);
+  if (copies.length === 0) store.discarded(sent.target.due, { reason: "unroutable", message: sent.message, publisher });
+  return copies;
 }
 
 /** Stores a client's message or batch, or none of it if there is no room. @throws QuotaError */

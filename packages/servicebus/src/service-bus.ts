@@ -24,6 +24,7 @@
 //     duplicates.ts     duplicate detection
 //     schedule.ts       scheduled messages
 //   due.ts            routes due messages that were scheduled for a topic or a forwarding queue
+//   discards.ts       reports the messages that end without a receiver
 //   expiry.ts         expires messages that no receiver reaches
 //   exchanges.ts      copies messages from exchanges to the topics of the same name
 //   maintenance.ts    periodic background work
@@ -111,8 +112,9 @@ export class ServiceBus implements Nodes {
     const keys = options.keys ?? (isEverywhere ? emulatorKeys : hasLogins ? [] : undefined);
     const entityKeys = new EntityKeys();
     const accepted = options.refusesEntityKeys === true ? new EntityKeys() : entityKeys;
-    const first = await EntityStream.open({ ...options, entityKeys });
-    const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys });
+    const { discards } = options.virtualHost;
+    const first = await EntityStream.open({ ...options, entityKeys, discards });
+    const streams = new NamespaceStreams(first, { ...options, ...options.namespaceStreams, entityKeys, discards });
     try {
       const { store, records, entities } = first;
       await streams.follow();

@@ -192,7 +192,7 @@ async function ofEntities(
     const labels = { entity: path };
     if (missing.length > 0) return [labels, undefined];
     const uses = byPath.get(path) ?? [];
-    const sum = (name: Exclude<keyof EntityUse, "path" | "receivers" | "holders">): number =>
+    const sum = (name: Exclude<keyof EntityUse, "path" | "receivers" | "holders" | "returns">): number =>
       uses.reduce((all, use) => all + use[name], 0);
     const peers = uses.flatMap(({ receivers }) => receivers);
     const clients = peers

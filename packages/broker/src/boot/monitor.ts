@@ -2,10 +2,11 @@
  * A running broker's health, stream status and statistics. The gateway serves them; no port is opened here (HIP §7).
  */
 
-import { type LocalVirtualHost, queueChurn } from "@amqp/core";
+import { discardTotals, type LocalVirtualHost, queueChurn } from "@amqp/core";
 import { queueOfSubject, type StoredStream } from "@amqp/core/nats";
 import {
   type Alarm,
+  type DiscardTotal,
   followAlarms,
   type QueueReport,
   type ReplicatedQueues,
@@ -33,6 +34,8 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly serviceBusMaxBytes?: Readonly<Record<string, number | undefined>>;
   /** The queues that this process has declared, created and deleted as a topology leader. */
   readonly queueChurn?: Readonly<Record<"declared" | "created" | "deleted", number>>;
+  /** The messages that ended without a consumer in this process. */
+  readonly discards?: readonly DiscardTotal[];
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
@@ -155,6 +158,7 @@ export class Monitor {
       serviceBusMaxBytes: Object.fromEntries(
         (this.#serviceBus?.streams ?? []).map(({ store }) => [store.stream, store.maxBytes]),
       ),
+      discards: discardTotals(),
       queueChurn: { ...queueChurn },
     };
   }

@@ -14,6 +14,7 @@ import { retryUnanswered } from "@amqp/jetstream/internal";
 import {
   expirationOf,
   groupOf,
+  messageIdOf,
   offsetWriter,
   priorityOf,
   routingFields,
@@ -102,6 +103,7 @@ async function openOnce(options: VirtualHostOptions, health: Health): Promise<Lo
       toDeadLetter,
       withDeliveryCount,
       routingFields,
+      messageIdOf,
       priorityOf,
       groupOf,
       compileSelector: (selector) => toAccepts({ selector, noLocal: false }, "") ?? (() => true),

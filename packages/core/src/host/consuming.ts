@@ -7,6 +7,7 @@ import { canExclude } from "../leader/exclusion.ts";
 import type { Delivery } from "../ports/message.ts";
 import type { Browser, Client, Retry, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
 import type { QueueSubscription } from "../queue/client/local-queue.ts";
+import { readLooping } from "../queue/client/looping.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { retryLater } from "../streams/retry.ts";
 import { KeyedMutex } from "../util/keyed-mutex.ts";
@@ -64,6 +65,8 @@ export class Consuming {
     await localQueue.prepare();
     return {
       ...localQueue.browse(),
+      looping: (sequences) => readLooping(context, localQueue, sequences),
+      removeLooping: ({ sequence }, isDiscard) => localQueue.owner.request("remove", { sequence, isDiscard }),
       remove: async ({ queue: level, sequence }, storeCopy) => {
         if (!(await canExclude(context, level))) return false;
         await storeCopy();
@@ -94,7 +97,10 @@ export class Consuming {
 
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
     // Deliveries that are requeued in one tick return in stream order.
-    for (const delivery of deliveries) delivery.settle("requeue");
+    for (const delivery of deliveries) {
+      delivery.returnCause ??= "closed";
+      delivery.settle("requeue");
+    }
     const queues = new Set(deliveries.map(({ queue }) => queue));
     await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
   }

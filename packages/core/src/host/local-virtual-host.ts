@@ -22,6 +22,7 @@ import { bindingFilters, planBinding } from "../leader/bindings.ts";
 import type { SizeScan } from "../monitoring/size-scan.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import type { LoginJetStream, Permissions, PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
@@ -111,7 +112,7 @@ export class LocalVirtualHost implements VirtualHost {
   static async open(options: LocalVirtualHostOptions): Promise<LocalVirtualHost> {
     const replica = await Replica.open(options);
     const names = new Names(replica.context.names, replica.context.profile);
-    const replies = new Replies(options.replies);
+    const replies = new Replies(options.replies, replica.context.discards);
     return new LocalVirtualHost({
       replica,
       names,
@@ -176,6 +177,22 @@ export class LocalVirtualHost implements VirtualHost {
 
   get inspector(): Inspector {
     return this.#replica.inspector;
+  }
+
+  get discards(): DiscardRecorder {
+    return this.#replica.context.discards;
+  }
+
+  async mayRead(kind: Named, name: string, _routingKey?: string): Promise<boolean> {
+    return (await this.#checkRead(kind, name)) === undefined;
+  }
+
+  /** NATS has no permission to read an exchange. The default exchange has the messages of every queue. */
+  #checkRead(kind: Named, name: string): Promise<Refusal | undefined> {
+    if (kind === "queue") return this.#access.mayRead(name);
+    return name === ""
+      ? this.#access.mayConfigure(SETTINGS_KEY)
+      : this.#access.mayConfigureExchange(toWord("exchange", name));
   }
 
   /** Which names clients may use. */
@@ -264,13 +281,7 @@ export class LocalVirtualHost implements VirtualHost {
 
   async readDelayed(query: DelayedQuery): Promise<Refusal | DelayedReport> {
     const { jetstream, topology, log } = this.#replica.context;
-    const { kind, name } = query;
-    // NATS has no permission to read an exchange's delayed messages. The default exchange has those of every queue.
-    const refusal = await (kind === "queue"
-      ? this.#access.mayRead(name)
-      : name === ""
-        ? this.#access.mayConfigure(SETTINGS_KEY)
-        : this.#access.mayConfigureExchange(toWord("exchange", name)));
+    const refusal = await this.#checkRead(query.kind, query.name);
     return refusal ?? (await readWaiting(jetstream.sideStreams.ofDelays(topology.root), query, log));
   }
 
@@ -487,7 +498,18 @@ export class LocalVirtualHost implements VirtualHost {
     const stored = messages.filter(({ route }) => route.isReply !== true);
     const place = { jetstream: this.#jetstream, topology, holdsLease: () => this.#replica.holdsLease };
     const outcome = await this.#routing.commit(stored, (publications) => commit(place, publications, settlements));
-    if (outcome === "stored") for (const message of messages) if (message.route.isReply === true) this.#reply(message);
+    if (outcome !== "stored") return outcome;
+    for (const message of messages) {
+      const { route, mandatory, properties, format } = message;
+      if (route.isReply === true) this.#reply(message);
+      else if (!mandatory && !this.routable(route, message))
+        this.discards.record({
+          kind: "exchange",
+          name: route.exchange,
+          reason: "unroutable",
+          message: { subject: route.subject, properties, format },
+        });
+    }
     return outcome;
   }
 

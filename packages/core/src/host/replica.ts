@@ -9,6 +9,7 @@ import { type Bucket, type Fleet, isClosing, type Queue, Topology, type Topology
 import { ROOT } from "@amqp/translator";
 import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
+import { Discards } from "../monitoring/discards.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
 import { SizeScan } from "../monitoring/size-scan.ts";
 import { serves } from "../ports/behaviours.ts";
@@ -98,6 +99,7 @@ export class Replica {
   /** The replica's own routing, and one for each login. */
   readonly #routings: Set<Routing> = new Set();
   readonly #deadLetters: DeadLetterPublisher;
+  readonly #discards: Discards;
   readonly #stalls: AlarmWatch;
 
   readonly #rpc: ReplicaRpc;
@@ -201,10 +203,11 @@ export class Replica {
     this.#visits = options.visits === true;
     const { profile, codec, headerScan = new HeaderScan(jetstream) } = options;
     if (serves(profile, "routed-bindings")) for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
+    this.#discards = new Discards(topology, codec);
     this.#routingOptions = this.#toRoutingOptions(options, topology);
     this.routing = new Routing(this.#routingOptions);
     this.#routings.add(this.routing);
-    this.#deadLetters = new DeadLetterPublisher(topology, this.routing, codec, log);
+    this.#deadLetters = new DeadLetterPublisher(topology, this.routing, codec, log, this.#discards);
     const replicas: Replicas = new Replicas(
       topology,
       rpc,
@@ -218,7 +221,7 @@ export class Replica {
     this.#election = this.#createElection(options, topology, replicas);
     this.context = this.#createContext(options, { topology, replicas, headerScan, lifetime }, peers);
     this.#stalls = watchStalls(this.context, vhost);
-    this.clients = new Clients();
+    this.clients = new Clients(this.#discards);
     this.gateways = new ReplicaGateways(replicas, lease, topology);
     this.claims = new Claims(this.context);
     const { sizeScan = new SizeScan({ jetstream, headerScan, topology, lifetime, log }, options.trim?.stream) } =
@@ -247,6 +250,7 @@ export class Replica {
       codec,
       log,
       profile,
+      discards: this.#discards,
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
       openDelays: () => this.leaderClient.call("openDelays", null),
       permissions: undefined,
@@ -301,6 +305,7 @@ export class Replica {
   ): ReplicaContext {
     const { jetstream, bucket, log, codec, names, profile, vhost = "/", sorter = new Sorter(jetstream, log) } = options;
     const election = this.#election;
+    const discards = this.#discards;
     const localQueues = new LocalQueues({
       sorter,
       jetstream,
@@ -310,6 +315,7 @@ export class Replica {
       codec,
       tracer: options.tracer,
       deadLetters: this.#deadLetters,
+      discards,
       profile,
       headerScan,
       renewals: options.renewals ?? new RenewalPace(jetstream, SYSTEM_CLOCK),
@@ -322,6 +328,7 @@ export class Replica {
       topology,
       replicas,
       mutex: new KeyedMutex(),
+      discards,
       readerStates: new ReaderStates(jetstream, replicas, sorter),
       headerScan,
       lifetime,
@@ -330,7 +337,16 @@ export class Replica {
       localQueues,
       repair: (queue) => this.#repair(queue),
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
-      dueMessages: new DueMessages({ jetstream, topology, routing: this.routing, election, codec, log, vhost }),
+      dueMessages: new DueMessages({
+        jetstream,
+        topology,
+        routing: this.routing,
+        election,
+        codec,
+        log,
+        vhost,
+        discards,
+      }),
       purgeFence: options.purgeFence ?? new PurgeFence(bucket, topology, options.trim?.stream),
       election,
       log,
@@ -372,7 +388,9 @@ export class Replica {
         if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
       },
       exchangeChanged: (name, exchange) => {
-        if (exchange === undefined) this.clients.publishes.delete(name);
+        if (exchange !== undefined) return;
+        this.clients.publishes.delete(name);
+        this.#discards.forget({ kind: "exchange", name });
       },
       replicaChanged: (id, alive, isReleased) => {
         if (alive) {
@@ -449,6 +467,7 @@ export class Replica {
   #queueEnded(queue: Queue): void {
     const { exclusive } = queue;
     this.exclusiveQueues.forget(queue);
+    this.#discards.forget({ kind: "queue", name: queue.name });
     if (exclusive === null || (this.holdsLease && exclusive.replica === this.id)) return;
     const reason =
       "an exclusive queue of this connection was deleted while the gateway was unresponsive; connect again";

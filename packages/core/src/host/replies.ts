@@ -5,6 +5,7 @@
  * unavailable. The address names the process and the receiver, both by random ids that nobody can guess.
  */
 import { natsNow } from "@amqp/jetstream/util";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import type { Delivery } from "../ports/message.ts";
 import { isReplyAddress, REPLY_TO, type Subscriber } from "../ports/virtual-host.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
@@ -15,11 +16,13 @@ const PREFIX = `${REPLY_TO}.`;
 /** The replies to the clients of one virtual host in this process. */
 export class Replies implements ReplyReceiver {
   readonly #transport: ReplyTransport;
+  readonly #discards: DiscardRecorder;
   readonly #process: string = uniqueId();
   readonly #clients: Map<string, Subscriber> = new Map<string, Subscriber>();
   #stop: (() => void) | undefined;
 
-  constructor(transport: ReplyTransport) {
+  constructor(transport: ReplyTransport, discards: DiscardRecorder) {
+    this.#discards = discards;
     this.#transport = transport;
   }
 
@@ -36,7 +39,10 @@ export class Replies implements ReplyReceiver {
   }
 
   deliver(client: string, reply: Reply): void {
-    this.#clients.get(client)?.deliver(toDelivery(toAddress(this.#process, client), reply));
+    const subscriber = this.#clients.get(client);
+    const address = toAddress(this.#process, client);
+    if (subscriber === undefined) this.#drop(address, reply);
+    else subscriber.deliver(toDelivery(address, reply));
   }
 
   /** Sends a reply; drops it if the address does not exist. */
@@ -44,6 +50,11 @@ export class Replies implements ReplyReceiver {
     const [process = "", client = ""] = parse(address);
     if (process === this.#process) this.deliver(client, reply);
     else if (client !== "") this.#transport.send(process, client, reply);
+    else this.#drop(address, reply);
+  }
+
+  #drop(address: string, reply: Reply): void {
+    this.#discards.record({ kind: "exchange", name: "", reason: "unroutable", message: toDelivery(address, reply) });
   }
 
   /** Whether a client receives replies at that address. */

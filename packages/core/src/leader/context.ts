@@ -8,6 +8,7 @@ import type { Lifetime, RetriedTask } from "@amqp/jetstream/util";
 import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { Log } from "../logger.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
@@ -43,6 +44,7 @@ export interface LeaderContext {
   /** Ends when the replica begins to stop. */
   readonly lifetime: Lifetime;
   readonly log: Log;
+  readonly discards?: DiscardRecorder;
   /** The same on every replica. */
   readonly names: NameRule;
   readonly profile: Profile;

@@ -175,6 +175,7 @@ export class Queues {
       throw new AskAgain("the queue is new, or a deposed leader of the stream may have counted its messages");
     }
     if (isRefusal(deleted)) return deleted;
+    this.#context.discards?.record({ kind: "queue", name, reason: "deleted", messages: deleted.messages });
     await this.#finishRemoved(deleted.removed);
     return { messages: deleted.messages };
   }
@@ -250,6 +251,9 @@ export class Queues {
   /** Deletes this queue if no replica uses it, and it still `isDue` after their answers. */
   async expire({ name, id }: Queue, isDue: () => boolean): Promise<void> {
     await this.#removeIf(name, async (queue) => queue.id === id && !(await this.#isInUse(queue, true)) && isDue());
+    const { topology, discards } = this.#context;
+    if (topology.queue(name)?.state !== "ready")
+      discards?.record({ kind: "queue", name, reason: "deleted", messages: null });
   }
 
   /** Stored in the record, since a replica that starts later must know what the others had delivered. */

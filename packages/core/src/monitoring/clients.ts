@@ -4,10 +4,10 @@
  * Front ends describe their connections on demand, so monitoring costs nothing until it is used.
  */
 
+import type { DiscardedMessage, DiscardRecorder } from "../ports/discards.ts";
 import { Discarded, JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { BlockedPublisher, DescribedConnection, FullTarget, RefusalReport } from "../ports/reports.ts";
 import type { Client, Route } from "../ports/virtual-host.ts";
-import type { Refusal } from "../refusals.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
 import { Traffic, type TrafficCounts } from "../traffic.ts";
 import { Meter } from "../util/meter.ts";
@@ -47,14 +47,26 @@ export class OpenClient implements Client {
     if (this.connection === undefined) this.#commands = new AbortController();
   }
 
-  refused({ name, code, text }: Refusal): void {
+  refused({ name, code, text }: Pick<RefusalReport, "name" | "code" | "text">): void {
     const { user = "", peer = "" } = this.connection?.describe() ?? {};
     this.#clients.refused({ time: Date.now(), name, code, text, user, peer });
   }
 
   countPublish({ exchange }: Pick<Route, "exchange">): void {
-    const { publishes } = this.#clients;
-    (publishes.get(exchange) ?? publishes.set(exchange, new Meter()).get(exchange))?.add();
+    this.#clients.metersOf(exchange).published.add();
+  }
+
+  countUnroutable({ exchange: name }: Pick<Route, "exchange">, message?: DiscardedMessage): void {
+    const { dropped, returned } = this.#clients.metersOf(name);
+    (message === undefined ? returned : dropped).add();
+    if (message !== undefined)
+      this.#clients.discards.record({
+        kind: "exchange",
+        name,
+        reason: "unroutable",
+        message,
+        publisher: this.connection,
+      });
   }
 
   publishBlocked(target: FullTarget = {}): void {
@@ -65,15 +77,31 @@ export class OpenClient implements Client {
 /** A client with a connection. */
 export type ConnectedClient = OpenClient & { readonly connection: DescribedConnection };
 
+type ExchangeMeters = Readonly<Record<"published" | "dropped" | "returned", Meter>>;
+
 export class Clients {
+  readonly discards: DiscardRecorder;
   /** By the exchange's name as a subject token. */
-  readonly publishes: Map<string, Meter> = new Map();
+  readonly publishes: Map<string, ExchangeMeters> = new Map();
   readonly #open: Map<string, OpenClient> = new Map<string, OpenClient>();
   readonly #closedTraffic: Traffic = new Traffic();
   /** The newest last. */
   readonly #refusals: RefusalReport[] = [];
   /** By client and target, the newest last. */
   readonly #blocked: Map<string, BlockedPublisher> = new Map();
+
+  constructor(discards: DiscardRecorder) {
+    this.discards = discards;
+  }
+
+  metersOf(exchange: string): ExchangeMeters {
+    let meters = this.publishes.get(exchange);
+    if (meters === undefined) {
+      meters = { published: new Meter(), dropped: new Meter(), returned: new Meter() };
+      this.publishes.set(exchange, meters);
+    }
+    return meters;
+  }
 
   open(connection?: DescribedConnection): OpenClient {
     const client = new OpenClient(this, connection);

@@ -7,10 +7,12 @@ import type { HeldReport, QueueUse } from "../ports/reports.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
+import type { Discards } from "./discards.ts";
 
 export interface MonitoringContext {
   readonly jetstream: JetStream;
   readonly topology: Topology;
+  readonly discards: Discards;
   readonly replicas: Replicas;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;

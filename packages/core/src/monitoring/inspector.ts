@@ -10,6 +10,14 @@ import { hostname } from "node:os";
 import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import {
+  addCounts,
+  type DiscardCount,
+  type DiscardPlace,
+  type DiscardQuery,
+  type DiscardReport,
+  discardsByReason,
+} from "../ports/discards.ts";
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type {
@@ -18,6 +26,7 @@ import type {
   ConnectionReport,
   ConsumerReport,
   ExchangeReport,
+  ExchangeTraffic,
   GatewayReport,
   Gathered,
   HeldReport,
@@ -37,7 +46,7 @@ import type { Routing } from "../routing/routing.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
 import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
-import { flowOf, type Metered, readFlow } from "../util/meter.ts";
+import { flowOf, readFlow } from "../util/meter.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
 import { QueueSizes } from "./queue-sizes.ts";
@@ -111,8 +120,14 @@ export class ReplicaInspector implements Inspector {
     // As topics, for which a gateway of an earlier release has no items instead of an error.
     this.share("held", (queue) => context.localQueues.holders(queue, queue === undefined ? 1 : MAX_LISTED_DELIVERIES));
     this.share("publishes", () =>
-      [...clients.publishes].map(([word, meter]) => ({ exchange: toName(word), ...meter.read() })),
+      [...clients.publishes].map(([word, { published, dropped, returned }]) => ({
+        exchange: toName(word),
+        ...published.read(),
+        dropped: dropped.read(),
+        returned: returned.read(),
+      })),
     );
+    this.share("discard-counts", (kind) => this.ownDiscardCounts(kind));
   }
 
   exchanges(): readonly ExchangeReport[] {
@@ -283,8 +298,28 @@ export class ReplicaInspector implements Inspector {
     return this.#gather("shared:held", queue === undefined ? undefined : toWord("queue", queue));
   }
 
-  publishes(): Promise<Gathered<Metered & { readonly exchange: string }>> {
+  publishes(): Promise<Gathered<ExchangeTraffic>> {
     return this.shared("publishes");
+  }
+
+  discardCounts(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>> {
+    return this.#gather("shared:discard-counts", kind);
+  }
+
+  ownDiscardCounts(only?: string): readonly DiscardCount[] {
+    const kinds = (["queue", "exchange", "entity"] as const).filter((kind) => (only ?? kind) === kind);
+    return kinds.flatMap((kind) => this.#context.discards.counts(kind));
+  }
+
+  async discards(query: DiscardQuery): Promise<Gathered<DiscardReport>> {
+    const { items, missing } = await this.#gather<DiscardReport>("shared:discards", JSON.stringify(query));
+    return {
+      items: items
+        .toReversed()
+        .sort((a, b) => b.time - a.time)
+        .slice(0, query.count),
+      missing,
+    };
   }
 
   connections(): Promise<Gathered<ConnectionReport>> {
@@ -354,7 +389,7 @@ export class ReplicaInspector implements Inspector {
     return toPage(items, after);
   }
 
-  /** From this gateway and all others. */
+  /** From this gateway and all others. `queue` narrows the report; for discards it is their kind or their query. */
   async #gather<T>(kind: Kind, queue?: string): Promise<Gathered<T>> {
     const { replicas } = this.#context;
     const items = [...(this.#items(kind, queue) ?? [])].map(([, item]) => item as T);
@@ -408,6 +443,10 @@ export class ReplicaInspector implements Inspector {
             );
           },
         );
+      case "shared:discards":
+        return this.#context.discards
+          .latest(JSON.parse(queue ?? "{}"))
+          .map(({ serial, report }) => [[0, serial], report] as const);
       default:
         if (!kind.startsWith("shared:")) return undefined;
         return (this.#shared.get(kind)?.(queue) ?? []).map((item, place) => [[0, place + 1], item] as const);
@@ -423,7 +462,14 @@ export class ReplicaInspector implements Inspector {
   }
 
   #uses(only: string | undefined): Iterable<readonly [Place, QueueUse]> {
-    const uses = [...sum([...this.#context.localQueues.uses(), ...this.#context.streamQueues.uses()]).values()].filter(
+    const { localQueues, streamQueues, discards } = this.#context;
+    const discarding = discards.counts("queue").map((count) => ({
+      queue: toWord("queue", count.name),
+      consumers: 0,
+      unacked: 0,
+      counters: { ...NO_TRAFFIC, ...discardsByReason([count]) },
+    }));
+    const uses = [...sum([...localQueues.uses(), ...streamQueues.uses(), ...discarding]).values()].filter(
       ({ queue }) => only === undefined || queue === only,
     );
     uses.sort((a, b) => (a.queue < b.queue ? -1 : 1));
@@ -452,6 +498,7 @@ export class ReplicaInspector implements Inspector {
       channels: count(({ connection }) => connection.channels()),
       consumers: count(({ connection }) => connection.consumers()) + this.#clients.consuming().length,
       traffic: this.#clients.traffic(),
+      ...this.#context.discards.sums,
       refusals: this.#clients.refusals,
     };
   }
@@ -616,6 +663,9 @@ function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
       redelivered: before.redelivered + own.redelivered,
       acknowledged: before.acknowledged + own.acknowledged,
       removed: before.removed + own.removed,
+      returns: addCounts(before.returns, own.returns),
+      discards: addCounts(before.discards, own.discards),
+      deadLettered: addCounts(before.deadLettered, own.deadLettered),
     };
     all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters, gateway, repeats });
   }

@@ -7,6 +7,7 @@ import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } 
 import { type QueueSettings, queueSettings, toQueuePolicy, toQueueSettings, toStoredSetting } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../ports/difference.ts";
+import type { DeathReason, Outcome } from "../ports/message.ts";
 import { isPlacementKey } from "./changes.ts";
 import { compilePattern, firstMatch } from "./patterns.ts";
 import type { TtlHistory } from "./ttl-history.ts";
@@ -145,4 +146,22 @@ export function dropHeadLimit(
 export function needsWatching({ policy, formerTtls = [] }: TtlHistory): boolean {
   if (formerTtls.some(({ ttl }) => ttl !== undefined)) return true;
   return (policy?.ttl ?? policy?.deadLetter ?? dropHeadLimit(policy)) !== undefined;
+}
+
+/** As in RabbitMQ, the strategy applies only together with `reject-publish`. */
+export function keepsDeadLetters(queue: Queue | undefined): boolean {
+  const { keepsDeadLetters: keeps, overflow, deadLetter } = queue?.policy ?? {};
+  return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
+}
+
+/** Why the queue gives a message up after this outcome; undefined if it does not. `failures` are those before the outcome. */
+export function deathBy(
+  policy: QueuePolicy | undefined,
+  outcome: Outcome | "unseen",
+  failures: number,
+): DeathReason | undefined {
+  if (outcome === "discard") return "rejected";
+  return outcome === "requeue" && failures >= (policy?.deliveryLimit ?? Number.POSITIVE_INFINITY)
+    ? "delivery_limit"
+    : undefined;
 }

@@ -22,6 +22,20 @@ export type Outcome =
   /** Rejected without requeue. */
   | "discard";
 
+/** How a delivery came back to its queue. `released` and `detached` do not count towards a delivery limit. */
+export type ReturnCause =
+  | "released"
+  | "failed"
+  | "closed"
+  | "detached"
+  | "timeout"
+  | "abandoned"
+  | "lock_expired"
+  | "session_lock_expired";
+
+/** A message that consumers have returned this often is looping. */
+export const MIN_LOOP_RETURNS = 2;
+
 /** Why a queue dead-lettered a message, in RabbitMQ's words. */
 export type DeathReason = "rejected" | "expired" | "delivery_limit" | "maxlen";
 
@@ -71,6 +85,7 @@ export interface RoutingFields {
 /** The operations on properties that front ends provide, since core/ reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
+  messageIdOf?(properties: Properties, format: MessageFormat | undefined): string | undefined;
   /** The message group of JMS. */
   groupOf?(message: Published): string | undefined;
   /** For a valid message selector of JMS. */
@@ -138,6 +153,8 @@ export interface Delivery {
   readonly deliveryCount: number;
   /** Set by a front end, for monitoring: the client's id, and the channel and consumer that have it. A get has no tag. */
   holder?: { readonly connection: string; readonly channel: number; readonly tag: string | undefined } | undefined;
+  /** Set before a requeue that the client has not asked for, for monitoring. */
+  returnCause?: ReturnCause | undefined;
   /** How many deliveries before this one were returned without a failure. */
   readonly releases?: number;
   /** A queue has dead-lettered it. */

@@ -7,6 +7,7 @@
 import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
 import type { TrafficCounts } from "../traffic.ts";
 import type { FlowReport, Metered } from "../util/meter.ts";
+import type { DiscardCount, DiscardPlace, DiscardQuery, DiscardReport, DiscardsByReason } from "./discards.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** `up` unless the queue has a single active consumer. */
@@ -116,7 +117,7 @@ export interface ConnectionReport extends ConnectionDescription {
 export interface RefusalReport {
   /** Milliseconds since the epoch. */
   readonly time: number;
-  /** A key of `REFUSALS`. */
+  /** A key of `REFUSALS`, or the condition of a Service Bus error. */
   readonly name: string;
   readonly code: number;
   /** The error text sent to the client, including the remedy. */
@@ -168,6 +169,9 @@ export interface GatewayReport {
   readonly consumers: number;
   /** Of all connections since it was started, closed ones included. */
   readonly traffic: TrafficCounts;
+  /** The messages that were discarded for good, and those that became dead letters. */
+  readonly discarded?: number;
+  readonly deadLettered?: number;
   /** The latest refusals, the newest first. */
   readonly refusals: readonly RefusalReport[];
 }
@@ -178,13 +182,22 @@ export interface ExchangeReport extends Omit<ExchangeSpec, "alternate"> {
   readonly applied?: AppliedPolicies<string> | undefined;
 }
 
+/** The publishes to an exchange on one gateway, with those among them that reached no queue. */
+export interface ExchangeTraffic extends Metered {
+  readonly exchange: string;
+  readonly dropped?: Metered;
+  readonly returned?: Metered;
+}
+
 /** What the running gateways have done with a queue's messages. The counts fall when a gateway stops. */
-export interface QueueCounters {
+export interface QueueCounters extends DiscardsByReason {
   readonly delivered: number;
   readonly redelivered: number;
   readonly acknowledged: number;
   /** Messages that left the queue for any reason. */
   readonly removed: number;
+  /** The deliveries that came back, by cause. */
+  readonly returns?: Readonly<Record<string, number>> | undefined;
 }
 
 /** A queue as it was declared, with its messages and consumers. */
@@ -322,7 +335,13 @@ export interface Inspector {
   /** Who has the unsettled deliveries of all queues, or of one. */
   held?(queue?: string): Promise<Gathered<HeldReport>>;
   /** The publishes of AMQP clients, once for each exchange and gateway. */
-  publishes?(): Promise<Gathered<Metered & { readonly exchange: string }>>;
+  publishes?(): Promise<Gathered<ExchangeTraffic>>;
+  /** The discard counts of all gateways, for objects of all kinds or of one. */
+  discardCounts?(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>>;
+  /** The discard counts of this gateway alone. */
+  ownDiscardCounts?(): readonly DiscardCount[];
+  /** The latest discards of all gateways, the newest first. The caller checks who may see them. */
+  discards?(query: DiscardQuery): Promise<Gathered<DiscardReport>>;
   connections(): Promise<Gathered<ConnectionReport>>;
   /** Closes a connection, on whichever gateway it is; false: there is none of that id. */
   closeConnection(id: string, reason: string): Promise<boolean>;

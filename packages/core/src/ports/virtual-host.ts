@@ -11,6 +11,7 @@ import type { ExchangeKind, Named } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import type { CommitOutcome, Settlement } from "./commit.ts";
 import type { Credit } from "./credit.ts";
+import type { DiscardedMessage, DiscardRecorder } from "./discards.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
 import type { Profile } from "./profile.ts";
@@ -43,16 +44,20 @@ export function isReplyAddress(routingKey: string): boolean {
 /** The owner of exclusive queues and subscriptions: one client connection. */
 export interface Client {
   readonly id: string;
+  /** Undefined for an in-process client. */
+  readonly connection?: DescribedConnection | undefined;
   /** Aborted when nobody waits for its commands any more. A command that has not made its first write then rejects. */
   readonly signal?: AbortSignal;
   /** Aborts {@link signal}: the connection is lost, or the time for its orderly close is over. */
   leave?(): void;
   /** Records a refusal that the client has received, for monitoring. */
-  refused(refusal: Refusal): void;
+  refused(refusal: Pick<Refusal, "code" | "text"> & { readonly name: string }): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
   /** Counts a publish to the exchange of that route, for monitoring. */
   countPublish?(route: Pick<Route, "exchange">): void;
+  /** Counts a publish that reached no queue. Without `dropped`, it was returned to the client. */
+  countUnroutable?(route: Pick<Route, "exchange">, dropped?: DiscardedMessage): void;
   /** A client without a connection describes its consumers here, for monitoring. */
   readonly consumers?: Set<() => Omit<ConsumerReport, "connection">>;
 }
@@ -216,6 +221,10 @@ export interface Browser {
    * False if the queue cannot do that now; `storeCopy` is then not called.
    */
   remove?(message: Delivery, storeCopy: () => Promise<void>): Promise<boolean>;
+  /** The messages that consumers keep returning, ready or not, the most often returned first. */
+  looping?(sequences?: ReadonlySet<number>): AsyncIterable<Delivery>;
+  /** Removes a looping message, even from a consumer, whose settlement is then ignored. False if the message has left the queue. */
+  removeLooping?(message: Delivery, isDiscard: boolean): Promise<boolean>;
   close(): void;
 }
 
@@ -235,6 +244,10 @@ export type ConnectionLimits = NonNullable<VirtualHost["connectionLimits"]>;
 
 /** The operations on a virtual host, independent of the client's protocol. */
 export interface VirtualHost {
+  /** For the discards that only a front end sees. */
+  readonly discards?: DiscardRecorder;
+  /** Whether this login may read the messages of that queue, or those with that key on that exchange. The object need not exist. */
+  mayRead?(kind: Named, name: string, routingKey?: string): Promise<boolean>;
   /** `hip` if absent. */
   readonly profile?: Profile;
   /** Absent where NATS enforces the rights, or everything is permitted. */

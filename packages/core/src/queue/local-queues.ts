@@ -121,7 +121,8 @@ export class LocalQueues {
   uses(): QueueUse[] {
     return [...this.#queues].flatMap(([queue, { subscriptionCount: consumers, deliveries, claim }]) => {
       const { removed = 0, dying = 0 } = claim.owner?.state.ledger ?? {};
-      const counters = { ...deliveries.traffic, removed: claim.removedBefore + removed };
+      const { returns, ...traffic } = deliveries.traffic;
+      const counters = { ...traffic, returns: returns && { ...returns }, removed: claim.removedBefore + removed };
       const unacked = deliveries.unacked.count + dying;
       const repeats = claim.owner?.state.levels.reduce((sum, level) => sum + level.repeatsAbove(level.position), 0);
       const gateway = claim.owner && this.#context.peers.self;

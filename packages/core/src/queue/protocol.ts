@@ -88,6 +88,9 @@ export interface JoinEvent {
 /** A ready message that the owner has in memory: whether a client has seen it, and its amended properties in base64. */
 export type ReadyReport = readonly [sequence: number, isSeen: boolean, properties?: string];
 
+/** A message that consumers keep returning. */
+export type LoopReport = Pick<DeliveryReport, "level" | "sequence" | "failures"> & { readonly releases: number };
+
 /** The requests to an owner. Each takes effect after the events before it, and may be repeated in a new session. */
 export interface OwnerOperations {
   /**
@@ -111,14 +114,23 @@ export interface OwnerOperations {
   /** Room under a `reject-publish` limit, which no other gateway gets until `release`. See `owner/limits.ts`. */
   reserve(load: Size, id: number): Promise<{ readonly room: Size; readonly isAll: boolean }>;
   /** For a browser: the level's ready messages in that range. All above `position` are ready too, unless they are `settled`. */
-  view(request: { readonly level: string; readonly above: number; readonly upTo: number }): Promise<{
+  view(request: {
+    readonly level: string;
+    readonly above: number;
+    readonly upTo: number;
+    readonly withLooping?: boolean;
+  }): Promise<{
     readonly position: number;
     readonly first: number;
     readonly ready: readonly ReadyReport[];
     readonly settled?: readonly Range[];
     /** Without a consumer, messages above `position` may have been delivered before, up to this sequence. */
     readonly seenUpTo?: number;
+    /** The looping messages of all levels. An owner of an earlier release reports none. */
+    readonly looping?: readonly LoopReport[] | undefined;
   }>;
+  /** Removes a looping message, whoever holds it. False if it has left the queue. */
+  remove(request: { readonly sequence: number; readonly isDiscard: boolean }): Promise<boolean>;
   /** For reports: counts a level without a consumer. Null if it has one. */
   position(request: { readonly level: string }): Promise<ReaderPosition | null>;
   /** For the trim. */

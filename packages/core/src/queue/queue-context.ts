@@ -3,6 +3,7 @@ import type { Handover, Topology } from "@amqp/topology";
 import type { Log } from "../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { Range } from "../ports/checkpoint.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
@@ -32,6 +33,7 @@ export interface QueueContext {
   /** Likewise. */
   readonly steps: StepPace;
   readonly log: Log;
+  readonly discards?: DiscardRecorder;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetterPublisher, "send">;

@@ -15,6 +15,7 @@ import type { Log } from "../logger.ts";
 import { isLevelKey } from "../policies/priorities.ts";
 import { serves } from "../ports/behaviours.ts";
 import type { CommitOutcome } from "../ports/commit.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import type {
   LoginJetStream,
   Permissions,
@@ -67,6 +68,7 @@ export interface RoutingOptions {
   readonly jetstream: LoginJetStream;
   readonly codec: PropertyCodec;
   readonly log: Log;
+  readonly discards?: DiscardRecorder;
   readonly declareLevel: LeaderOperations["declareLevel"];
   openDelays(): Promise<unknown>;
   readonly profile: Profile;
@@ -192,10 +194,10 @@ export class Routing {
   }
 
   /** See `VirtualHost.routable`. */
-  takes(route: Route, content?: MessageContent, others: readonly Route[] = []): boolean {
+  takes(route: Route, content?: MessageContent, others: readonly Route[] = [], hasWaited?: boolean): boolean {
     if (others.length === 0 && this.#graph.isPlain(route))
       return this.#topology.routes(route.exchange, route.routingKey, route.subject);
-    const { queues, delays } = this.#graph.reach([route, ...others], content);
+    const { queues, delays } = this.#graph.reach([route, ...others], content, hasWaited);
     return queues.length > 0 || delays !== undefined;
   }
 
@@ -353,6 +355,13 @@ export class Routing {
   #reject(route: Route, publish: Publish, { full = [] }: Plan): PublishSink {
     const lettering = full.filter(({ policy }) => policy?.overflow === "reject-publish-dlx");
     const letters = Promise.allSettled(lettering.map((queue) => this.#options.overflowed(queue, route, publish)));
+    // A due message is retried, and a dead letter is counted by the queue that sends it.
+    if (publish.due === undefined && publish.isDeadLetter !== true) {
+      const message = { subject: route.subject, properties: publish.properties, format: publish.format };
+      for (const { name, policy } of full)
+        if (policy?.overflow !== "reject-publish-dlx" || policy.deadLetter === undefined)
+          this.#options.discards?.record({ kind: "queue", name, reason: "maxlen", message });
+    }
     const names = full.map(({ name }) => name);
     publish.accepted?.(NONE, names);
     return {

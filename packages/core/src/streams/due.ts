@@ -9,6 +9,7 @@ import { atMost, natsNow, type RetriedTask, sleep, TaskStatus, untilDone } from 
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../logger.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
 import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../ports/jetstream.ts";
 import type { PropertyCodec } from "../ports/message.ts";
 import type { Route } from "../ports/virtual-host.ts";
@@ -35,6 +36,7 @@ export interface DueParts {
   readonly election: LeaderElection;
   readonly codec: PropertyCodec;
   readonly log: Log;
+  readonly discards?: DiscardRecorder;
   /** The virtual host's name, for alarms. */
   readonly vhost: string;
 }
@@ -259,10 +261,11 @@ export class DueMessages {
   async #route({ address, content, sequence, time, excluded }: Due): Promise<Outcome> {
     const { topology, routing, codec } = this.#parts;
     const [first, ...others] = this.#routesOf(address);
-    if (first === undefined) return "stored";
+    if (first === undefined) return this.#dropped({ address, content });
     const { origin, delayMs, retry, isDeadLetter } = address;
     const properties =
       (delayMs === undefined ? undefined : codec.withElapsedDelay?.(content, delayMs)) ?? content.properties;
+    const isRouted = routing.takes(first, { ...content, properties }, others, delayMs !== undefined);
     let labels = labelsOf(address);
     const outcome = await new Promise<PublishOutcome>((resolve) => {
       routing.publishToAll([first, ...others], {
@@ -283,6 +286,7 @@ export class DueMessages {
         },
       });
     });
+    if (outcome === "stored" && !isRouted) return this.#dropped({ address, content });
     const isQueueFull = outcome === "full" && this.#parts.jetstream.isFull !== true;
     if (outcome !== "rejected" && outcome !== "refused" && !isQueueFull) return outcome;
     this.#postponing.failed(`a queue of the exchange '${toName(address.exchange)}' answered "${outcome}"`);
@@ -293,6 +297,12 @@ export class DueMessages {
     if (hasNewTargets && (await routing.delay(copy)) === "stored") return "stored";
     this.#postponed.set(sequence, { time, excluded, dueAt: address.dueAt, labels });
     return "postponed";
+  }
+
+  #dropped({ address, content }: Delayed): Outcome {
+    const message = { ...content, subject: address.origin };
+    this.#parts.discards?.record({ kind: "exchange", name: address.exchange, reason: "unroutable", message });
+    return "stored";
   }
 
   /** None if the exchange was deleted, or the queue of a retry. */

@@ -47,8 +47,10 @@ export class Meter {
   }
 }
 
-/** The messages of a connection, channel or session. */
-export type FlowReport = Readonly<Record<"published" | "delivered" | "acknowledged", Metered>>;
+/** The messages of a connection, channel or session. `dropped` and `returned` count its unroutable publishes. */
+export type FlowReport = Readonly<
+  Record<"published" | "delivered" | "acknowledged", Metered> & Partial<Record<"dropped" | "returned", Metered>>
+>;
 
 export type Flow = Readonly<Record<keyof FlowReport, Meter>>;
 
@@ -58,13 +60,26 @@ const flows: WeakMap<object, Flow> = new WeakMap();
 export function flowOf(traffic: object, channel?: object): Flow {
   let flow = flows.get(channel ?? traffic);
   if (flow === undefined) {
-    const { published, delivered, acknowledged }: Partial<Flow> = channel === undefined ? {} : flowOf(traffic);
-    flow = { published: new Meter(published), delivered: new Meter(delivered), acknowledged: new Meter(acknowledged) };
+    const { published, delivered, acknowledged, dropped, returned }: Partial<Flow> =
+      channel === undefined ? {} : flowOf(traffic);
+    flow = {
+      published: new Meter(published),
+      delivered: new Meter(delivered),
+      acknowledged: new Meter(acknowledged),
+      dropped: new Meter(dropped),
+      returned: new Meter(returned),
+    };
     flows.set(channel ?? traffic, flow);
   }
   return flow;
 }
 
-export function readFlow({ published, delivered, acknowledged }: Flow): FlowReport {
-  return { published: published.read(), delivered: delivered.read(), acknowledged: acknowledged.read() };
+export function readFlow({ published, delivered, acknowledged, dropped, returned }: Flow): FlowReport {
+  return {
+    published: published.read(),
+    delivered: delivered.read(),
+    acknowledged: acknowledged.read(),
+    dropped: dropped.read(),
+    returned: returned.read(),
+  };
 }

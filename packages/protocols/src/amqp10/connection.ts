@@ -148,6 +148,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       idle: () => this.idle(),
       ready: () => this.ready(),
       refused: (refusal) => this.refused(refusal),
+      recordError: (error) => this.#opened?.client.refused(error),
+      described: () => this.#opened?.client.connection,
       publishBlocked: (target) => this.publishBlocked(target),
       broke: (error) => this.broke(error),
       fail: (refusal) => this.fail(refusal),

@@ -2,6 +2,7 @@
 // are offered each attach first. A link that they accept has its own handler as context, like any other.
 
 import type { Open } from "@amqp/codec10";
+import type { DescribedConnection, RefusalReport } from "@amqp/core/ports";
 import type { Receiver, Sender } from "@amqp/engine10";
 import type { LinkConnection } from "./link-connection.ts";
 
@@ -58,4 +59,8 @@ export interface NodeConnection
   /** Whether the client may use no queue or exchange. */
   isServiceBusOnly(): boolean;
   tokenRefused(): void;
+  /** For monitoring; undefined until the connection is open. */
+  described(): DescribedConnection | undefined;
+  /** Adds an error that the client has received to the recent refusals. */
+  recordError(error: Pick<RefusalReport, "name" | "code" | "text">): void;
 }

@@ -5,7 +5,8 @@
  * place. Each batch is one transaction that stores the copies and acknowledges the originals: a kill loses nothing and
  * duplicates nothing. Messages keep their format, whichever protocol published them.
  *
- * A single message behind more than can be held is copied and then removed where it is. A kill in between leaves it in both places.
+ * A looping message, or a single one behind more than can be held, is copied and then removed where it is.
+ * A kill in between leaves it in both places.
  */
 
 import { peekProperty } from "@amqp/codec";
@@ -22,12 +23,13 @@ import {
   serves,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { toName } from "@amqp/translator";
+import { toName, toWord } from "@amqp/translator";
 import { contentOf } from "../message/content.ts";
 import type { MessageEdit } from "../message/edit.ts";
 import { checkExpiration } from "../message/expiration.ts";
 import {
   type BrowsedMessage,
+  checkLoopingMove,
   ExplorerError,
   editing,
   isSelected,
@@ -91,11 +93,22 @@ export class AmqpQueueExplorer implements QueueExplorer {
     this.#queue = queue;
   }
 
-  async *scan(): AsyncIterable<BrowsedMessage> {
-    for await (const delivery of this.#browse()) yield toBrowsed(delivery);
+  async *scan({ looping, sequences }: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
+    if (looping !== true) {
+      for await (const delivery of this.#browse()) yield toBrowsed(delivery);
+      return;
+    }
+    const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
+    try {
+      for await (const delivery of browser.looping?.(sequences) ?? [])
+        yield { ...toBrowsed(delivery), returns: delivery.deliveryCount + (delivery.releases ?? 0) };
+    } finally {
+      browser.close();
+    }
   }
 
   async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
+    checkLoopingMove(selection);
     await this.#virtualHost.sync();
     if (this.#virtualHost.isStreamQueue?.(this.#queue) === true)
       throw new ExplorerError("invalid", `'${this.#queue}' is a stream queue: only its retention removes messages`);
@@ -111,6 +124,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
       return isSelected(message, selection) ? this.#plan(delivery, message, target, options.edit) : undefined;
     };
     const tally = new MoveTally(options);
+    if (selection.looping === true) return await this.#moveLooping(selection, plan, tally);
     const extent = await this.#count(plan, selection.count ?? selection.sequences?.size, tally);
     const { loads, distant } = extent;
     // A message that is not held still takes room in its own queue when the copy arrives.
@@ -126,6 +140,34 @@ export class AmqpQueueExplorer implements QueueExplorer {
       throw tally.failure(error);
     } finally {
       await this.#release([...held]);
+    }
+    return tally.finish();
+  }
+
+  async #moveLooping({ sequences, count }: MessageSelection, plan: Planner, tally: MoveTally): Promise<MoveProgress> {
+    const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
+    tally.phase = "moving";
+    try {
+      for await (const delivery of browser.looping?.(sequences) ?? []) {
+        if (tally.total === count || !tally.proceed()) break;
+        const step = plan(delivery);
+        if (typeof step === "string") tally.skip(step);
+        if (typeof step !== "object") continue;
+        const { copy } = step;
+        tally.total++;
+        if (copy === undefined) {
+          if (await browser.removeLooping?.(delivery, true)) tally.moved++;
+          continue;
+        }
+        for (const queue of this.#virtualHost.queuesReached?.(copy.route, copy) ?? [])
+          await this.#checkRoom(queue, { messages: 1, bytes: delivery.body.length });
+        await this.#commit([step], new Set(), tally);
+        await browser.removeLooping?.(delivery, false);
+      }
+    } catch (error) {
+      throw tally.failure(error);
+    } finally {
+      browser.close();
     }
     return tally.finish();
   }
@@ -286,6 +328,9 @@ export class AmqpQueueExplorer implements QueueExplorer {
     );
     if (outcome === "stored") {
       for (const { delivery } of steps) held.delete(delivery);
+      const name = toWord("queue", this.#queue);
+      for (const { delivery: message, copy } of steps)
+        if (copy === undefined) this.#virtualHost.discards?.record({ kind: "queue", name, reason: "removed", message });
       tally.moved += steps.length;
       return;
     }

@@ -13,6 +13,8 @@ import {
   type DelayedQuery,
   type DelayedReport,
   type Delivery,
+  type DiscardQuery,
+  type DiscardReport,
   type ExchangeBindingSpec,
   type ExchangeReport,
   type Gathered,
@@ -324,6 +326,25 @@ export class Management {
     const browser = await this.#virtualHost.browse(this.#client, queue);
     if (!isRefusal(browser)) browser.close();
     return !isRefusal(browser);
+  }
+
+  /** The latest discards of the queues and exchanges that this login may read, and of Service Bus if asked. The newest first. */
+  async discards(query: DiscardQuery, withEntities: boolean = false): Promise<Gathered<DiscardReport>> {
+    const answers = new Map<string, boolean | undefined>();
+    const mayRead = async ({ kind, name, routingKey }: DiscardReport): Promise<boolean> => {
+      if (kind === "entity") return withEntities;
+      // Only the gateway's own users have rights on routing keys. Each other answer costs a request to NATS.
+      const key = JSON.stringify([kind, name, this.#virtualHost.rights && routingKey]);
+      if (!answers.has(key)) answers.set(key, await this.#virtualHost.mayRead?.(kind, name, routingKey));
+      return answers.get(key) === true;
+    };
+    // If hidden entries have filled the first answer, the second one has no limit.
+    for (let { count } = query; ; count = undefined) {
+      const { items: all = [], missing = [] } = (await this.inspector.discards?.({ ...query, count })) ?? {};
+      const items: DiscardReport[] = [];
+      for (const report of all) if (items.length !== query.count && (await mayRead(report))) items.push(report);
+      if (all.length !== count || items.length === count) return { items, missing };
+    }
   }
 
   /** Browses and moves the messages of a queue. */

@@ -22,6 +22,8 @@ export interface BrowsedMessage {
   readonly exchange?: string;
   readonly routingKey?: string;
   readonly redelivered?: boolean;
+  /** Only in a selection of looping messages: how often consumers have returned it. */
+  readonly returns?: number;
   /** The headers as an encoded field table, if they have types that JSON lacks. */
   readonly encodeTypedHeaders?: () => Uint8Array | undefined;
   /** Only for Service Bus. */
@@ -31,6 +33,8 @@ export interface BrowsedMessage {
 /** The messages that match all given fields. An empty selection matches every message. */
 export interface MessageSelection {
   readonly sequences?: ReadonlySet<number> | undefined;
+  /** The messages that consumers keep returning, including those that a consumer holds now. */
+  readonly looping?: boolean | undefined;
   readonly reason?: string | undefined;
   readonly origin?: string | undefined;
   readonly messageId?: string | undefined;
@@ -105,6 +109,12 @@ export function isSelected(message: BrowsedMessage, selection: MessageSelection)
     (header === undefined || hasHeader(message, header)) &&
     (text === undefined || hasText(message, text))
   );
+}
+
+/** A crashing consumer returns all of its prefetched messages, so the operator has to name the faulty ones. */
+export function checkLoopingMove({ looping, sequences }: MessageSelection): void {
+  if (looping === true && sequences === undefined)
+    throw new ExplorerError("invalid", "name the looping messages by their sequence numbers, which peek shows");
 }
 
 /** Both a name and a value may contain `=`. */

@@ -26,6 +26,7 @@ export function deleteEntity(
       if (record === undefined || record.isEnding === true || mayEnd?.(record) === false) return false;
       const ending = { ...record, isEnding: true } as const;
       if (!(await records.write(ending, record, signal))) continue;
+      store.discarded(`${store.root}.${tokenOf(path)}`, { reason: "deleted", messages: null });
       await finishDeletion([ending], records, store);
       return true;
     }

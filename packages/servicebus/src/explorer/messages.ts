@@ -2,9 +2,11 @@
 // The copies are stored atomically with the originals' `moved` records, and the originals are deleted afterwards. After a kill in
 // between, the next move deletes them without another copy.
 import { lookup, type Message, textOf } from "@amqp/codec10";
+import { MIN_LOOP_RETURNS } from "@amqp/core/ports";
 import type { StoredMessage } from "@amqp/jetstream";
 import {
   type BrowsedMessage,
+  checkLoopingMove,
   ExplorerError,
   editing,
   isSelected,
@@ -26,9 +28,13 @@ import { type MessageRecord, MOVED_RECORD_TTL_MS } from "../queue/records.ts";
 import { toRest } from "../rest/message.ts";
 import { applyEdit } from "./edit.ts";
 
+const CHANGED = "a receiver or another move has changed them meanwhile";
 const BATCH_MESSAGES = 200;
 /** A batch is stored within this time after it was read, or never. */
 const BATCH_TIMEOUT_MS = 20_000;
+/** Each return of a looping message changes its record, which fails a concurrent move. */
+const MAX_LOOPING_ATTEMPTS = 200;
+const MAX_LOOPING_CANDIDATES = 1_000;
 
 interface Entry {
   readonly stored: StoredMessage;
@@ -53,11 +59,17 @@ export class EntityExplorer implements QueueExplorer {
   }
 
   async *scan(selection: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
+    if (selection.looping === true) {
+      for await (const entry of this.#looping(selection.sequences))
+        yield { ...this.#toBrowsed(entry, messageOf(entry)), returns: entry.record?.deliveries ?? 0 };
+      return;
+    }
     for await (const batch of this.#batches(firstOf(selection)))
       for (const entry of batch) if (entry.record?.state !== "moved") yield this.#toBrowsed(entry, messageOf(entry));
   }
 
   async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
+    checkLoopingMove(selection);
     const { queue } = this.#node;
     if (queue === undefined) throw new ExplorerError("invalid", "a topic holds no messages: name a subscription");
     if (target.kind === "exchange")
@@ -74,6 +86,7 @@ export class EntityExplorer implements QueueExplorer {
       return this.#copiesOf(edited, browsed, target);
     };
     const tally = new MoveTally(options);
+    if (selection.looping === true) return await this.#moveLooping(queue, selection, plan, tally);
     const first = firstOf(selection);
     const last = await this.#count(plan, first, selection.count ?? selection.sequences?.size, tally);
     tally.phase = "moving";
@@ -83,6 +96,52 @@ export class EntityExplorer implements QueueExplorer {
         await this.#store.catchUp();
         if (!tally.proceed()) break;
         await this.#transfer(queue, batch, plan, tally);
+      }
+    } catch (error) {
+      throw tally.failure(error);
+    }
+    return tally.finish();
+  }
+
+  /** Only a message with a record can have failed, so the backlog is not read. */
+  async *#looping(only: Iterable<number> | undefined): AsyncIterable<Entry> {
+    const { queue } = this.#node;
+    if (queue?.deadLetters === undefined) return;
+    const deferred = only === undefined ? await queue.records.deferred() : undefined;
+    const sequences = [...(only ?? (await queue.records.list()))].filter(
+      (each) => each > 0 && deferred?.has(each) !== true,
+    );
+    for (const sequence of sequences.sort((a, b) => a - b).slice(0, MAX_LOOPING_CANDIDATES)) {
+      const [record, stored] = await Promise.all([queue.records.read(sequence), this.#store.get({ seq: sequence })]);
+      if (stored !== undefined && record?.state === "active" && (record.deliveries ?? 0) >= MIN_LOOP_RETURNS)
+        yield { stored, record };
+    }
+  }
+
+  async #moveLooping(
+    queue: Queue,
+    { sequences = new Set(), count }: MessageSelection,
+    plan: Planner,
+    tally: MoveTally,
+  ): Promise<MoveProgress> {
+    const attempt = async (sequence: number): Promise<boolean> => {
+      for await (const entry of this.#looping([sequence])) {
+        const copies = plan(entry);
+        if (typeof copies === "string") tally.skip(copies);
+        if (typeof copies === "object")
+          return await this.#commit(queue, [{ ...entry, copies }], performance.now() + BATCH_TIMEOUT_MS, tally);
+      }
+      return true;
+    };
+    tally.phase = "moving";
+    try {
+      await this.#store.catchUp();
+      for (const sequence of sequences) {
+        if (tally.moved === count || !tally.proceed()) break;
+        let attempts = 0;
+        while (attempts < MAX_LOOPING_ATTEMPTS && !(await attempt(sequence))) attempts++;
+        if (attempts === MAX_LOOPING_ATTEMPTS) tally.skip(CHANGED);
+        tally.total = tally.moved;
       }
     } catch (error) {
       throw tally.failure(error);
@@ -131,25 +190,41 @@ export class EntityExplorer implements QueueExplorer {
     });
     tally.passed += batch.length - steps.length;
     const store = async (part: typeof steps): Promise<void> => {
-      const messages = part.flatMap(({ stored, record, copies }) => [
-        queue.records.toMoved(stored.sequence, record),
-        ...copies,
-      ]);
-      if (messages.length === 0) return;
-      const fits = messages.length <= this.#store.maxBatchMessages;
-      if (fits && (await this.#store.append(messages, { before })) !== undefined) {
-        tally.moved += part.length;
-        await this.#delete(queue, part);
-      } else if (part.length > 1) {
+      if (part.length === 0 || (await this.#commit(queue, part, before, tally))) return;
+      if (part.length > 1) {
         await store(part.slice(0, part.length >> 1));
         await store(part.slice(part.length >> 1));
-      } else tally.skip("a receiver or another move has changed them meanwhile");
+      } else tally.skip(CHANGED);
     };
     await this.#delete(
       queue,
       batch.filter(({ record }) => record?.state === "moved"),
     );
     await store(steps);
+  }
+
+  /** False if the steps do not fit into one batch, or a record has changed. */
+  async #commit(
+    queue: Queue,
+    steps: readonly (Entry & { readonly copies: readonly NewMessage[] })[],
+    before: number,
+    tally: MoveTally,
+  ): Promise<boolean> {
+    const messages = steps.flatMap(({ stored, record, copies }) => [
+      queue.records.toMoved(stored.sequence, record),
+      ...copies,
+    ]);
+    if (
+      messages.length > this.#store.maxBatchMessages ||
+      (await this.#store.append(messages, { before })) === undefined
+    )
+      return false;
+    tally.moved += steps.length;
+    for (const { stored, copies } of steps)
+      if (copies.length === 0)
+        this.#store.discarded(queue.active, { reason: "removed", message: readMessage(stored.payload) });
+    await this.#delete(queue, steps);
+    return true;
   }
 
   /** Deletes moved messages, and lets their records expire. */

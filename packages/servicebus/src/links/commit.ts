@@ -14,7 +14,7 @@ import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
 import type { StateWrite, Write } from "../sending.ts";
-import { toCopies } from "../sending.ts";
+import { routeSent } from "../sending.ts";
 
 const SESSION_ENDED = errorOf(ErrorCondition.TRANSACTION_ROLLBACK, "the session lock was lost before the commit");
 const NOT_SCHEDULED = errorOf(
@@ -32,7 +32,7 @@ function withoutOverwritten(writes: readonly StateWrite[]): readonly StateWrite[
  * Makes the copies of the sent messages. Omits those for a temporary entity that was deleted since the send, because nobody wants them.
  * If another destination was deleted, the transaction fails as a send to it would.
  */
-function route(writes: readonly Write[], root: string, entities: Entities): readonly StateWrite[] | ErrorInput {
+function route(writes: readonly Write[], store: Store, entities: Entities): readonly StateWrite[] | ErrorInput {
   const routed: (readonly StateWrite[])[] = [];
   for (const write of writes) {
     if (!("message" in write)) {
@@ -41,10 +41,10 @@ function route(writes: readonly Write[], root: string, entities: Entities): read
     }
     const { name, due, via } = write.target;
     // The entity may have been created anew, with other options.
-    const { target } = entities.findByToken(tokenIn(root, due)) ?? {};
+    const { target } = entities.findByToken(tokenIn(store.root, due)) ?? {};
     if (target === undefined && name.startsWith(TEMPORARY_PREFIX)) continue;
     if (target === undefined) return errorOf(ErrorCondition.TRANSACTION_ROLLBACK, missing(name));
-    const copies = toCopies(via === undefined ? { ...write, target } : write);
+    const copies = routeSent(store, via === undefined ? { ...write, target } : write);
     if (via !== undefined && !copies.every(({ subject }) => entities.serves(subject)))
       return errorOf(ErrorCondition.TRANSACTION_ROLLBACK, missing(via));
     routed.push(copies);
@@ -91,7 +91,7 @@ export function committer(
     } catch {
       return "refused";
     }
-    const messages = route(writes, store.root, entities);
+    const messages = route(writes, store, entities);
     return "condition" in messages
       ? messages
       : await commit(store, log, signal, withoutOverwritten(messages), settlements);

@@ -101,7 +101,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#leave = queue.attach(connection.remote);
     if (session === undefined) return;
     const text = `the lock on the session '${session.id}' has expired: accept it again`;
-    session.lost = () => link.detach(errorOf(SESSION_LOST, text));
+    session.lost = () => link.detach(this.#recorded(errorOf(SESSION_LOST, text), 410));
   }
 
   get isDetached(): boolean {
@@ -264,7 +264,9 @@ export class Consumer implements OutgoingLink, DeliverySink {
         if (!(await deleted)) {
           // The message stays in the queue, for the next receiver.
           this.#link.cancelReservation();
-          this.#link.detach(errorOf(this.#session === undefined ? LOCK_LOST : SESSION_LOST, LOCK_LOST_TEXT));
+          this.#link.detach(
+            this.#recorded(errorOf(this.#session === undefined ? LOCK_LOST : SESSION_LOST, LOCK_LOST_TEXT), 410),
+          );
           return;
         }
         this.#link.send(held.token, octets, undefined, { settled: true, isReserved: true });
@@ -363,7 +365,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
       if (refused !== undefined) {
         this.#connection.failTransaction(state.txnId, refused.description);
         if (settled) void held.settle();
-        else delivery.settle({ type: "rejected", error: refused });
+        else delivery.settle({ type: "rejected", error: this.#recorded(refused, 400) });
         continue;
       }
       // That SDK takes a bare outcome for a refusal.
@@ -396,12 +398,20 @@ export class Consumer implements OutgoingLink, DeliverySink {
   get #lockLost(): StateInput {
     return {
       type: "rejected",
-      error: errorOf(this.#session?.isLocked === false ? SESSION_LOST : LOCK_LOST, LOCK_LOST_TEXT),
+      error: this.#recorded(errorOf(this.#session?.isLocked === false ? SESSION_LOST : LOCK_LOST, LOCK_LOST_TEXT), 410),
     };
   }
 
+  /** Adds an error to the recent refusals. `code` is the status that a management request would get. */
+  #recorded(error: ErrorInput, code: number): ErrorInput {
+    this.#connection.recordError({ name: error.condition, code, text: `${this.#queue.name}: ${error.description}` });
+    return error;
+  }
+
   #refuses({ type }: Outcome): ErrorInput | undefined {
-    return type === "rejected" && this.#queue.deadLetters === undefined ? NO_DEAD_LETTERS : undefined;
+    return type === "rejected" && this.#queue.deadLetters === undefined
+      ? this.#recorded(NO_DEAD_LETTERS, 400)
+      : undefined;
   }
 }
 

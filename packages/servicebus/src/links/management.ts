@@ -49,6 +49,8 @@ const AUDITED: ReadonlyMap<Operation, readonly [action: string, part: string]> =
   [removeRule, ["DELETE", "rules/"]],
 ]);
 
+const MAX_RECORDED_ERROR_LENGTH = 500;
+
 export interface ManagementOptions {
   readonly log: Log;
   readonly path: string;
@@ -65,29 +67,41 @@ export function openManagement(options: ManagementOptions): RequestNode {
     path: `${options.path}/$management`,
     names: { status: "statusCode", description: "statusDescription", condition: "errorCondition" },
     answer: async (request) => {
-      try {
-        return await run(request, options);
-      } catch (error) {
-        if (options.connection.signal?.aborted === true)
-          return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };
-        if (error instanceof BadArgument || error instanceof CodecError) {
-          return {
-            status: 400,
-            description: error.message,
-            condition: error instanceof BadArgument ? error.condition : ARGUMENT_ERROR,
-          };
-        }
-        if (error instanceof QuotaError) {
-          return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
-        }
-        if (error instanceof JetStreamError && error.code === Code.tooLarge) {
-          const description = `it is too large to be stored: ${error.message}`;
-          return { status: 400, description, condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED };
-        }
-        return { status: 500, description: options.connection.broke(error).text, condition: "amqp:internal-error" };
-      }
+      const answer = await runOrFail(request, options);
+      const { status: code, condition: name = "servicebus-error", description } = answer;
+      if (code >= 400 && code !== 503)
+        options.connection.recordError({
+          name,
+          code,
+          text: `${options.path}: ${description}`.slice(0, MAX_RECORDED_ERROR_LENGTH),
+        });
+      return answer;
     },
   };
+}
+
+async function runOrFail(request: Request, options: ManagementOptions): Promise<Answer> {
+  try {
+    return await run(request, options);
+  } catch (error) {
+    if (options.connection.signal?.aborted === true)
+      return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };
+    if (error instanceof BadArgument || error instanceof CodecError) {
+      return {
+        status: 400,
+        description: error.message,
+        condition: error instanceof BadArgument ? error.condition : ARGUMENT_ERROR,
+      };
+    }
+    if (error instanceof QuotaError) {
+      return { status: 403, description: error.message, condition: ErrorCondition.RESOURCE_LIMIT_EXCEEDED };
+    }
+    if (error instanceof JetStreamError && error.code === Code.tooLarge) {
+      const description = `it is too large to be stored: ${error.message}`;
+      return { status: 400, description, condition: ErrorCondition.MESSAGE_SIZE_EXCEEDED };
+    }
+    return { status: 500, description: options.connection.broke(error).text, condition: "amqp:internal-error" };
+  }
 }
 
 async function run({ operation: name, body, transaction }: Request, options: ManagementOptions): Promise<Answer> {

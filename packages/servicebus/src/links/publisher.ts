@@ -19,7 +19,7 @@ import { storedBytes } from "../nats/admission.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Target } from "../queue/target.ts";
-import { accept, type SentMessage, storeSent, toCopies } from "../sending.ts";
+import { accept, routeSent, type SentMessage, storeSent } from "../sending.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 const NOT_STORED: NotStored = {
@@ -133,11 +133,17 @@ export class Publisher implements IncomingLink, Revocable {
     }
     const { state } = delivery;
     const isTransactional = state?.type === "transactional-state";
-    const copies = isTransactional ? [] : messages.flatMap(toCopies);
+    const routed = isTransactional
+      ? []
+      : messages.map((sent) => routeSent(this.#store, sent, this.#connection.described()));
+    const copies = routed.flat();
+    const dropped = routed.filter(({ length }) => length === 0).length;
     const { traffic } = this.#connection;
     traffic.received += messages.length;
     this.#flow.published.add(messages.length);
-    traffic[copies.length === 0 && !isTransactional ? "unroutableDropped" : "routed"] += messages.length;
+    traffic.routed += messages.length - dropped;
+    traffic.unroutableDropped += dropped;
+    if (dropped > 0) this.#flow.dropped.add(dropped);
     if (!delivery.settled) traffic.receivedConfirm += messages.length;
     const [first] = copies;
     if (messages.length === 0) {

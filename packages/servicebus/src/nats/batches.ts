@@ -1,3 +1,4 @@
+import type { Message } from "@amqp/codec10";
 import type { BatchTerms, Connection } from "@amqp/jetstream/internal";
 import {
   batchLimitOf,
@@ -23,6 +24,8 @@ export interface NewMessage {
   readonly payload: Uint8Array;
   /** See marks.ts. */
   readonly marks?: readonly NewMessage[];
+  /** Of a mark for duplicate detection: the message whose id it records. */
+  readonly markOf?: Message;
   /** Shared by all copies of a message that is forwarded. Makes them anew if a target is full: see admission.ts. */
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
   /** Receives its sequence. Not called for a duplicate, nor if another replica or an unanswered attempt has stored it. */

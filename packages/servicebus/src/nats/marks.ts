@@ -37,3 +37,15 @@ export function withoutRepeated(messages: readonly NewMessage[]): readonly NewMe
 export function withoutMarked(messages: readonly NewMessage[], subjects: ReadonlySet<string>): readonly NewMessage[] {
   return messages.filter(({ marks = [] }) => !marks.some(({ subject }) => subjects.has(subject)));
 }
+
+/** The marks by which duplicate detection has left messages out. `existing`: the subjects that had a mark before this write. */
+export function duplicatesAmong(messages: readonly NewMessage[], existing: ReadonlySet<string>): readonly NewMessage[] {
+  const first = new Map(
+    marksOf(messages)
+      .toReversed()
+      .map((mark) => [mark.subject, mark]),
+  );
+  const isRepeated = (mark: NewMessage): boolean => existing.has(mark.subject) || first.get(mark.subject) !== mark;
+  const causes = new Set(messages.flatMap(({ marks }) => marks?.find(isRepeated) ?? []));
+  return [...causes].filter(({ markOf }) => markOf !== undefined);
+}

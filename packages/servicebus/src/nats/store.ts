@@ -1,6 +1,7 @@
 // The stream that stores the messages of all Service Bus entities: writes, reads and deletions. It has limits retention and
 // a message leaves it only by deletion, so every stored message is still unsettled.
 
+import type { Message } from "@amqp/codec10";
 import {
   provisionStream,
   provisionTenantStream,
@@ -11,6 +12,7 @@ import {
   WatchedStream,
 } from "@amqp/core/nats";
 import type {
+  Discard,
   Gateways,
   Log,
   PublishOutcome,
@@ -52,11 +54,14 @@ import { Freshness } from "./freshness.ts";
 import { Holders } from "./holders.ts";
 import { Journal } from "./journal.ts";
 import { type Listed, type ListedRange, listPages, TTL_HEADER_BYTES, ttlHeaderOf, WITHOUT_TTL } from "./listing.ts";
-import { marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
+import { duplicatesAmong, marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
 import { requireRoom } from "./quota.ts";
 import { Replication } from "./replication.ts";
 import { Sizes } from "./sizes.ts";
+
+/** A message that ends without a receiver. */
+export type EntityDiscard = Omit<Discard, "kind" | "name" | "message"> & { readonly message?: Message | undefined };
 
 export interface StoreOptions {
   /** Dedicated connections, so that slow clients of other protocols cannot block the store. */
@@ -135,6 +140,8 @@ export class Store {
   /** Called after a standalone server has restarted, and so has forgotten which messages are held. */
   restarted: () => void = () => undefined;
   restarts: number = 0;
+  /** Counts a discard for the entity that has this subject. */
+  discarded: (subject: string, discard: EntityDiscard) => void = () => undefined;
   #freshness: Freshness | undefined;
   #announcements: Announcements | undefined;
 
@@ -392,11 +399,13 @@ export class Store {
 
   async #appendUnmarked(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     let left = withoutRepeated(messages);
+    const existing = new Set<string>();
     const withoutDuplicates = async (): Promise<readonly NewMessage[]> => {
       const present = await Promise.all(
         marksOf(left).map(async ({ subject }) => ((await this.#has(subject)) ? subject : [])),
       );
-      left = withoutMarked(left, new Set(present.flat()));
+      for (const subject of present.flat()) existing.add(subject);
+      left = withoutMarked(left, existing);
       return [...marksOf(left), ...left];
     };
     for (;;) {
@@ -406,6 +415,9 @@ export class Store {
         : this.#batches.append([...marks, ...left], terms, withoutDuplicates));
       if (last !== undefined) {
         for (const [at, { onStored }] of left.entries()) onStored?.(last - left.length + 1 + at);
+        if (left.length < messages.length)
+          for (const { subject, markOf: message } of duplicatesAmong(messages, existing))
+            this.discarded(subject, { reason: "duplicate", message });
         return last;
       }
       // Without a conditional message, the conflict was a concurrent mark, which the next pass sees.

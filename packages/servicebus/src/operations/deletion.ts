@@ -16,13 +16,14 @@ export const batchDeleteMessages: Operation = {
   right: "Listen",
   moves: "Listen",
   isFinal: true,
-  async run(body, { receivedFrom, signal }) {
+  async run(body, { receivedFrom, signal, store }) {
     const most = Math.min(body.number("message-count", 1), MAX_DELETE_MESSAGES);
     const latest = body.has("enqueued-time-utc") ? body.number("enqueued-time-utc") : Number.POSITIVE_INFINITY;
     const queue = receivedFrom(body.text("session-id"));
     if (queue === undefined) return LOST;
     await queue.open();
     const count = await deleteOldest(queue, most, latest, signal);
+    store.discarded(queue.active, { reason: "purged", messages: count });
     if (count === 0) return { status: 204, description: "there are no messages that can be deleted" };
     return { ...OK, body: [["message-count", count]] };
   },

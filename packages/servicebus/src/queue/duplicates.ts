@@ -30,6 +30,6 @@ export class Duplicates {
     const digest = (
       partition === undefined ? hash : createHash("sha256").update(hash.digest()).update(partition)
     ).digest("base64url");
-    return toMark(`${this.#subject}.${digest.slice(0, 22)}`, duplicateWindow);
+    return { ...toMark(`${this.#subject}.${digest.slice(0, 22)}`, duplicateWindow), markOf: message };
   }
 }

@@ -201,6 +201,7 @@ export class Forwarding {
       const changed = withProperties(message, record?.changed ?? []);
       const copies = this.#copiesOf(changed.octets.length > this.#store.largest ? message : changed);
       if ((await this.#store.append([{ ...moved, headers }, ...copies])) === undefined) return false;
+      if (copies.length === 0) this.#store.discarded(this.#queue.active, { reason: "unroutable", message });
     }
     await this.#store.remove(sequence);
     return true;

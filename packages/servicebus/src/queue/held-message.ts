@@ -1,5 +1,6 @@
 // A message that a client holds under a lock, and the operations available to its holder.
 import type { Outcome } from "@amqp/codec10";
+import type { ReturnCause } from "@amqp/core/ports";
 import type { QueueOptions } from "../descriptions/description.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { type Lock, newToken } from "./locks.ts";
@@ -17,7 +18,7 @@ export interface Settler {
   complete(held: HeldMessage): Promise<boolean>;
   release(held: HeldMessage): boolean;
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
-  abandon(held: HeldMessage): Promise<void>;
+  abandon(held: HeldMessage, cause?: ReturnCause): Promise<void>;
   handOver(held: HeldMessage): boolean;
   renew(held: HeldMessage): Promise<number | undefined>;
   exclusiveUntil(held: HeldMessage): number;
@@ -73,7 +74,7 @@ export class HeldMessage implements Lock {
 
   /** Called on the rollback of a transaction in which the client settled the message. */
   settle(): Promise<void> {
-    return this.queue.settlement.abandon(this);
+    return this.queue.settlement.abandon(this, "abandoned");
   }
 }
 

@@ -30,6 +30,8 @@ import { Use } from "./use.ts";
 
 /** How long a message may be in transit from NATS without shortening its lock. */
 export const MAX_TRANSIT_MS: number = ACK_WAIT_MARGIN_MS / 2;
+/** A timer can fire this much before its time. */
+const TIMER_SLACK_MS = 100;
 const SHORT_SESSION_MESSAGES = 100;
 
 export interface QueueContext {
@@ -282,8 +284,9 @@ export class Queue implements Target {
   async end(isCounted: boolean): Promise<void> {
     this.reader?.close();
     const left = this.#locks.close();
+    const cause = performance.now() + TIMER_SLACK_MS >= this.lockedUntil ? "session_lock_expired" : "closed";
     await Promise.allSettled(
-      left.map((held) => (isCounted ? this.settlement.fail(held) : this.leases.end(held.sequence))),
+      left.map((held) => (isCounted ? this.settlement.fail(held, cause) : this.leases.end(held.sequence))),
     );
   }
 
@@ -435,7 +438,7 @@ export class Queue implements Target {
       // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
       this.settlement.removeInBackground(
         held,
-        isExpired ? this.settlement.expire(held, record) : this.settlement.deadLetterExhausted(held, record),
+        isExpired ? this.settlement.expire(held, record, message) : this.settlement.deadLetterExhausted(held, record),
       );
       return undefined;
     }

@@ -2,12 +2,12 @@
 // A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
 // replica that is killed in between neither loses nor duplicates the message.
 
-import { type Entries, fields, type Outcome } from "@amqp/codec10";
+import { type Entries, fields, type Message, type Outcome } from "@amqp/codec10";
+import type { DiscardReason, ReturnCause } from "@amqp/core/ports";
 import type { Delivery } from "@amqp/jetstream/internal";
 import { atMost, sleep, within } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
-import type { NewMessage } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
 import type { HeldMessage, Settler, Step } from "./held-message.ts";
@@ -42,6 +42,7 @@ export const FAILED: Outcome = {
 /** The members of `Queue` that settlement uses. */
 interface SettledQueue {
   readonly name: string;
+  readonly active: string;
   readonly options: QueueOptions;
   readonly deadLetters: Target | undefined;
   readonly records: Records;
@@ -118,6 +119,7 @@ export class Settlement implements Settler {
   /** Unlocks a message without counting the delivery. False if the lock was lost. */
   release(held: HeldMessage): boolean {
     if (!this.#locks.take(held)) return false;
+    this.#queue.use.countReturn("detached");
     this.#release(held);
     return true;
   }
@@ -125,6 +127,8 @@ export class Settlement implements Settler {
   /** Applies a client's outcome; false if the lock was lost or the message removed. Callers must refuse `rejected` on a dead-letter queue. */
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
     if (!this.suspend(held)) return Promise.resolve(false);
+    if (outcome.type === "released") this.#queue.use.countReturn("released");
+    if (outcome.type === "modified" && outcome.undeliverableHere !== true) this.#queue.use.countReturn("abandoned");
     return outcome.type === "accepted" ? this.#complete(held) : this.#applyOutcome(held, outcome);
   }
 
@@ -140,8 +144,9 @@ export class Settlement implements Settler {
   }
 
   /** Abandons a message in the background. Messages return in the order of the calls. Never rejects. */
-  abandon(held: HeldMessage): Promise<void> {
+  abandon(held: HeldMessage, cause: ReturnCause = "closed"): Promise<void> {
     if (!this.#locks.take(held)) return this.#abandoned;
+    this.#queue.use.countReturn(cause);
     const abandoning = this.#applyOutcome(held, FAILED, this.#abandoned);
     this.#queue.runInBackground(abandoning);
     this.#abandoned = atMost(
@@ -277,7 +282,7 @@ export class Settlement implements Settler {
       case "accepted":
         return { messages: [this.#queue.records.toMoved(sequence, before)], finish };
       case "rejected":
-        return { messages: await this.#toDeadLetters(sequence, deliveryCount, reasonOf(outcome), before), finish };
+        return await this.#planDeadLetter(held, deliveryCount, "rejected", reasonOf(outcome), before);
       case "modified": {
         const { undeliverableHere = false, messageAnnotations = [] } = outcome;
         return await this.#prepareFailure(held, undeliverableHere, messageAnnotations, before);
@@ -314,7 +319,7 @@ export class Settlement implements Settler {
 
   lockExpired(held: HeldMessage, lateMs: number): void {
     // Any later, JetStream may have redelivered the message, and it must not be taken from its new holder.
-    if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.fail(held));
+    if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.fail(held, "lock_expired"));
   }
 
   /** False if another client has had the message meanwhile; that client's settlement stands. */
@@ -358,7 +363,8 @@ export class Settlement implements Settler {
   }
 
   /** Counts a failed delivery for which the client sent no outcome. */
-  async fail(held: HeldMessage): Promise<void> {
+  async fail(held: HeldMessage, cause: ReturnCause): Promise<void> {
+    this.#queue.use.countReturn(cause);
     await this.#applyOutcome(held, FAILED);
   }
 
@@ -372,15 +378,14 @@ export class Settlement implements Settler {
     const { ackSubject, sequence } = held;
     // As in Azure, abandoning a dead letter does not count.
     const deliveries = held.deliveryCount + (isDeferred || this.#queue.deadLetters !== undefined ? 1 : 0);
-    if (!isDeferred && this.#isLastDelivery(held)) {
-      const messages = await this.#toDeadLetters(
-        sequence,
+    if (!isDeferred && this.#isLastDelivery(held))
+      return await this.#planDeadLetter(
+        held,
         deliveries,
+        "delivery_limit",
         { ...this.#maxDeliveriesReason, changed },
         before,
       );
-      return { messages, finish: () => this.remove(sequence, held) };
-    }
     // An abandoned deferred message stays deferred.
     const staysDeferred = isDeferred || ackSubject === undefined;
     const state = staysDeferred ? "deferred" : "active";
@@ -415,36 +420,43 @@ export class Settlement implements Settler {
 
   /** Dead-letters a message that has reached MaxDeliveryCount. */
   deadLetterExhausted(held: HeldMessage, record: MessageRecord | undefined): Promise<void> {
-    return this.#deadLetter(held, this.#maxDeliveriesReason, record);
+    return this.#deadLetter(held, "delivery_limit", this.#maxDeliveriesReason, record);
   }
 
   /** Deletes or dead-letters a message whose time to live has passed. */
-  async expire(held: HeldMessage, record: MessageRecord | undefined): Promise<void> {
+  async expire(held: HeldMessage, record: MessageRecord | undefined, message?: Message): Promise<void> {
     const description = "The message expired and was dead lettered.";
-    if (!this.#queue.options.deadLetterExpired) await this.remove(held.sequence, held);
-    else await this.#deadLetter(held, { reason: "TTLExpiredException", description }, record);
+    if (this.#queue.options.deadLetterExpired)
+      await this.#deadLetter(held, "expired", { reason: "TTLExpiredException", description }, record);
+    else if (await this.remove(held.sequence, held))
+      this.#store.discarded(this.#queue.active, { reason: "expired", message });
   }
 
-  async #deadLetter(held: HeldMessage, why: DeadLetterReason, record: MessageRecord | undefined): Promise<void> {
-    const { sequence, deliveryCount } = held;
+  async #deadLetter(
+    held: HeldMessage,
+    reason: DiscardReason,
+    why: DeadLetterReason,
+    record: MessageRecord | undefined,
+  ): Promise<void> {
     const intent = await this.#writeIntent(held, record);
     if (intent === undefined) return;
-    const messages = await this.#toDeadLetters(sequence, deliveryCount, why, intent);
-    await this.#apply(held, { messages, finish: () => this.remove(sequence, held) });
+    await this.#apply(held, await this.#planDeadLetter(held, held.deliveryCount, reason, why, intent));
   }
 
-  /** The dead-letter copies and the `moved` record; empty if the message no longer exists. */
-  async #toDeadLetters(
-    sequence: number,
+  /** The step stores the dead-letter copies and the `moved` record, or nothing if the message no longer exists. */
+  async #planDeadLetter(
+    held: HeldMessage,
     deliveries: number,
+    reason: DiscardReason,
     why: DeadLetterReason,
     before: MessageRecord | undefined,
-  ): Promise<readonly NewMessage[]> {
+  ): Promise<Step> {
+    const { sequence } = held;
     const { deadLetters } = this.#queue;
     if (deadLetters === undefined) throw new Error("a dead-letter queue has none of its own");
     await this.#store.catchUp();
     const stored = await this.#store.getOrProveGone(sequence);
-    if (stored === undefined) return [];
+    if (stored === undefined) return { messages: [], finish: () => this.remove(sequence, held) };
     const { reason: DeadLetterReason, description: DeadLetterErrorDescription, changed = [] } = why;
     const properties = mergeProperties(
       mergeProperties(before?.changed ?? [], changed),
@@ -457,7 +469,13 @@ export class Settlement implements Settler {
     const letter = isTooLarge
       ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why), stored.time)
       : whole;
-    return [...routed((route) => deadLetters.copies(letter, route)), this.#queue.records.toMoved(sequence, before)];
+    const copies = routed((route) => deadLetters.copies(letter, route));
+    const finish = (): Promise<boolean> => {
+      const outcome = copies.length > 0 ? "dead_lettered" : "dead_letter_unroutable";
+      this.#store.discarded(this.#queue.active, { reason, outcome, message });
+      return this.remove(sequence, held);
+    };
+    return { messages: [...copies, this.#queue.records.toMoved(sequence, before)], finish };
   }
 
   /** Deletes a message, then its record and its lease. False if somebody else has deleted the message. */

@@ -1,4 +1,6 @@
 // Counts what this replica's clients do with an entity's messages, for monitoring. The sessions of an entity share its counts.
+
+import type { ReturnCause } from "@amqp/core/ports";
 import type { HeldMessage } from "./held-message.ts";
 
 /** How the clients of one gateway use a Service Bus queue or subscription. The totals count from the gateway's start. */
@@ -10,6 +12,8 @@ export interface EntityUse {
   readonly completed: number;
   /** Messages for which a client has sent any outcome. */
   readonly settled: number;
+  /** The deliveries that came back, by cause. */
+  readonly returns?: Readonly<Record<string, number>> | undefined;
   /** The messages that are locked for the attached receivers. */
   readonly locked: number;
   /** The address and port of each attached receiver. */
@@ -35,6 +39,11 @@ export class Use {
   completed = 0;
   settled = 0;
   readonly receivers: Set<AttachedReceiver> = new Set();
+  #returns: Record<string, number> | undefined;
+
+  countReturn(cause: ReturnCause): void {
+    this.#returns = { ...this.#returns, [cause]: (this.#returns?.[cause] ?? 0) + 1 };
+  }
 
   /** Undefined if no client has received from the entity. */
   report(path: string): EntityUse | undefined {
@@ -48,6 +57,16 @@ export class Use {
       return { peer, count: own.length, sequence, heldMs: Math.round(performance.now() - since) };
     });
     const peers = receivers.map(({ peer }) => peer);
-    return { path, delivered, redelivered, completed, settled, locked: locked.length, receivers: peers, holders };
+    return {
+      path,
+      delivered,
+      redelivered,
+      completed,
+      settled,
+      returns: this.#returns,
+      locked: locked.length,
+      receivers: peers,
+      holders,
+    };
   }
 }

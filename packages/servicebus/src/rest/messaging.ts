@@ -14,7 +14,7 @@ import type { Store } from "../nats/store.ts";
 import type { Taken } from "../queue/held-message.ts";
 import { LOCK_LOST_TEXT } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
-import { accept, storeSent, toCopies } from "../sending.ts";
+import { accept, routeSent, storeSent } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
@@ -56,7 +56,11 @@ export class Messaging implements RestMessaging {
       if (size > target.maxMessageSize) throw tooLarge(size, target.maxMessageSize);
       const sent = accept(target, encoded, this.#store);
       if ("condition" in sent) throw new RestError(400, sent.description);
-      await storeSent(this.#store, sent.flatMap(toCopies), this.#signal);
+      await storeSent(
+        this.#store,
+        sent.flatMap((each) => routeSent(this.#store, each)),
+        this.#signal,
+      );
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);
       if (error instanceof JetStreamError && error.code === Code.tooLarge) throw new RestError(413, error.message);

@@ -6,6 +6,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
+import { deathBy } from "../../policies/effective.ts";
 import type { Outcome } from "../../ports/message.ts";
 import type { DeliverEvent, Message } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
@@ -30,6 +31,7 @@ export class Deliveries implements Settler {
   readonly #context: QueueContext;
   readonly #owner: OwnerClient;
   readonly #acks: RecentAcks;
+  readonly #name: string;
   readonly #isQuorum: boolean;
   /** Ended while the lease was lapsed. */
   #postponed: (readonly [UnackedDelivery, Outcome])[] = [];
@@ -43,6 +45,7 @@ export class Deliveries implements Settler {
   constructor(context: QueueContext, queue: Queue, owner: OwnerClient, acks: RecentAcks) {
     this.#context = context;
     this.#owner = owner;
+    this.#name = queue.name;
     this.#acks = acks;
     this.unacked = new UnackedDeliveries(acks);
     this.retries = new DelayedRetries(context, queue.name, this.unacked, (held, outcome) => this.#end(held, outcome));
@@ -80,6 +83,7 @@ export class Deliveries implements Settler {
     if (address === undefined || accepts?.({ ...address, properties, format, body }) === false) {
       this.#acks.add(message.sequence, this.unacked.size);
       this.#owner.acknowledge(message.sequence);
+      this.#context.discards?.record({ kind: "queue", name: this.#name, reason: "filtered", message });
       return undefined;
     }
     const isRedelivered =
@@ -103,7 +107,10 @@ export class Deliveries implements Settler {
 
   settled(delivery: UnackedDelivery, outcome: Outcome): void {
     if (outcome === "complete") this.traffic.acknowledged++;
-    else if (outcome !== "discard" && this.#isQuorum && this.retries.delay(delivery, outcome)) return;
+    else if (outcome !== "discard") {
+      this.traffic.countReturn(delivery.returnCause ?? (outcome === "release" ? "released" : "failed"));
+      if (this.#isQuorum && this.retries.delay(delivery, outcome)) return;
+    }
     this.#end(delivery, outcome);
   }
 
@@ -144,8 +151,18 @@ export class Deliveries implements Settler {
     if (delivery.lapse !== undefined) this.#postponed.push([delivery, outcome]);
     else if (outcome !== "complete") {
       const event = this.unacked.settle(delivery, outcome);
-      if (event !== undefined) this.#owner.send(event);
+      if (event === undefined) return;
+      this.#owner.send(event);
+      this.#countIfDropped(delivery, outcome);
     } else if (this.unacked.acknowledge(delivery)) this.#owner.acknowledge(delivery.sequence);
+  }
+
+  /** The owner cannot count these: each new owner is told of the latest settlements again. */
+  #countIfDropped(message: UnackedDelivery, outcome: Outcome): void {
+    const { topology, discards } = this.#context;
+    const policy = topology.queue(this.#name)?.policy;
+    const reason = policy?.deadLetter === undefined ? deathBy(policy, outcome, message.deliveryCount) : undefined;
+    if (reason !== undefined) discards?.record({ kind: "queue", name: this.#name, reason, message });
   }
 
   /** As its publisher addressed it. */

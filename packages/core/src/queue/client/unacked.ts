@@ -41,6 +41,7 @@ export class UnackedDelivery implements Delivery {
   isAmended: boolean = false;
   lapse: Delivery["lapse"];
   holder: Delivery["holder"];
+  returnCause: Delivery["returnCause"];
   readonly bodyBytes: number;
   /** By the monotonic clock; 0 if it needs no acknowledgement. */
   readonly deliveredAt: number;

@@ -11,6 +11,8 @@ import { natsNow, sleep, untilDone } from "@amqp/jetstream/util";
 import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Log } from "../../logger.ts";
+import { keepsDeadLetters } from "../../policies/effective.ts";
+import type { DiscardOutcome, DiscardRecorder } from "../../ports/discards.ts";
 import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
@@ -33,10 +35,12 @@ export class DeadLetterPublisher {
   readonly #routing: Routing;
   readonly #codec: PropertyCodec;
   readonly #log: Log;
+  readonly #discards: DiscardRecorder | undefined;
   readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
   readonly #warnedOfCycleAt: WeakMap<Queue, number> = new WeakMap();
 
-  constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log) {
+  constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log, discards?: DiscardRecorder) {
+    this.#discards = discards;
     this.#topology = topology;
     this.#routing = routing;
     this.#codec = codec;
@@ -56,8 +60,9 @@ export class DeadLetterPublisher {
     parked: () => void = () => undefined,
   ): Promise<boolean> {
     const time = natsNow();
+    const name = this.#topology.queue(queue)?.level?.queue ?? queue;
     const death = {
-      queue: toName(this.#topology.queue(queue)?.level?.queue ?? queue),
+      queue: toName(name),
       reason,
       time,
       exchange: message.exchange,
@@ -112,7 +117,18 @@ export class DeadLetterPublisher {
         throw new Error(`its publish was answered "${outcome}"`);
       });
       const source = this.#topology.queue(queue);
-      if (isTaken !== false || source === undefined || !keepsDeadLetters(source)) return isTaken !== undefined;
+      if (isTaken === undefined) return false;
+      if (isTaken || source === undefined || !keepsDeadLetters(source)) {
+        const hasCopy = excluded.size > cycle.size;
+        this.#discards?.record({
+          kind: "queue",
+          name,
+          reason,
+          message,
+          outcome: hasCopy ? "dead_lettered" : this.#lossOf(target.exchange, keys, content, cycle),
+        });
+        return true;
+      }
       parked();
       this.#warnOfParked(source);
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });
@@ -131,6 +147,20 @@ export class DeadLetterPublisher {
     const dying = { ...address, properties, format, isDeadLetter, hiddenKeys, body: Buffer.concat(message.body) };
     const end = performance.now() + ELECTION_TIMEOUT_MS;
     await this.send(name, policy.deadLetter, dying, "maxlen", () => performance.now() < end);
+  }
+
+  /** Why no queue has stored a dead letter. */
+  #lossOf(
+    exchange: string,
+    keys: readonly string[],
+    content: MessageContent,
+    cycle: ReadonlySet<string>,
+  ): DiscardOutcome {
+    if (exchange !== "" && this.#topology.exchange(exchange)?.state !== "ready") return "dead_letter_exchange_missing";
+    const routes = this.#routesOf(exchange, keys);
+    const queues = routes === undefined ? [] : this.#routing.queuesFor(routes, content);
+    if (queues.length === 0) return "dead_letter_unroutable";
+    return queues.every((queue) => cycle.has(queue)) ? "dead_letter_cycle" : "dead_letter_refused";
   }
 
   #warnOfParked(queue: Queue): void {
@@ -176,10 +206,4 @@ function isRecent(warnedAt: number | undefined): boolean {
 function circles(deaths: readonly PastDeath[]): Set<string> {
   const rejected = deaths.findIndex(({ reason }) => reason === "rejected");
   return new Set((rejected < 0 ? deaths : deaths.slice(0, rejected)).map(({ queue }) => toWord("queue", queue)));
-}
-
-/** As in RabbitMQ, the strategy applies only together with `reject-publish`. */
-function keepsDeadLetters(queue: Queue | undefined): boolean {
-  const { keepsDeadLetters: keeps, overflow, deadLetter } = queue?.policy ?? {};
-  return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
 }

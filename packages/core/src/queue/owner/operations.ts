@@ -1,8 +1,9 @@
 /** Answers the requests of one gateway's session. */
 import { lastSettled, type Range } from "../../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { MIN_LOOP_RETURNS } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
-import { type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
+import { type LoopReport, type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
 import type { Entry, Gateway } from "../state/view.ts";
 import type { DyingEntries } from "./dying-entries.ts";
 import type { Session } from "./gateways.ts";
@@ -17,7 +18,11 @@ const DEAD_LETTER_WAIT_MS = 1_000;
 /** A skip also takes the messages that were published since the purge began, whose client may have left during an outage. */
 const MAX_SKIP_DELAY_MS = 3_000;
 
+const MAX_REPORTED_LOOPS = 1_000;
+
 export interface OperationParts extends QueueParts {
+  /** The queue's name as a subject token. */
+  readonly name: string;
   readonly reads: Reads;
   readonly limits: Limits;
   readonly letters: DyingEntries;
@@ -107,6 +112,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.storages().map((storage) => reads.readAll(storage, end)));
       state.endPurge(parts.clock.now());
+      parts.discards?.record({ kind: "queue", name: parts.name, reason: "purged", messages: count + purged() });
       if (!(await settled()))
         throw new JetStreamUnavailable("NATS has no room to store the purge, which a restart may undo");
       return { purged: count + purged(), returned };
@@ -118,7 +124,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       };
       return limits.reserve(gateway, load, { id, reclaim, isWanted });
     },
-    view: async ({ level: name, above, upTo }) => {
+    view: async ({ level: name, above, upTo, withLooping }) => {
       const storage = await storageOf(name);
       const { ready, repeats, progress, flaggedUpTo, highestDelivered } = storage.level;
       const position = storage.report(0)?.delivered ?? storage.level.position;
@@ -130,7 +136,18 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
         const { sequence, isSeen, properties } = ready.at(index) as Entry;
         reports.push(properties === undefined ? [sequence, isSeen] : [sequence, isSeen, toBase64(properties) ?? ""]);
       }
-      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports, settled, seenUpTo };
+      const looping = withLooping ? loopsAmong([...state.ledger.entries.values()]) : undefined;
+      return { position, first: ready.at(0)?.sequence ?? position + 1, ready: reports, settled, seenUpTo, looping };
+    },
+    remove: async ({ sequence, isDiscard }) => {
+      await parts.serving();
+      const message = state.ledger.entries.get(sequence)?.message;
+      if (!state.sessions.remove(sequence)) return false;
+      if (isDiscard) parts.discards?.record({ kind: "queue", name: parts.name, reason: "removed", message });
+      parts.changed();
+      if (!(await settled()))
+        throw new JetStreamUnavailable("NATS has no room to store the removal, which a restart may undo");
+      return true;
     },
     position: async ({ level: name }) => {
       const storage = await storageOf(name);
@@ -169,4 +186,15 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return (await Promise.all(found)).includes(true) ? progress : null;
     },
   };
+}
+
+function loopsAmong(entries: readonly Entry[]): LoopReport[] {
+  // A delayed retry stores a new message each time, so removing the present one would not end its loop.
+  const returnsOf = ({ failures, releases, message }: Entry): number =>
+    failures + releases - (message?.routed?.failures ?? 0);
+  return entries
+    .filter((entry) => entry.death === undefined && returnsOf(entry) >= MIN_LOOP_RETURNS)
+    .sort((a, b) => returnsOf(b) - returnsOf(a) || a.sequence - b.sequence)
+    .slice(0, MAX_REPORTED_LOOPS)
+    .map(({ level, sequence, failures, releases }) => ({ level: level.name, sequence, failures, releases }));
 }

@@ -101,7 +101,7 @@ export class Owner {
     const reads = new Reads(parts);
     const limits = new Limits(parts, reads);
     const letters = new DyingEntries(parts, queue.type);
-    this.#parts = { ...parts, reads, limits, letters };
+    this.#parts = { ...parts, name: queue.name, reads, limits, letters };
     this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway, held) => {
       limits.release(gateway);
       // A transaction may have acknowledged some of them.
@@ -361,6 +361,8 @@ export class Owner {
     return {
       settle: (entry, how) => this.#storages.get(entry.level)?.settle(entry, how),
       deadLetter: (entry, reason) => this.#parts.letters.send(entry, reason),
+      dropped: ({ message }, reason) =>
+        this.#parts.discards?.record({ kind: "queue", name: this.#queue.name, reason, message }),
       activated: ({ gateway, spec }, isActive) =>
         sessionOf(gateway).add({ type: "active", consumer: spec.id, isActive }),
       deliver: (gateway: Gateway, consumer: Consumer | undefined, entry: Entry, request: number) => {

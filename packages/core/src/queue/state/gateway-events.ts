@@ -1,5 +1,6 @@
 /** The transitions that gateways cause: they join, grant credit, cancel consumers, settle deliveries, and die. */
 import type { QueuePolicy } from "@amqp/topology";
+import { deathBy } from "../../policies/effective.ts";
 import {
   type ConsumerSpec,
   type CreditEvent,
@@ -92,16 +93,25 @@ export class GatewayEvents {
     if (entry?.holder === gateway) this.#complete(entry);
   }
 
+  /** An operator removes a ready or held message. False if it is neither. */
+  remove(sequence: number): boolean {
+    const entry = this.#parts.ledger.entries.get(sequence);
+    if (entry === undefined || entry.death !== undefined) return false;
+    this.#complete(entry);
+    return true;
+  }
+
   settle(gateway: Gateway, { sequence, outcome, failures, properties }: SettleEvent): void {
     const { ledger, effects } = this.#parts;
     const entry = ledger.entries.get(sequence);
     if (entry?.holder !== gateway) return;
-    const { deliveryLimit = Number.POSITIVE_INFINITY, deadLetter } = this.#parts.policy() ?? {};
+    const policy = this.#parts.policy();
+    const death = deathBy(policy, outcome, failures);
     ledger.amend(entry, fromBase64(properties));
-    if (outcome === "discard" || (outcome === "requeue" && failures >= deliveryLimit)) {
+    if (death !== undefined) {
       ledger.withdraw(entry);
-      if (deadLetter === undefined) ledger.remove(entry, "term");
-      else ledger.kill(entry, outcome === "discard" ? "rejected" : "delivery_limit");
+      if (policy?.deadLetter === undefined) ledger.remove(entry, "term");
+      else ledger.kill(entry, death);
       return;
     }
     if (outcome === "requeue") failed(entry, failures + 1);

@@ -30,6 +30,8 @@ export interface Effects extends StorageEffects {
   /** `request`: the id of a `take`, or 0. False if the consumer has no credit after all. */
   deliver(gateway: Gateway, consumer: Consumer | undefined, entry: Entry, request: number): boolean;
   activated(consumer: Consumer, isActive: boolean): void;
+  /** An expired or overflowing message is about to be removed without a dead letter. */
+  dropped?(entry: Entry, reason: DeathReason): void;
 }
 
 /** Pure functions of a message's properties. */
@@ -449,6 +451,7 @@ export class QueueState {
     const entry = level.ready.at(index) as Entry;
     level.ready.removeAt(index);
     level.dropped++;
+    if (reason !== undefined && this.policy?.deadLetter === undefined) this.#effects.dropped?.(entry, reason);
     if (reason === undefined || this.policy?.deadLetter === undefined) this.ledger.remove(entry, "ack");
     else this.ledger.kill(entry, reason);
   }

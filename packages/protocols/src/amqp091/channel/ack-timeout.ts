@@ -81,6 +81,7 @@ export class AckTimeout {
     for (const held of channel.unacked.above(0)) {
       const { poll = Number.POSITIVE_INFINITY, timeoutMs } = this.#deadlines.get(held) ?? {};
       if (poll <= this.#polls) {
+        for (const { delivery } of channel.unacked.above(0)) delivery.returnCause = "timeout";
         channel.fail(refuse("ack-timeout", { tag: channel.number, present: `${timeoutMs}` }));
         return;
       }

@@ -189,6 +189,7 @@ export class ChannelPublisher {
   #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
     const { confirms } = this.#channel;
     this.#count(route, isRouted ? "routed" : "unroutableDropped");
+    if (!isRouted) this.#countDropped(route, properties);
     const isFreed = (body[0]?.length ?? 0) >= MIN_FREED_BYTES && route.isReply !== true;
     const sink = isFreed ? freeing(confirms, body) : confirms;
     this.#virtualHost.publish(route, properties, body, sink, confirms.open());
@@ -204,9 +205,16 @@ export class ChannelPublisher {
     if (this.#channel.confirms.selected) traffic.receivedConfirm++;
   }
 
+  #countDropped(route: Route, properties: Uint8Array): void {
+    this.#channel.flow.dropped.add();
+    this.#connection.client.countUnroutable?.(route, { subject: route.subject, properties });
+  }
+
   #return({ exchange, routingKey }: Publish, route: Route, properties: Uint8Array, body: Content["body"]): void {
     const { confirms, number } = this.#channel;
     this.#count(route, "unroutableReturned");
+    this.#channel.flow.returned.add();
+    this.#connection.client.countUnroutable?.(route);
     this.#connection.outbox.returnUnroutable(number, exchange, routingKey, properties, body);
     confirms.returned(confirms.open());
   }
@@ -243,6 +251,7 @@ export class ChannelPublisher {
     }
     const { confirms } = this.#channel;
     this.#count(first, isRouted ? "routed" : "unroutableDropped");
+    if (!isRouted) this.#countDropped(first, properties);
     this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open(), undefined, hiddenKeys);
     this.#connection.published();
     return undefined;

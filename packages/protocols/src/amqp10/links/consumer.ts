@@ -168,7 +168,11 @@ export class Consumer implements OutgoingLink, Subscriber {
     if (this.#subscription !== undefined) this.#connection.finish(this.#subscription.cancel());
     // A detach is not a failed delivery. A lost connection may be one, so it raises the delivery count.
     const outcome = by === "transport" ? "requeue" : "release";
-    for (const { context } of unsettled) (context as Delivery).settle(outcome);
+    for (const { context } of unsettled) {
+      const delivery = context as Delivery;
+      delivery.returnCause = by === "transport" ? "closed" : "detached";
+      delivery.settle(outcome);
+    }
     this.#connection.quota.consuming(-1);
   }
 

@@ -160,7 +160,11 @@ export class Publisher implements IncomingLink {
     const mayBeUnbound = dueAt !== undefined && route.exchange !== "";
     if (!(mayBeUnbound || this.#isRoutable(route, others, stored)) || !(isCurrent || virtualHost.isCurrent)) {
       if (!isCurrent) return false;
-      const isDropped = isForTopic(this.#link, message);
+      // The sender of a settled message does not learn of its release.
+      const isDropped = delivery.settled || isForTopic(this.#link, message);
+      const dropped = { subject: route.subject, properties: stored.head, format: "amqp-1.0" } as const;
+      this.#flow[isDropped ? "dropped" : "returned"].add();
+      this.#connection.client.countUnroutable?.(route, isDropped ? dropped : undefined);
       this.#count(delivery, route, isDropped ? "unroutableDropped" : "unroutableReturned");
       this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
       return true;

@@ -126,6 +126,11 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#checkAdministrator()) ?? this.#host.purgeDelayed();
   }
 
+  async mayRead(...[kind, name, routingKey = ""]: Args<"mayRead">): Result<"mayRead"> {
+    if ((await this.#check("read", kind, name)) !== undefined) return false;
+    return kind === "queue" || this.#rights.checkTopic("read", name, routingKey) === undefined;
+  }
+
   async readDelayed(...[query]: Args<"readDelayed">): Result<"readDelayed"> {
     return (await this.#check("read", query.kind, query.name)) ?? this.#host.readDelayed(query);
   }
@@ -262,6 +267,10 @@ export class GuardedVirtualHost implements Host, UserRights {
       read: async (count) => (check() === undefined ? await browser.read(count) : undefined),
       more: () => browser.more(),
       remove: async (...args) => check() === undefined && (await browser.remove?.(...args)) === true,
+      async *looping(sequences) {
+        if (check() === undefined) yield* browser.looping?.(sequences) ?? [];
+      },
+      removeLooping: async (...args) => check() === undefined && (await browser.removeLooping?.(...args)) === true,
       close: () => this.#close(check, browser),
     };
   }
@@ -347,6 +356,10 @@ export class GuardedVirtualHost implements Host, UserRights {
 
   get isFull(): Host["isFull"] {
     return this.#host.isFull;
+  }
+
+  get discards(): Host["discards"] {
+    return this.#host.discards;
   }
 
   get inspector(): Host["inspector"] {

@@ -1,6 +1,12 @@
 /** The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all gateways. */
 import type { EntityUse, RunningBroker } from "@amqp/broker";
-import type { ExploredEntity, Inspector, ServiceBusExplorer } from "@amqp/broker/internal";
+import {
+  type DiscardCount,
+  discardsByReason,
+  type ExploredEntity,
+  type Inspector,
+  type ServiceBusExplorer,
+} from "@amqp/broker/internal";
 import { natsNow } from "@amqp/jetstream/util";
 import { ENTITY_USES_TOPIC } from "../../../health/backlogs.ts";
 import { toClient } from "../../../health/clients.ts";
@@ -16,6 +22,7 @@ type Broker = Pick<RunningBroker, "inspectors">;
 
 interface Uses {
   readonly byPath: ReadonlyMap<string, readonly EntityUse[]>;
+  readonly discards: ReadonlyMap<string, readonly DiscardCount[]>;
   readonly isComplete: boolean;
 }
 
@@ -23,15 +30,25 @@ const rootOf = (broker: Broker): Inspector | undefined =>
   broker.inspectors().find(({ vhost }) => vhost === "/")?.inspector;
 
 export async function readUses(broker: Broker): Promise<Uses> {
-  const { items = [], missing = [] } = (await rootOf(broker)?.shared?.<EntityUse>(ENTITY_USES_TOPIC)) ?? {};
-  return { byPath: Map.groupBy(items, ({ path }) => path), isComplete: missing.length === 0 };
+  const root = rootOf(broker);
+  const [uses, counts] = await Promise.all([
+    root?.shared?.<EntityUse>(ENTITY_USES_TOPIC),
+    root?.discardCounts?.("entity"),
+  ]);
+  return {
+    byPath: Map.groupBy(uses?.items ?? [], ({ path }) => path),
+    discards: Map.groupBy(counts?.items ?? [], ({ name }) => name),
+    isComplete: !uses?.missing.length && !counts?.missing.length,
+  };
 }
 
 export function toReading({ path: name, active, deadLetter }: ExploredEntity, uses: Uses | undefined): Reading {
   const sum = (of: "delivered" | "redelivered" | "completed"): number =>
     uses?.byPath.get(name)?.reduce((all, use) => all + use[of], 0) ?? 0;
   const counts = { delivered: sum("delivered"), redelivered: sum("redelivered"), acknowledged: sum("completed") };
-  const counters = uses?.isComplete === true ? { ...counts, removed: counts.acknowledged, at: Date.now() } : undefined;
+  const byReason = discardsByReason(uses?.discards.get(name));
+  const counters =
+    uses?.isComplete === true ? { ...counts, ...byReason, removed: counts.acknowledged, at: Date.now() } : undefined;
   return { name, ready: active, unacked: deadLetter, counters };
 }
 
@@ -47,6 +64,8 @@ export async function describeEntities(
   return entities.map((entity) => ({
     ...entityToJson(entity),
     message_bytes: sizes.get(entity.path)?.bytes,
+    discards: discardsByReason(uses.discards.get(entity.path)).discards,
+    dead_lettered: discardsByReason(uses.discards.get(entity.path)).deadLettered,
     ...(entity.kind !== "topic" && {
       receivers: uses.byPath.get(entity.path)?.flatMap(({ receivers }) => receivers).length ?? 0,
       message_stats: history.stats(entity.path),

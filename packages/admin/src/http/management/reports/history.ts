@@ -27,7 +27,7 @@ interface Series {
   readonly timeline: Timeline;
 }
 
-const NAMES = ["publish", "deliver_get", "ack", "redeliver"] as const;
+const NAMES = ["publish", "deliver_get", "ack", "redeliver", "discard", "dead_letter"] as const;
 export const KEPT_MS = 3_600_000;
 /** Shorter intervals would make the rates jump. */
 const MIN_INTERVAL_MS = 4_000;
@@ -53,6 +53,8 @@ export class QueueHistory {
       deliver_get: delivered,
       ack: acknowledged,
       redeliver: redelivered,
+      discard: totalOf(counters.discards),
+      dead_letter: totalOf(counters.deadLettered),
     };
     const series = this.#series.get(name);
     if (series === undefined || time - series.time > KEPT_MS) {
@@ -121,6 +123,17 @@ function averageOf(samples: readonly Sample[], total: (sample: Sample) => number
   return area / (last.time - first.time);
 }
 
+function totalOf(byReason: Readonly<Record<string, number>> = {}): number {
+  return Object.values(byReason).reduce((sum, count) => sum + count, 0);
+}
+
 function mapCounts(of: (name: keyof Counts) => number): Counts {
-  return { publish: of("publish"), deliver_get: of("deliver_get"), ack: of("ack"), redeliver: of("redeliver") };
+  return {
+    publish: of("publish"),
+    deliver_get: of("deliver_get"),
+    ack: of("ack"),
+    redeliver: of("redeliver"),
+    discard: of("discard"),
+    dead_letter: of("dead_letter"),
+  };
 }

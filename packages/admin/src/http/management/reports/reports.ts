@@ -32,7 +32,7 @@ import { ERLANG_NODE, ERLANG_OVERVIEW, ERLANG_PROCESS, ERLANG_QUEUE } from "./ne
 import { nodeNamesOf, nodesOf, ownNode, resourcesOf, type VhostNodes } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import type { Sampler } from "./sampler.ts";
-import { flowToStats, sumStats, toRated, toStats } from "./totals.ts";
+import { exchangeToStats, flowToStats, sumStats, toStats } from "./totals.ts";
 
 export type Item = Record<string, unknown>;
 
@@ -200,6 +200,8 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     messages_unacknowledged: unacked,
     consumers,
     message_stats: history.stats(name),
+    discards: queue.counters?.discards,
+    dead_lettered: queue.counters?.deadLettered,
     policy: queue.applied?.policy ?? null,
     operator_policy: queue.applied?.operatorPolicy ?? null,
     effective_policy_definition: queue.applied?.definition ?? queuePolicy(queue),
@@ -272,7 +274,7 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
       arguments: shownArguments(exchange.arguments),
       policy: exchange.applied?.policy ?? null,
       alternate_exchange: exchange.alternate,
-      ...(publishes.has(exchange.name) && { message_stats: toRated("publish_in", publishes.get(exchange.name) ?? []) }),
+      ...(publishes.has(exchange.name) && { message_stats: exchangeToStats(publishes.get(exchange.name) ?? []) }),
     }));
   });
 }

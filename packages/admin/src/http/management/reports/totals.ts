@@ -1,7 +1,7 @@
 /** The totals of each virtual host, and their history over the last day, with which the charts of the overview open. */
 
 import type { TrafficCounts } from "@amqp/broker";
-import type { FlowReport, GatewayReport, Metered } from "@amqp/broker/internal";
+import type { ExchangeTraffic, FlowReport, GatewayReport, Metered } from "@amqp/broker/internal";
 import type { MessageStats, Point } from "../responses.ts";
 import { Timeline, type TimelineShape } from "./timeline.ts";
 
@@ -70,7 +70,13 @@ export function sumOf(points: readonly Point[]): Point {
 }
 
 export function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
-  return sumOf(reports.map(({ traffic }) => toStats(traffic)));
+  return sumOf(
+    reports.map(({ traffic, discarded = 0, deadLettered = 0 }) => ({
+      ...toStats(traffic),
+      discard: discarded,
+      dead_letter: deadLettered,
+    })),
+  );
 }
 
 /** Counts by RabbitMQ's names. */
@@ -98,10 +104,30 @@ export function toRated(name: string, parts: readonly Metered[]): MessageStats {
   return { [name]: count, [`${name}_details`]: { rate } };
 }
 
-export function flowToStats({ published, delivered, acknowledged }: FlowReport): MessageStats {
+export function flowToStats({ published, delivered, acknowledged, dropped, returned }: FlowReport): MessageStats {
   return {
     ...toRated("publish", [published]),
     ...toRated("deliver_get", [delivered]),
     ...toRated("ack", [acknowledged]),
+    ...(dropped && toRated("drop_unroutable", [dropped])),
+    ...(returned && toRated("return_unroutable", [returned])),
+  };
+}
+
+const NONE: Metered = { count: 0, rate: 0 };
+
+/** `publish_out` counts a message once, however many queues it reaches. */
+export function exchangeToStats(gateways: readonly ExchangeTraffic[]): MessageStats {
+  const routed = gateways.map(({ count, rate, dropped = NONE, returned = NONE }) => ({
+    count: count - dropped.count - returned.count,
+    rate: Math.max(0, Math.round(10 * (rate - dropped.rate - returned.rate)) / 10),
+  }));
+  const dropped = gateways.map((each) => each.dropped ?? NONE);
+  const returned = gateways.map((each) => each.returned ?? NONE);
+  return {
+    ...toRated("publish_in", gateways),
+    ...toRated("publish_out", routed),
+    ...toRated("drop_unroutable", dropped),
+    ...toRated("return_unroutable", returned),
   };
 }

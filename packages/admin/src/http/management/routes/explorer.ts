@@ -33,6 +33,7 @@ const Selection = only({
     ["header", "text"],
     v.optional(v.pipe(text, v.nonEmpty("the text to search for, but is empty"))),
   ),
+  looping: v.optional(flag),
   state: v.optional(oneOf("active", "scheduled", "deferred")),
   count: v.optional(integer(1)),
 });
@@ -70,8 +71,9 @@ export function explorerRoutes<Path extends QueuePath>(
         const { options, signal } = request;
         const count = Math.min(options.count, options.sequences?.length ?? options.count);
         const toItem = (message: BrowsedMessage): shown.Message => {
-          const { sequence, exchange, routingKey, redelivered, state, death, properties, time, body } = message;
-          const place = { sequence, exchange, routing_key: routingKey, redelivered, state, death };
+          const { sequence, exchange, routingKey, redelivered, returns, state, death, properties, time, body } =
+            message;
+          const place = { sequence, exchange, routing_key: routingKey, redelivered, returns, state, death };
           const readable = options.decode ? toReadable(body, Math.floor(MAX_DECODED_PAGE_BYTES / count)) : undefined;
           const text = readable?.text.slice(0, options.truncate) ?? "";
           const decoded = readable && { ...readable, text, truncated: text.length < readable.text.length };
@@ -152,6 +154,7 @@ function toSelection(selected: Selected): MessageSelection {
   } = selected;
   return {
     sequences: sequences && new Set(sequences),
+    looping: selected.looping,
     messageId,
     correlationId,
     reason,

@@ -2,6 +2,7 @@ import { badRequest, MethodNotAllowed, notFound } from "../answer.ts";
 import type { Route } from "../route.ts";
 import { CONNECTION_ROUTES } from "./connections.ts";
 import { DEFINITIONS_ROUTES } from "./definitions.ts";
+import { DISCARD_ROUTE } from "./discards.ts";
 import { QUEUE_EXPLORER_ROUTES } from "./explorer.ts";
 import { HEALTH_ROUTES } from "./health.ts";
 import { LIMIT_ROUTES } from "./limits.ts";
@@ -19,6 +20,7 @@ export const ROUTES: readonly Route[] = [
   ...TOPOLOGY_ROUTES,
   ...MESSAGE_ROUTES,
   ...QUEUE_EXPLORER_ROUTES,
+  DISCARD_ROUTE,
   ...DEFINITIONS_ROUTES,
   ...SETTINGS_ROUTES,
   ...USER_ROUTES,

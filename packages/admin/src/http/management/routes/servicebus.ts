@@ -22,7 +22,7 @@ const denial: Access["denial"] = ({ session, peer }, { broker }) =>
     : undefined;
 /** For routes that read no message and change nothing. */
 export const SERVICE_BUS_MONITOR: Access = { ...MONITOR, denial };
-const SERVICE_BUS_ADMIN: Access = { ...ADMIN, denial };
+export const SERVICE_BUS_ADMIN: Access = { ...ADMIN, denial };
 
 /** @throws Failure */
 function open({ broker: { serviceBus } }: Api): ServiceBusAdministration {

@@ -1,0 +1,55 @@
+/** Describes discards for the management API and the commands. */
+import type { DiscardOutcome, DiscardReason } from "@amqp/broker";
+import type { DiscardReport } from "@amqp/broker/internal";
+import { toClient } from "./clients.ts";
+
+const REASONS: Readonly<Record<DiscardReason, string>> = {
+  unroutable: "No queue or subscription matched the message.",
+  expired: "The message expired.",
+  maxlen: "The queue had reached its length limit.",
+  rejected: "A consumer rejected the message.",
+  delivery_limit: "The message reached its delivery limit.",
+  purged: "The queue was purged.",
+  deleted: "The queue or entity was deleted, with any messages in it.",
+  removed: "An operator discarded the message.",
+  filtered: "The subscription's selector or no-local filter excluded the message.",
+  duplicate: "Duplicate detection had already seen this message id.",
+  too_large: "The message was too large for the topic.",
+};
+
+const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {
+  dropped: "",
+  dead_lettered: "The message was dead-lettered.",
+  dead_letter_exchange_missing: "The dead letter was lost, because the dead-letter exchange did not exist.",
+  dead_letter_unroutable: "The dead letter was lost, because no queue matched it.",
+  dead_letter_cycle: "The dead letter was dropped, because it had already died in its target queue.",
+  dead_letter_refused: "The dead letter was lost, because its target queue was full.",
+};
+
+/** The reasons by which discards can be selected. */
+export const DISCARD_REASONS = Object.keys(REASONS) as readonly DiscardReason[];
+
+/** A discard with the field names of the management API. */
+export interface DiscardJson
+  extends Pick<DiscardReport, "time" | "kind" | "name" | "reason" | "outcome" | "messages" | "exchange"> {
+  readonly vhost: string;
+  readonly explanation: string;
+  readonly routing_key: string | undefined;
+  readonly message_id: string | undefined;
+  readonly publisher: Readonly<Record<"client" | "user" | "peer", string>> | undefined;
+}
+
+/** Adds the explanation, and names the publisher. */
+export function discardToJson(
+  { routingKey, messageId, publisher, ...report }: DiscardReport,
+  vhost: string,
+): DiscardJson {
+  return {
+    ...report,
+    vhost,
+    explanation: [REASONS[report.reason], OUTCOMES[report.outcome]].join(" ").trim(),
+    routing_key: routingKey,
+    message_id: messageId,
+    publisher: publisher && { client: toClient(publisher).name, user: publisher.user, peer: publisher.peer },
+  };
+}

@@ -1,0 +1,21 @@
+/** Reads the messages that consumers keep returning. A browser misses them, because a consumer nearly always holds them. */
+import { fromSubject } from "@amqp/translator";
+import type { Delivery } from "../../ports/message.ts";
+import type { QueueContext } from "../queue-context.ts";
+import type { LocalQueue } from "./local-queue.ts";
+import { UnackedDelivery } from "./unacked.ts";
+
+export async function* readLooping(
+  { jetstream, topology }: Pick<QueueContext, "jetstream" | "topology">,
+  { owner, record }: LocalQueue,
+  sequences: ReadonlySet<number> | undefined,
+): AsyncIterable<Delivery> {
+  const { looping = [] } = await owner.request("view", { level: record.name, above: 0, upTo: 0, withLooping: true });
+  for (const report of looping) {
+    if (sequences?.has(report.sequence) === false) continue;
+    const message = await jetstream.readMessage(report.sequence);
+    const address = message && fromSubject(message.routed?.origin ?? message.subject, topology.root);
+    if (message !== undefined && address !== undefined)
+      yield new UnackedDelivery({ ...report, consumer: 0, group: undefined, message }, true, address, undefined);
+  }
+}

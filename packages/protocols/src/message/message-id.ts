@@ -1,0 +1,21 @@
+/** A message's id as text, read without its body. */
+import { peekProperty } from "@amqp/codec";
+import { type Composite, peekProperties } from "@amqp/codec10";
+import type { MessageFormat, Properties } from "@amqp/core/ports";
+
+/** Malformed properties count as absent. */
+export function messageIdOf(properties: Properties, format: MessageFormat | undefined): string | undefined {
+  try {
+    return format === "amqp-1.0"
+      ? idToText(peekProperties(properties)?.messageId)
+      : peekProperty(properties, "messageId");
+  } catch {
+    return undefined;
+  }
+}
+
+/** A binary id of AMQP 1.0 is shown in hexadecimal. */
+export function idToText(id: Composite<"properties">["messageId"]): string | undefined {
+  if (id instanceof Uint8Array) return Buffer.from(id).toString("hex");
+  return typeof id === "object" ? String(id.value) : id;
+}
