@@ -427,3 +427,19 @@ it("applies a mounted restriction beside the gateway's own login, or stops the s
   expect(error(["--profile=hip"], besideEntities("default_pass = secret"))).toContain("set AMQP_PROFILE=rabbitmq");
   expect(error([], besideEntities("auth_backends.1 = ldap"))).toContain("restricts access");
 });
+
+it.each([
+  ["loopback_users.guest = no", /: use true or false$/],
+  ["prometheus.return_per_object_metrics = yes", /: use true or false$/],
+  ["default_user = ada\ndefault_pass =", /^default_pass in \S+ is empty: set a password$/],
+  ["default_user =", /^default_user in \S+ is empty: set a username$/],
+  ["handshake_timeout = 0", /cannot be "0": use 1 or more$/],
+  ["frame_max = 10", /cannot be "10": use \d+ or more$/],
+  ["max_message_size = 0", /cannot be "0": use \d+ or more$/],
+])("%j gets a remedy that is valid in rabbitmq.conf", (conf, remedy) => {
+  expect(error([], environment(conf))).toMatch(remedy);
+});
+
+it.each(["RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME"])("does not warn about %s", (name) => {
+  expect(config([], environment("", { [name]: "true" })).warnings ?? []).toEqual([]);
+});

@@ -104,3 +104,11 @@ it("keeps the types of headers in its JSON lines, except where a line was edited
     expect(message === false ? undefined : message.properties.headers).toEqual(expected);
   }
 });
+
+it.runIf(isLinux)("lists policies as a table on a terminal, and as JSON in a pipe", async () => {
+  const { natsUrl } = await startGateway({ args: ["--profile", "rabbitmq"] });
+  await start(["policy", "set", "short", "^jobs", '{"max-length":5}'], { NATS_URL: natsUrl }).end;
+  const list = `policy list --nats-url ${natsUrl}`;
+  expect(onTerminal(list)).toMatch(/^short +\^jobs +all +0 +\{"max-length":5\}/m);
+  for (const rest of ["--json", "| cat"]) expect(onTerminal(`${list} ${rest}`)).toContain('"name": "short"');
+});

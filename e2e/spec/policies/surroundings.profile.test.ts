@@ -103,6 +103,34 @@ it("has the fields and metrics that monitors read", async () => {
     expect(metrics).toMatch(new RegExp(`^rabbitmq_${name} [1-9]`, "m"));
 });
 
+it("tells the clients and metrics of another gateway the cluster's name", async () => {
+  await http.ask("PUT", "cluster-name", { name: "shop-eu" });
+  await expect
+    .poll(async () => (await login(first.port, GUEST)).connection.serverProperties.cluster_name)
+    .toBe("shop-eu");
+  for (const path of ["metrics", "metrics/detailed"])
+    expect(await (await fetch(`http://127.0.0.1:${opsPort}/${path}`)).text()).toContain('rabbitmq_cluster="shop-eu"');
+});
+
+it("names the virtual host in the recent errors of clients and shovels", async () => {
+  await http.ask("PUT", "vhosts/outlet", {});
+  await expect((await open("outlet")).checkQueue("absent")).rejects.toThrow("in vhost 'outlet'");
+  await expect
+    .poll(async () => (await http.get("overview")).refusals[0]?.text)
+    .toBe("no queue 'absent' in vhost 'outlet'");
+  const value = {
+    "src-uri": "amqp:///outlet",
+    "src-exchange": "absent",
+    "src-exchange-key": "#",
+    "dest-uri": "amqp:///outlet",
+    "dest-queue": "to",
+  };
+  expect(await status("PUT", "parameters/shovel/outlet/broken", { value })).toBe(201);
+  await expect.poll(async () => (await http.get("shovels/outlet"))[0]?.reason).toContain("in vhost 'outlet'");
+  await http.ask("DELETE", "parameters/shovel/outlet/broken");
+  await http.ask("DELETE", "vhosts/outlet");
+});
+
 it("names the cluster, and lists and deletes users in bulk", async () => {
   expect(await status("PUT", "cluster-name", { name: "prod" })).toBe(204);
   expect(await http.get("overview")).toMatchObject({ cluster_name: "prod" });

@@ -1,8 +1,9 @@
 /** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
+import process from "node:process";
 import type { JsonObject, Management, PolicyKind, SettingsChange } from "@amqp/broker/internal";
 import { BootError, type Machine } from "@amqp/embedded-nats/util";
 import { type Command, InvalidArgumentError } from "commander";
-import { printJson } from "./output.ts";
+import { printJson, printTable } from "./output.ts";
 import { addPlace, granted, manage } from "./visit.ts";
 
 export function addPolicies(line: Command, machine: Machine, examples: (line: string) => string): void {
@@ -14,8 +15,22 @@ export function addPolicies(line: Command, machine: Machine, examples: (line: st
       .option("--operator", "operator policies, which cap all others")
       .addHelpText("after", examples(`amqp-gateway policy ${example}`));
 
-  addPlace(add("list", "print the policies as JSON", "list")).action((_, command: Command) =>
-    manage(command, machine, async ({ settings }) => printJson(settings?.[kindOf(command)] ?? [])),
+  const list = add("list", "print the policies", "list").option("--json", "print JSON, the default in a pipe");
+  addPlace(list).action(({ json = !process.stdout.isTTY }: { json?: boolean }) =>
+    manage(list, machine, async ({ settings }) => {
+      const policies = settings?.[kindOf(list)] ?? [];
+      if (json) return printJson(policies);
+      printTable(
+        ["policy", "pattern", "applies to", "priority", "definition"],
+        policies.map((each) => [
+          each.name,
+          each.pattern,
+          each["apply-to"],
+          each.priority,
+          JSON.stringify(each.definition),
+        ]),
+      );
+    }),
   );
 
   const set = add("set <name> <pattern>", "create or replace a policy", `set short '^jobs' '{"message-ttl":60000}'`)

@@ -9,6 +9,7 @@ import {
   type RelayConsumeOptions,
   type RelayedMessage,
   type RelayReceiver,
+  textIn,
 } from "@amqp/broker/internal";
 
 /** Its methods reject with an error that names the cause. */
@@ -58,8 +59,12 @@ export function takeBatch<T extends { readonly message: RelayedMessage }>(
 }
 
 /** The endpoint closes `management`, and then calls `closed`. */
-export function localEndpoint(management: Management, closed?: () => void): Endpoint {
+export function localEndpoint(management: Management, vhost: string, closed?: () => void): Endpoint {
   const relay = management.attach((virtualHost, client) => new Relay(virtualHost, client));
+  const granted = <T>(answer: T | Refusal): T => {
+    if (isRefusal(answer)) throw new Error(textIn(answer, vhost));
+    return answer;
+  };
   let cancel: (() => Promise<void>) | undefined;
   return {
     ensureQueue: async (name, args) => {
@@ -82,9 +87,4 @@ export function localEndpoint(management: Management, closed?: () => void): Endp
       await management.close().finally(closed);
     },
   };
-}
-
-function granted<T>(answer: T | Refusal): T {
-  if (isRefusal(answer)) throw new Error(answer.text);
-  return answer;
 }

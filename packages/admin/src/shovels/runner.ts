@@ -195,5 +195,5 @@ async function openLocal({ user, password = "", vhost, shown }: AmqpUri, broker:
   }
   if (management === undefined)
     throw new Error(`the virtual host of ${shown} does not exist, or its user has no access`);
-  return localEndpoint(management, () => login?.leave());
+  return localEndpoint(management, vhost, () => login?.leave());
 }

@@ -24,6 +24,8 @@ import { toName } from "@amqp/translator";
 export interface BrokerStatistics extends ConnectionStatistics {
   /** The clients' traffic and open channels, links and consumers, by protocol. */
   readonly traffic: Readonly<Record<ProtocolName, TrafficCounts>>;
+  /** The name that an administrator has given the cluster. */
+  readonly clusterName?: string | undefined;
   /** Repeated failures of background tasks in this process, by task. */
   readonly backgroundFailures?: Readonly<Record<string, number>>;
   /** The stalled queues, late messages and unavailable streams that this process has found. */
@@ -116,6 +118,17 @@ export class Monitored {
     return [...this.#virtualHosts];
   }
 
+  /** The global parameter `cluster_name`, which the virtual host `/` stores. */
+  get clusterName(): string | undefined {
+    for (const { vhost, virtualHost } of this.#virtualHosts) {
+      if (vhost !== "/") continue;
+      const { parameters = [] } = virtualHost.settings;
+      const stored = parameters.find(({ component, name }) => component === "" && name === "cluster_name");
+      return typeof stored?.value === "string" ? stored.value : undefined;
+    }
+    return undefined;
+  }
+
   get streams(): readonly Opened[] {
     return this.virtualHosts.filter(({ isWhole }) => isWhole);
   }
@@ -147,6 +160,7 @@ export class Monitor {
       ...this.#server.statistics(),
       traffic: this.#server.traffic(),
       latencies,
+      clusterName: this.#monitored.clusterName,
       backgroundFailures: backgroundFailures(),
       alarms: this.#monitored.alarms(),
       fullStreams: [...fullSpaces].map(({ limit, settings, stream }) => ({

@@ -331,7 +331,13 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     amqp091,
     amqp10: amqp10(serviceBus, opened.autoCreate === true, opened.unconfirmed ?? WINDOW_OCTETS),
   };
-  const server = new Server({ protocols, authenticator, log, profile: opened.profile });
+  const server = new Server({
+    protocols,
+    authenticator,
+    log,
+    profile: opened.profile,
+    storedClusterName: () => monitored.clusterName,
+  });
   const monitor = new Monitor(server, monitored, serviceBus);
   const clock = watchClock(log, () => monitor.streams());
   return {

@@ -28,7 +28,7 @@ export interface ConnectionsOptions {
   readonly log: Log;
   readonly version: string;
   readonly product: string;
-  readonly clusterName: string;
+  readonly clusterName: () => string;
   readonly profile?: Profile | undefined;
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
@@ -121,7 +121,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.anonymousAsGuest = options.anonymousAsGuest;
     this.mechanisms = options.mechanisms;
     this.certificateLogin = options.certificateLogin;
-    this.clusterName = options.clusterName;
+    this.clusterName = options.clusterName();
     this.#registry = options.registry;
     this.#rateLimiter = options.rateLimiter;
     this.#ending = ending;

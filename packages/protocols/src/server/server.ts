@@ -79,6 +79,8 @@ export interface Listening {
 }
 
 export interface ServerOptions {
+  /** Read for each new connection. A name that it returns overrides the `clusterName` of the port. */
+  readonly storedClusterName?: () => string | undefined;
   readonly profile?: Profile | undefined;
   readonly protocols: Protocols;
   readonly authenticator: Authenticator;
@@ -116,7 +118,7 @@ export class Server {
       mechanisms: options.mechanisms,
       certificateLogin: options.certificateLogin,
       product: options.product ?? "RabbitMQ",
-      clusterName: options.clusterName ?? "amqp",
+      clusterName: () => this.#options.storedClusterName?.() ?? options.clusterName ?? "amqp",
     });
     const port = new Port(options, connections, this.#options, () => this.#ports.delete(port));
     await port.open();

@@ -107,7 +107,7 @@ export class Peer implements Transport {
         log: { debug: quiet, info: quiet, warn: quiet, error: (fields) => this.errors.push(fields) },
         version: "1.2.3",
         product: "RabbitMQ",
-        clusterName: "test",
+        clusterName: () => "test",
       });
     const connection = this.connections.accept(this);
     if (connection === undefined) throw new Error("not accepted");

@@ -73,9 +73,8 @@ function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined,
     return { auth: { ...source, text: "users" } };
   }
   if (source === given.definitions) return {};
-  if (name.includes(":")) throw bad(source, "contains a colon", { instead: "use another username" });
-  if (password?.text.startsWith("encrypted:"))
-    throw bad(password, "is encrypted, which is not supported", { instead: "write $(<FILE) to read it from a file" });
+  checkDefaultUser(user, password);
+  if (password?.text === "" && rights === undefined) throw bad(password, "is empty", { instead: "set a password" });
   if (explicit === undefined) {
     warnings.push(
       "on data without users, the administrator guest is created with the default password: set RABBITMQ_DEFAULT_PASS",
@@ -92,6 +91,14 @@ function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined,
   if (listed === undefined) return {};
   const restricted = { name, password: secret, tags: rights.tags, permissions: rights.permissions };
   return { users: { ...(given.users ?? rights.source), text: JSON.stringify([...listed, restricted]) } };
+}
+
+/** @throws BadSetting */
+function checkDefaultUser(user: Given | undefined, password: Given | undefined): void {
+  if (user?.text === "") throw bad(user, "is empty", { instead: "set a username" });
+  if (user?.text.includes(":")) throw bad(user, "contains a colon", { instead: "use another username" });
+  if (password?.text.startsWith("encrypted:"))
+    throw bad(password, "is encrypted, which is not supported", { instead: "write $(<FILE) to read it from a file" });
 }
 
 /** Undefined if the default user is an administrator with every right. */

@@ -6,9 +6,9 @@
 import type { Machine } from "@amqp/embedded-nats/util";
 import { storesQueueType } from "../broker/profile-settings.ts";
 import { integer } from "../settings/setting-types.ts";
-import type { SettingName } from "../settings/settings.ts";
+import { SETTINGS, type SettingName } from "../settings/settings.ts";
 import type { Gathered, Given } from "../sources/gather.ts";
-import { parseAs, profileHas } from "../sources/values.ts";
+import { bad, parseAs, profileHas, quoted } from "../sources/values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
@@ -18,6 +18,8 @@ import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
 /** They are always served. */
 const OLD_ADDRESSES = "deprecated_features.permit.amqp_address_v1";
+/** Tools such as Aspire pin the node's name so that RabbitMQ finds its data again. The gateway finds its data under any name. */
+const NODE_NAME_VARIABLES = ["RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME"];
 const DEFINITIONS_KEYS = ["load_definitions", "definitions.local.path", "management.load_definitions"];
 
 /** Keys with a number, their settings, and the conversion into the setting's unit and range. */
@@ -58,9 +60,10 @@ export function withRabbitMqSettings(
       warnings.push(
         `${value.from} cannot raise the limit above max_payload of NATS, which is 16 MiB on the embedded server`,
       );
-    if (value !== undefined && given[name]?.isDefault) given[name] = { ...value, text: `${convert(toNumber(value))}` };
+    if (value !== undefined && given[name]?.isDefault) given[name] = toLimit(name, value, convert(toNumber(value)));
   }
   if (conf.get(OLD_ADDRESSES)?.text === "true") conf.delete(OLD_ADDRESSES);
+  for (const name of NODE_NAME_VARIABLES) conf.delete(name);
   applyListeners(given, conf, warnings);
   const perObject = take(conf, "prometheus.return_per_object_metrics");
   if (perObject !== undefined && given.perObjectMetrics?.isDefault) given.perObjectMetrics = perObject;
@@ -84,6 +87,15 @@ export function withRabbitMqSettings(
   for (const from of new Set([...conf.values()].map((value) => value.from)))
     warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings };
+}
+
+/** The setting's own error would suggest units, which rabbitmq.conf does not accept. @throws BadSetting */
+function toLimit(name: SettingName, value: Given, limit: number): Given {
+  const { minimum = limit, maximum = limit }: { minimum?: number; maximum?: number } =
+    SETTINGS[name].type?.schema ?? {};
+  if (limit >= minimum && limit <= maximum) return { ...value, text: `${limit}` };
+  const instead = limit < minimum ? `use ${minimum} or more` : `use ${maximum} or less`;
+  throw bad(value, `cannot be ${quoted(value)}`, { instead });
 }
 
 function toNumber(value: Given): number {

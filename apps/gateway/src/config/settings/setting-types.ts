@@ -65,7 +65,7 @@ export const PORT_OR_NONE: SettingType<number | "none"> = {
 };
 
 export const SWITCH: SettingType<boolean> = {
-  expected: "1 or 0",
+  expected: "true or false",
   schema: { enum: [true, false, "1", "0", "true", "false"] },
   parse: (text) => (/^(1|0|true|false)$/.test(text) ? text === "1" || text === "true" : undefined),
 };

@@ -35,6 +35,7 @@ export type Refusal = Readonly<v.InferOutput<typeof Refusal>>;
 
 export const Overview = v.object({
   product_version: text,
+  listeners: listOf(v.looseObject({ protocol: text, ip_address: text, port: number })),
   message_stats: stats,
   queue_totals: v.object({ messages_ready: count, messages_unacknowledged: number }),
   object_totals: v.object(v.entriesFromList(["connections", "channels", "consumers", "exchanges", "queues"], number)),
@@ -142,7 +143,7 @@ export const Consumer = v.object({
   prefetch_count: number,
   messages_unacknowledged: count,
   queue: v.looseObject({ name: text }),
-  channel_details: v.looseObject({ connection_name: text, number, user: text }),
+  channel_details: v.looseObject({ connection_name: text, number, user: text, user_provided_name: v.optional(text) }),
 });
 export type Consumer = Readonly<v.InferOutput<typeof Consumer>>;
 

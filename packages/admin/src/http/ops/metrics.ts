@@ -92,7 +92,7 @@ export function toText(reports: readonly Report[], { own, isReady, prefixes, ver
       ...renamed(report.process),
     ]),
     [
-      ...prefixes.flatMap((prefix) => [...identity(version, prefix), ...ready(reports, isReady, prefix)]),
+      ...prefixes.flatMap((prefix) => [...identity(reports, version, prefix), ...ready(reports, isReady, prefix)]),
       ...renamed(own),
     ],
   ]);
@@ -119,7 +119,7 @@ export function toDetailedText(reports: readonly Report[], query: URLSearchParam
       .filter(({ name }) => names.includes(name))
       .map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })),
   );
-  return aggregate([...queues, identity(version, "rabbitmq", "detailed")]);
+  return aggregate([...queues, identity(reports, version, "rabbitmq", "detailed")]);
 }
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {
@@ -127,10 +127,16 @@ async function aggregate(processes: (readonly object[])[]): Promise<string> {
   return await AggregatorRegistry.aggregate(processes).metrics();
 }
 
-function identity(version: string, prefix: string, endpoint = "aggregated"): readonly Metric[] {
+function identity(
+  reports: readonly Report[],
+  version: string,
+  prefix: string,
+  endpoint = "aggregated",
+): readonly Metric[] {
   const build = { [`${prefix}_version`]: version, product_name: "amqp", product_version: version };
   const node = `${prefix}@${hostname()}`;
-  const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: "amqp", [`${prefix}_endpoint`]: endpoint };
+  const cluster = reports[0]?.statistics.clusterName ?? "amqp";
+  const place = { [`${prefix}_node`]: node, [`${prefix}_cluster`]: cluster, [`${prefix}_endpoint`]: endpoint };
   return [
     { ...gauge(`${prefix}_build_info`, "Version of the gateway", 1, build), aggregator: "first" },
     {

@@ -158,7 +158,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     if (refusal !== undefined) return refusal;
     if (this.#plan.action === "recreate") {
       const deleted = await virtualHost.deleteQueue(client, spec.name, { ifUnused: true, ifEmpty: false });
-      if (isRefusal(deleted)) return toInUse(deleted);
+      if (isRefusal(deleted)) return toInUse(deleted, this.#connection.vhost);
     }
     // A kept queue is not declared again: clients may not declare a name of the form that the broker generates.
     const declared = this.#isPrivate && spec.name !== "" ? spec : await virtualHost.declareQueue(client, spec);
@@ -298,7 +298,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     if (this.#plan.action !== "use") {
       await virtualHost.deleteQueue(withSignal(client), this.#queue, { ifUnused: true, ifEmpty: false });
     }
-    return toInUse(refusal);
+    return toInUse(refusal, this.#connection.vhost);
   }
 
   #end(isClosed: boolean): void {
@@ -317,7 +317,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       if (this.#isPrivate || (isClosed && this.#plan.subscription.isDurable)) {
         const asker = this.#isPrivate ? withSignal(client) : client;
         const deleted = await virtualHost.deleteQueue(asker, this.#queue, { ifUnused: true, ifEmpty: false });
-        if (isRefusal(deleted)) error = toInUse(deleted);
+        if (isRefusal(deleted)) error = toInUse(deleted, this.#connection.vhost);
       }
     } finally {
       this.#link.detach(error, isClosed);
@@ -354,7 +354,7 @@ class RecoveredLink implements OutgoingLink {
       const deleted = isClosed
         ? await virtualHost.deleteQueue(client, this.#queue, { ifUnused: true, ifEmpty: false })
         : undefined;
-      if (isRefusal(deleted)) error = toInUse(deleted);
+      if (isRefusal(deleted)) error = toInUse(deleted, this.#connection.vhost);
     } catch (thrown) {
       error = toError(this.#connection.broke(thrown));
     }
@@ -381,8 +381,8 @@ function refusalOf({ why, text }: Extract<SubscriptionPlan, { readonly action: "
 }
 
 /** Converts a refusal, with a specific error if another link has the subscription. */
-function toInUse(refusal: Refusal): ErrorInput {
-  return refusal.name === "queue-in-use" || refusal.name === "exclusive-use" ? IN_USE : toError(refusal);
+function toInUse(refusal: Refusal, vhost: string): ErrorInput {
+  return refusal.name === "queue-in-use" || refusal.name === "exclusive-use" ? IN_USE : toError(refusal, vhost);
 }
 
 /** The source for the attach's answer. If the client sent none, it is built from the subscription. */

@@ -14,6 +14,7 @@ import {
   overruledSettings,
   queuePolicy,
   RABBITMQ_VERSION,
+  textIn,
 } from "@amqp/broker/internal";
 import { natsNow } from "@amqp/jetstream/util";
 import { listedBindings } from "../../../definitions/bindings.ts";
@@ -387,7 +388,9 @@ function peerOf({ peer }: Pick<ConnectionReport, "peer">): Item {
   return { peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) };
 }
 
-function givenNameOf({ clientProperties: { connection_name: name } }: ConnectionReport): Item {
+function givenNameOf({
+  clientProperties: { connection_name: name },
+}: Pick<ConnectionReport, "clientProperties">): Item {
   return typeof name === "string" ? { user_provided_name: name } : {};
 }
 
@@ -498,7 +501,7 @@ export function listConsumers(session: Session, vhost?: string): Listed<shown.Co
       const connection = byId.get(consumer.connection);
       const { gateway } = consumer;
       if (gateway !== undefined && session.maySee(undefined))
-        return [toConsumer(consumer, { gateway, peer: "shovel:0", user: "" }, connected)];
+        return [toConsumer(consumer, { gateway, peer: "shovel:0", user: "", clientProperties: {} }, connected)];
       return connection === undefined ? [] : [toConsumer(consumer, connection, connected)];
     });
   });
@@ -506,7 +509,7 @@ export function listConsumers(session: Session, vhost?: string): Listed<shown.Co
 
 function toConsumer(
   consumer: ConsumerReport,
-  connection: Pick<ConnectionReport, "gateway" | "peer" | "user">,
+  connection: Pick<ConnectionReport, "gateway" | "peer" | "user" | "clientProperties">,
   connected: Connected,
 ): Item & shown.Consumer {
   const name = connectionName(connection, connected);
@@ -527,6 +530,7 @@ function toConsumer(
       connection_name: name,
       node: connected.nodes.get(connection.gateway),
       user: connection.user,
+      ...givenNameOf(connection),
       ...peerOf(connection),
     },
   };
@@ -537,7 +541,13 @@ function toConsumer(
 /** The gateways of all virtual hosts that the user may use. A process that serves several counts once. */
 async function gateways(session: Session): Promise<readonly GatewayReport[]> {
   const all = await opened(session, undefined);
-  return (await Promise.all(all.map(([, { inspector }]) => inspector.gateways()))).flatMap(({ items }) => items);
+  const reading = all.map(async ([vhost, { inspector }]) =>
+    (await inspector.gateways()).items.map((gateway) => ({
+      ...gateway,
+      refusals: gateway.refusals.map((refusal) => ({ ...refusal, text: textIn(refusal, vhost) })),
+    })),
+  );
+  return (await Promise.all(reading)).flat();
 }
 
 export async function listNodes(session: Session, storage: FreeStorage | undefined): Listed<shown.GatewayNode> {
