@@ -27,6 +27,7 @@ export interface Dialog {
 
 interface ActionProps extends Dialog {
   readonly label: string;
+  readonly isPrimary?: boolean;
   /** A fuller name, where many rows have the same label. */
   readonly name?: string;
   /** The user needs this tag, or `administrator`. */
@@ -36,13 +37,13 @@ interface ActionProps extends Dialog {
 let open: (dialog: Dialog) => void = () => undefined;
 
 /** Absent on a read-only page. */
-export function Action({ label, name, tag, ...dialog }: ActionProps): JSX.Element | null {
+export function Action({ label, name, tag, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
   const { read_only: isReadOnly, tags } = useCapabilities();
   if (isReadOnly || (tag !== undefined && !tags.includes(tag) && !tags.includes("administrator"))) return null;
   return (
     <button
       type="button"
-      class={dialog.isDestructive ? "danger" : undefined}
+      class={dialog.isDestructive ? "danger" : isPrimary ? "primary" : undefined}
       aria-label={name}
       onClick={() => open(dialog)}
     >
@@ -121,7 +122,8 @@ function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string
     setProgress(undefined);
     if (next === undefined) refresh();
   };
-  const stopped = isBusy && progress !== undefined ? `Stopped. ${progress[0]}, and perhaps one more batch.` : undefined;
+  const stopped =
+    isBusy && progress !== undefined ? `Stopped. ${progress[0]}. One more batch may still complete.` : undefined;
 
   return (
     <dialog ref={element} aria-labelledby="dialog-title" onClose={() => close(result.current ?? stopped)}>

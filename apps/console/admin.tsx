@@ -1,4 +1,4 @@
-/** The administrators' view: users and their permissions, virtual hosts, and definitions. */
+/** The administrators' views: users and their permissions, virtual hosts, and definitions. */
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -30,19 +30,16 @@ const TAGS: ReadonlyMap<string, string> = new Map([
   ["impersonator", "may publish with another user's id"],
 ]);
 
-export function Admin({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
-  const { users, policies } = useCapabilities();
+export function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  if (useCapabilities().users) return <StoredUsers vhosts={vhosts} />;
   return (
-    <>
-      {users ? <Users vhosts={vhosts} /> : <p>This gateway stores no users. Set AMQP_USER to manage them here.</p>}
-      <VirtualHosts vhosts={vhosts} isEditable={policies} />
-      {policies && <Limits kind="vhost" owners={vhosts} />}
-      <Definitions />
-    </>
+    <p class="card">
+      This broker has no stored users. Start the gateway with <code>AMQP_USER=NAME:PASSWORD</code> to manage users here.
+    </p>
   );
 }
 
-function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
   const users = useLive<readonly User[]>("users?columns=name,tags", 0);
   const permissions = useLive<readonly Permission[]>("permissions", 0);
   const hasProfile = useCapabilities().policies;
@@ -85,11 +82,10 @@ function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element 
     <>
       <section>
         <div class="tools">
-          <h2>Users</h2>
           <EditUser />
         </div>
         <Trouble error={users.error} />
-        <Table caption="Users" columns={userColumns} items={users.data ?? []} none={noneOf(users, "There are none.")} />
+        <Table caption="Users" columns={userColumns} items={users.data ?? []} none={noneOf(users, "No users.")} />
       </section>
       <section>
         <div class="tools">
@@ -101,7 +97,7 @@ function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element 
           caption="Permissions"
           columns={permissionColumns}
           items={permissions.data ?? []}
-          none={noneOf(permissions, "There are none.")}
+          none={noneOf(permissions, "No permissions have been granted.")}
         />
       </section>
       {hasProfile && <TopicPermissions users={names} vhosts={vhosts} />}
@@ -116,6 +112,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
     <Action
       label={user === undefined ? title : "Edit"}
       name={title}
+      isPrimary={user === undefined}
       title={title}
       verb="Save"
       run={async (form) => {
@@ -131,7 +128,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
         label="Password"
         type="password"
         isRequired={user === undefined}
-        hint={user && "Empty: unchanged."}
+        hint={user && "Leave empty to keep the password."}
       />
       <Checks name="tags" label="Tags" options={TAGS} checked={user?.tags ?? []} />
       <p>An application needs no tag, only access to a virtual host.</p>
@@ -174,7 +171,8 @@ function EditPermission({ users, vhosts, permission }: EditPermissionProps): JSX
   );
 }
 
-function VirtualHosts({ vhosts, isEditable }: { vhosts: readonly string[]; isEditable: boolean }): JSX.Element {
+export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  const isEditable = useCapabilities().policies;
   const columns: readonly Column<string>[] = [
     { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
     {
@@ -185,18 +183,18 @@ function VirtualHosts({ vhosts, isEditable }: { vhosts: readonly string[]; isEdi
           <Remove
             what={`the virtual host ${name}`}
             path={pathOf("vhosts", name)}
-            warning="All its queues and messages are lost."
+            warning="All its queues and messages will be deleted."
           />
         ),
     },
   ];
   return (
-    <section>
+    <>
       <div class="tools">
-        <h2>Virtual hosts</h2>
         {isEditable && (
           <Action
             label="New virtual host"
+            isPrimary
             title="New virtual host"
             verb="Create"
             run={async (form) => {
@@ -209,20 +207,24 @@ function VirtualHosts({ vhosts, isEditable }: { vhosts: readonly string[]; isEdi
         )}
       </div>
       <Table caption="Virtual hosts" columns={isEditable ? columns : columns.slice(0, 1)} items={vhosts} none="" />
-    </section>
+      {isEditable && <Limits kind="vhost" owners={vhosts} />}
+    </>
   );
 }
 
-function Definitions(): JSX.Element {
+export function Definitions(): JSX.Element {
   const [error, setError] = useState<string>();
   const save = async (): Promise<void> => {
     download("definitions.json", JSON.stringify(await get("definitions"), undefined, 2));
     setError(undefined);
   };
   return (
-    <section>
-      <h2>Definitions</h2>
-      <p>Exchanges, queues, bindings, policies and users in RabbitMQ's file format, without messages.</p>
+    <section class="card">
+      <h2>Back up or copy the configuration</h2>
+      <p>
+        A definitions file contains the exchanges, queues, bindings, policies and users in RabbitMQ's format. It
+        contains no messages.
+      </p>
       <div class="actions">
         <button type="button" onClick={() => void save().catch(({ message }: Error) => setError(message))}>
           Export

@@ -24,7 +24,7 @@ export async function logIn(user: string, password: string, session?: ProviderSe
   } catch (error) {
     const text = isToken
       ? "This token is not accepted, or has no management tag."
-      : "This user and password are not accepted.";
+      : "Login failed. Check the username and password.";
     throw error instanceof NotLoggedIn ? new Error(text) : error;
   }
 }
@@ -46,7 +46,7 @@ async function request(
     // A token has dots, which base64 has not.
     headers: { authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`, accept },
   }).catch((error: unknown) => {
-    throw init.signal?.aborted === true ? error : new Error("The gateway does not answer.");
+    throw init.signal?.aborted === true ? error : new Error("The gateway is not responding.");
   });
   if (response.status === 401) {
     dropLogin(credential);
@@ -54,7 +54,9 @@ async function request(
   }
   if (response.ok) return response;
   const { reason } = (await response.json().catch(() => ({}))) as { readonly reason?: string };
-  throw new (response.status === 503 ? Unavailable : Error)(reason ?? `The gateway answered ${response.status}.`);
+  throw new (response.status === 503 ? Unavailable : Error)(
+    reason ?? `The gateway returned status ${response.status}.`,
+  );
 }
 
 export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
@@ -109,7 +111,9 @@ export async function postWithProgress<T extends { readonly phase: string }>(
   const init = { method: "POST", body: JSON.stringify(body), signal };
   const result = await readLines<T, T>(path, init, ({ phase }) => phase === "done", onProgress);
   if (result !== undefined) return result;
-  throw new Error("The connection to the gateway ended. No message is lost: repeat the action for the rest.");
+  throw new Error(
+    "The connection to the gateway was interrupted. No message was lost. Repeat the action for the remaining messages.",
+  );
 }
 
 /** Resolves to the list that follows the lines of progress. */
@@ -120,7 +124,7 @@ export async function getWithProgress<Item, Step>(
 ): Promise<readonly Item[]> {
   const result = await readLines<readonly Item[], Step>(path, { signal }, Array.isArray, onProgress);
   if (result !== undefined) return result;
-  throw new Error("The connection to the gateway ended.");
+  throw new Error("The connection to the gateway was interrupted.");
 }
 
 /** A path of names, each encoded as one part. */

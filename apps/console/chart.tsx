@@ -14,13 +14,16 @@ export interface Series {
 interface ChartProps {
   readonly series: readonly Series[];
   /** Seconds since the epoch, then the values of each series. */
-  readonly data: readonly (readonly number[])[];
+  readonly data: readonly (readonly (number | null)[])[];
+  /** Called with the index of the point under the pointer, or undefined when the pointer leaves. */
+  readonly onPoint: (index: number | undefined) => void;
 }
 
 /** The shortest span of the time axis. */
 const MIN_SPAN_SECONDS = 60;
+const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
-export function Chart({ series, data }: ChartProps): JSX.Element {
+export function Chart({ series, data, onPoint }: ChartProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const latest = useRef(data);
@@ -32,7 +35,7 @@ export function Chart({ series, data }: ChartProps): JSX.Element {
     const dark = matchMedia("(prefers-color-scheme: dark)");
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(options(series, element), latest.current as uPlot.AlignedData, element);
+      plot.current = new uPlot(options(series, element, onPoint), latest.current as uPlot.AlignedData, element);
     };
     const fit = new ResizeObserver(() =>
       plot.current?.setSize({ width: element.clientWidth, height: element.clientHeight }),
@@ -51,15 +54,21 @@ export function Chart({ series, data }: ChartProps): JSX.Element {
   return <div ref={place} class="chart" aria-hidden="true" />;
 }
 
-function options(series: readonly Series[], element: HTMLElement): uPlot.Options {
+function options(series: readonly Series[], element: HTMLElement, onPoint: ChartProps["onPoint"]): uPlot.Options {
   const style = getComputedStyle(element);
   const color = (name: string): string => style.getPropertyValue(name);
-  const axis = { stroke: color("--faint"), grid: { stroke: color("--line"), width: 1 }, ticks: { show: false } };
+  const axis = {
+    font: `11px ${style.fontFamily}`,
+    stroke: color("--faint"),
+    grid: { stroke: color("--line"), width: 1 },
+    ticks: { show: false },
+  };
   return {
     width: element.clientWidth,
     height: element.clientHeight,
     legend: { show: false },
-    cursor: { show: false },
+    cursor: { y: false, drag: { x: false } },
+    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)] },
     scales: {
       // With a single sample uPlot would show a span of years.
       x: {
@@ -72,14 +81,15 @@ function options(series: readonly Series[], element: HTMLElement): uPlot.Options
     },
     axes: [
       // The date that uPlot adds to the first label runs into the next one.
-      { ...axis, size: 32, gap: 10, space: 72, values: (_, times) => times.map(clock) },
-      { ...axis, size: 64 },
+      { ...axis, grid: { show: false }, size: 28, gap: 10, space: 80, values: (_, times) => times.map(clock) },
+      { ...axis, size: 44, values: (_, ticks) => ticks.map(COMPACT.format) },
     ],
     series: [
       {},
-      ...series.map(({ label, color: name, dash }) => ({
+      ...series.map(({ label, color: name, dash }, place) => ({
         label,
         stroke: color(name),
+        ...(place === 0 && { fill: `${color(name)}18` }),
         width: 2,
         points: { show: false },
         ...(dash === undefined ? {} : { dash }),

@@ -5,11 +5,12 @@ import { useLive } from "./live.ts";
 import { type Column, noneOf, Table, Trouble } from "./table.tsx";
 
 const STATES = ["failed", "warning", "ok"] as const;
+const BADGES = { failed: "badge bad", warning: "badge warn", ok: "badge good" } as const;
 
 const COLUMNS: readonly Column<Finding>[] = [
-  { title: "State", cell: ({ state }) => <span class={state === "ok" ? "badge good" : "badge bad"}>{state}</span> },
   { title: "Subject", cell: ({ what }) => what },
-  { title: "Finding", cell: ({ text }) => <span class="long">{text}</span> },
+  { title: "State", cell: ({ state }) => <span class={BADGES[state]}>{state}</span> },
+  { title: "Finding", isWide: true, cell: ({ text }) => <span class="long">{text}</span> },
 ];
 
 export function Check(): JSX.Element {
@@ -23,7 +24,7 @@ export function Check(): JSX.Element {
         items={STATES.flatMap((wanted) => data?.filter(({ state }) => state === wanted) ?? [])}
         none={noneOf({ data, error }, "Nothing was checked.")}
       />
-      <p class="faint">The settings are those of the gateway that serves this page.</p>
+      <p class="faint">These checks use the settings of the gateway that serves this page.</p>
     </>
   );
 }

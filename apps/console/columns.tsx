@@ -1,7 +1,7 @@
 /** The columns that several lists have. */
 
 import type { JSX } from "preact";
-import type { MessageStats } from "./api.ts";
+import type { MessageStats, Point } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import type { Route } from "./route.ts";
 import type { Column } from "./table.tsx";
@@ -19,10 +19,19 @@ export function vhostColumn(route: Route): readonly Column<{ readonly vhost: str
 
 /** Stands in for the button that creates an item. */
 export function ChooseVhost(): JSX.Element | null {
-  return useCapabilities().read_only ? null : <span class="faint">To add one, choose its virtual host.</span>;
+  return useCapabilities().read_only ? null : <span class="faint">Select a virtual host to create one.</span>;
 }
 
 type Rated = { readonly message_stats?: MessageStats | undefined };
+
+/** The rates in `message_stats`, by the names of their counters. */
+export function ratesOf(stats: MessageStats = {}): Point {
+  return Object.fromEntries(
+    Object.entries(stats).flatMap(([name, value]) =>
+      typeof value === "object" ? [[name.replace(/_details$/, ""), value.rate]] : [],
+    ),
+  );
+}
 
 /** `of` is a name in `message_stats`. */
 export function rateColumn(title: string, of: string): Column<Rated> {
@@ -33,6 +42,9 @@ export function rateColumn(title: string, of: string): Column<Rated> {
   return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
 }
 
+/** `of` is a counter in `message_stats`. */
+export const totalOf = ({ message_stats: stats }: Rated, of: string): number => Number(stats?.[of] ?? 0);
+
 export const IN_AND_OUT: readonly Column<Rated>[] = [rateColumn("In/s", "publish"), rateColumn("Out/s", "deliver_get")];
 
 type Sized = { readonly message_bytes?: number | undefined };
@@ -42,7 +54,7 @@ export const sizeOf = ({ message_bytes: bytes }: Sized): string => (bytes === un
 export const SIZE: Column<Sized> = { title: "Size", sort: "message_bytes", isNumber: true, cell: sizeOf };
 
 export const AGE: Column<{ readonly message_age?: number | undefined }> = {
-  title: "Oldest message",
+  title: "Oldest",
   sort: "message_age",
   isNumber: true,
   cell: ({ message_age: age }) => (age === undefined ? "" : duration(1000 * age)),

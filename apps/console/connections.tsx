@@ -3,11 +3,12 @@
 import type { JSX } from "preact";
 import { Action } from "./action.tsx";
 import { type Channel, type Connection, pathOf, send } from "./api.ts";
-import { IN_AND_OUT, isOfAll, rateColumn, vhostColumn } from "./columns.tsx";
+import { IN_AND_OUT, isOfAll, rateColumn, totalOf, vhostColumn } from "./columns.tsx";
+import { type Line, LiveRates, UNROUTABLE } from "./history.tsx";
 import { useLive } from "./live.ts";
 import { linkTo, type Route } from "./route.ts";
-import { type Column, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
-import { count, duration, json } from "./words.ts";
+import { type Column, Facts, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
+import { count, duration } from "./words.ts";
 
 interface ListedProps {
   readonly route: Route;
@@ -71,7 +72,7 @@ const CONNECTIONS: readonly Column<Connection>[] = [
   { title: "Client", cell: ({ client_properties: { product = "" } }) => <span class="words">{String(product)}</span> },
   { title: "Channels", sort: "channels", isNumber: true, cell: ({ channels }) => count(channels) },
   {
-    title: "Unacknowledged",
+    title: "Unacked",
     sort: "messages_unacknowledged",
     isNumber: true,
     cell: (connection) => count(connection.messages_unacknowledged),
@@ -116,19 +117,19 @@ const most = (prefetch: number): string => (prefetch === 0 ? "unlimited" : count
 const CHANNEL: readonly Column<Channel>[] = [
   { title: "Consumers", sort: "consumer_count", isNumber: true, cell: (channel) => count(channel.consumer_count) },
   {
-    title: "Prefetch of a consumer",
+    title: "Consumer prefetch",
     sort: "prefetch_count",
     isNumber: true,
     cell: (channel) => most(channel.prefetch_count),
   },
   {
-    title: "Prefetch of the channel",
+    title: "Channel prefetch",
     sort: "global_prefetch_count",
     isNumber: true,
     cell: (channel) => most(channel.global_prefetch_count),
   },
   {
-    title: "Unacknowledged",
+    title: "Unacked",
     sort: "messages_unacknowledged",
     isNumber: true,
     cell: (channel) => count(channel.messages_unacknowledged),
@@ -141,6 +142,18 @@ const CHANNEL: readonly Column<Channel>[] = [
   },
   ...IN_AND_OUT,
   rateColumn("Acks/s", "ack"),
+  {
+    title: "Discarded",
+    sort: "message_stats.drop_unroutable",
+    isNumber: true,
+    cell: (channel) => count(totalOf(channel, "drop_unroutable")),
+  },
+];
+
+const LINES: readonly Line[] = [
+  { label: "Published", of: "publish", color: "--blue" },
+  { label: "Delivered", of: "deliver_get", color: "--green" },
+  ...UNROUTABLE,
 ];
 
 export function ConnectionPage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
@@ -154,15 +167,11 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
       <Trouble error={error} />
       <div class="tools">
         <State connection={data} />
-        <span>
-          {data.user_provided_name !== undefined && <strong>{data.user_provided_name}, </strong>}
-          {protocol}, user {user}, on {node}, connected for {duration(Date.now() - since)}
-        </span>
         <div class="actions end">
           <Action
             label="Close connection"
             title={`Close the connection of ${data.user_provided_name ?? user}?`}
-            verb="Close it"
+            verb="Close"
             isDestructive
             next={linkTo("connections", vhost)}
             run={async () => {
@@ -174,34 +183,32 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
           </Action>
         </div>
       </div>
+      <Facts
+        title="Details"
+        facts={{
+          "Client name": data.user_provided_name,
+          Protocol: protocol,
+          User: user,
+          Gateway: node,
+          "Connected for": duration(Date.now() - since),
+          TLS: data.ssl_protocol && `${data.ssl_protocol}, ${data.ssl_cipher}`,
+          "Certificate subject": data.peer_cert_subject,
+          "Certificate issuer": data.peer_cert_issuer,
+          "Certificate validity": data.peer_cert_validity,
+        }}
+      />
+      <LiveRates lines={LINES} of={data} />
       <section>
         <h2>Channels</h2>
         <Trouble error={channels.error} />
         <Table
           caption="Channels"
-          columns={[{ title: "Number", isNumber: true, cell: ({ number }) => number }, ...CHANNEL]}
+          columns={[{ title: "Name", cell: ({ number }) => `Channel ${number}` }, ...CHANNEL]}
           items={channels.data ?? []}
-          none={noneOf(channels, "It has opened none.")}
+          none={noneOf(channels, "This connection has no channels.")}
         />
       </section>
-      {data.ssl_protocol !== undefined && (
-        <section>
-          <h2>TLS</h2>
-          <p>
-            {data.ssl_protocol}, {data.ssl_cipher}
-          </p>
-          {data.peer_cert_subject !== undefined && (
-            <p class="words">
-              Certificate of {data.peer_cert_subject}, issued by {data.peer_cert_issuer}, valid{" "}
-              {data.peer_cert_validity}
-            </p>
-          )}
-        </section>
-      )}
-      <section>
-        <h2>What the client says of itself</h2>
-        <pre>{json(properties) === "" ? "Nothing." : JSON.stringify(properties, undefined, 2)}</pre>
-      </section>
+      <Facts title="Client properties" facts={properties} />{" "}
     </>
   );
 }

@@ -32,8 +32,9 @@ export function Delayed({ path, isExpected = false }: { path: string; isExpected
             </button>
             <span>
               {messages(data.messages)} waiting
-              {!data.complete && ` among the virtual host's first ${count(data.scanned)}`}.
-              {data.messages > data.next.length && ` These ${data.next.length} are due first.`}
+              {!data.complete &&
+                ` (only the virtual host's first ${count(data.scanned)} delayed messages were checked)`}
+              .{data.messages > data.next.length && ` These ${data.next.length} are due first.`}
             </span>
             {!data.complete && (
               <button type="button" disabled={isWhole} onClick={() => setWhole(true)}>
@@ -41,7 +42,7 @@ export function Delayed({ path, isExpected = false }: { path: string; isExpected
               </button>
             )}
           </div>
-          <Table caption="Delayed messages" columns={COLUMNS} items={data.next} none="None." />
+          <Table caption="Delayed messages" columns={COLUMNS} items={data.next} none="No messages are waiting." />
         </>
       )}
     </section>

@@ -3,15 +3,19 @@
 import type { JSX } from "preact";
 import { type Binding, type Exchange, type Page, pathOf } from "./api.ts";
 import { Badges } from "./badges.tsx";
-import { ChooseVhost, isOfAll, rateColumn, vhostColumn } from "./columns.tsx";
+import { ChooseVhost, isOfAll, rateColumn, totalOf, vhostColumn } from "./columns.tsx";
 import { Delayed } from "./delayed.tsx";
+import { DiscardedLink, Discards } from "./discards.tsx";
+import { TroubleMarks } from "./health.tsx";
+import { type Line, LiveRates, UNROUTABLE } from "./history.tsx";
 import { useLive } from "./live.ts";
-import { ExchangeLink } from "./queues.tsx";
+import { ExchangeLink, TargetExchange } from "./queues.tsx";
 import { change, linkTo, type Route } from "./route.ts";
 import { RoutesDrawing } from "./routes-drawing.tsx";
-import { type Column, List, noneOf, Table, Trouble, Waiting } from "./table.tsx";
+import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { Tabs } from "./tabs.tsx";
 import { Bind, DeclareExchange, Publish, Remove, Unbind } from "./topology-actions.tsx";
-import { count, json, named } from "./words.ts";
+import { count, json, yesOrNo } from "./words.ts";
 
 interface ExchangesProps {
   readonly route: Route;
@@ -20,10 +24,31 @@ interface ExchangesProps {
 
 export function Exchanges({ route, vhost }: ExchangesProps): JSX.Element {
   const columns: readonly Column<Exchange>[] = [
-    { title: "Name", sort: "name", cell: ({ name, vhost }) => <ExchangeLink vhost={vhost} name={name} /> },
+    {
+      title: "Name",
+      sort: "name",
+      cell: ({ name, vhost }) => (
+        <>
+          <ExchangeLink vhost={vhost} name={name} />
+          <TroubleMarks of={{ vhost, exchange: name || "amq.default" }} />
+        </>
+      ),
+    },
     ...vhostColumn(route),
     { title: "Type", sort: "type", cell: ({ type }) => type },
     rateColumn("In/s", "publish_in"),
+    rateColumn("Out/s", "publish_out"),
+    {
+      title: "Discarded",
+      sort: "message_stats.drop_unroutable",
+      isNumber: true,
+      cell: (each) => (
+        <DiscardedLink
+          total={totalOf(each, "drop_unroutable")}
+          base={["exchanges", each.vhost, each.name || "amq.default"]}
+        />
+      ),
+    },
     {
       title: "Features",
       isWide: true,
@@ -47,9 +72,15 @@ function flagsOf({ durable, internal, auto_delete: autoDelete }: Exchange): Read
   return { transient: !durable, internal, "auto-delete": autoDelete };
 }
 
+const LINES: readonly Line[] = [
+  { label: "Published", of: "publish_in", color: "--blue" },
+  { label: "Routed", of: "publish_out", color: "--green", dash: [6, 4] },
+  ...UNROUTABLE,
+];
+
 export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly name: string }): JSX.Element {
   const path = pathOf("exchanges", vhost, name);
-  const { data, error } = useLive<Exchange>(path, 10_000);
+  const { data, error } = useLive<Exchange>(path, 3_000);
   const page = Number(route.query.get("page") ?? 1);
   const bindings = useLive<Page<Binding>>(`${path}/bindings/source?page=${page}`, 10_000);
   const incoming = useLive<readonly Binding[]>(`${path}/bindings/destination`, 10_000);
@@ -59,27 +90,19 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
   if (data === undefined) return <Waiting error={error} />;
   const reached = routed.isCurrent ? routed.data?.queues : undefined;
   const { page_count: pages = 1, items = [] } = bindings.data ?? {};
-  return (
+  const isDelaying = data.type === "x-delayed-message";
+  const overview = (
     <>
-      <Trouble error={error} />
-      <div class="tools">
-        <span>
-          {[data.type, named(data.arguments), data.policy && `policy ${data.policy}`].filter(Boolean).join(", ")}
-        </span>
-        <Badges flags={flagsOf(data)} values={{}} />
-        <div class="actions end">
-          {!data.internal && <Publish vhost={vhost} exchange={name} />}
-          {!name.startsWith("amq.") && (
-            <Remove
-              label="Delete exchange"
-              what={`the exchange ${name}`}
-              path={path}
-              warning="Its bindings are lost."
-              next={linkTo("exchanges", vhost)}
-            />
-          )}
-        </div>
-      </div>
+      <Totals
+        totals={[
+          ["Type", data.type.replace(/^x-/, "")],
+          ["Published", count(totalOf(data, "publish_in"))],
+          ["Routed", count(totalOf(data, "publish_out"))],
+          ["Returned", count(totalOf(data, "return_unroutable"))],
+          ["Discarded", count(totalOf(data, "drop_unroutable"))],
+        ]}
+      />{" "}
+      <LiveRates lines={LINES} of={data} />
       <section>
         <h2>Routes</h2>
         <RoutesDrawing
@@ -91,46 +114,97 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
           reached={reached ?? []}
         />
       </section>
-      <Delayed path={path} isExpected={data.type === "x-delayed-message"} />
       <Routing route={route} vhost={vhost} reached={reached} error={routed.error} />
-      <section>
-        <div class="tools">
-          <h2>Bindings</h2>
-          {data.name !== "" && <Bind vhost={vhost} source={name} />}
-          {(pages > 1 || page > 1) && (
-            <nav aria-label="Pages">
-              <button type="button" disabled={page <= 1} onClick={() => change(route, { page: `${page - 1}` })}>
-                Previous
-              </button>
-              <span>
-                Page {count(page)} of {count(pages)}
-              </span>
-              <button type="button" disabled={page >= pages} onClick={() => change(route, { page: `${page + 1}` })}>
-                Next
-              </button>
-            </nav>
-          )}
-        </div>
-        <Trouble error={bindings.error} />
-        <Table
-          caption="Bindings"
-          columns={[
-            { title: "Key", cell: (binding) => <code>{binding.routing_key}</code> },
-            {
-              title: "Queue",
-              cell: ({ destination, destination_type: type }) => (
-                <a href={linkTo(`${type}s`, vhost, destination)}>
-                  {type === "queue" ? destination : `${destination} (exchange)`}
-                </a>
-              ),
-            },
-            { title: "Arguments", cell: (binding) => json(binding.arguments) },
-            { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
-          ]}
-          items={items}
-          none={noneOf(bindings, "No queue is bound: what is published here is dropped, or returned to its publisher.")}
-        />
-      </section>
+      {!isDelaying && <Delayed path={path} />}
+    </>
+  );
+  const routing = (
+    <section>
+      <div class="tools">
+        <h2>Bindings</h2>
+        {data.name !== "" && <Bind vhost={vhost} source={name} />}
+        {(pages > 1 || page > 1) && (
+          <nav aria-label="Pages">
+            <button type="button" disabled={page <= 1} onClick={() => change(route, { page: `${page - 1}` })}>
+              Previous
+            </button>
+            <span>
+              Page {count(page)} of {count(pages)}
+            </span>
+            <button type="button" disabled={page >= pages} onClick={() => change(route, { page: `${page + 1}` })}>
+              Next
+            </button>
+          </nav>
+        )}
+      </div>
+      <Trouble error={bindings.error} />
+      <Table
+        caption="Bindings"
+        columns={[
+          { title: "Key", cell: (binding) => <code>{binding.routing_key}</code> },
+          {
+            title: "Destination",
+            cell: ({ destination, destination_type: type }) => (
+              <a href={linkTo(`${type}s`, vhost, destination)}>
+                {type === "queue" ? destination : `${destination} (exchange)`}
+              </a>
+            ),
+          },
+          { title: "Arguments", cell: (binding) => json(binding.arguments) },
+          { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
+        ]}
+        items={items}
+        none={noneOf(bindings, "This exchange has no bindings.")}
+      />
+    </section>
+  );
+  const declaration = (
+    <>
+      <Facts
+        title="Properties"
+        facts={{
+          Type: data.type,
+          Durable: yesOrNo(data.durable),
+          Internal: yesOrNo(data.internal),
+          "Auto-delete": yesOrNo(data.auto_delete),
+          "Alternate exchange": data.alternate_exchange && (
+            <TargetExchange vhost={vhost} name={data.alternate_exchange} />
+          ),
+          Policy: data.policy ? <a href={linkTo("policies", vhost)}>{data.policy}</a> : "none",
+        }}
+      />
+      <Facts title="Arguments" facts={data.arguments} />
+    </>
+  );
+  return (
+    <>
+      <Trouble error={error} />
+      <Tabs
+        route={route}
+        base={["exchanges", vhost, name]}
+        tabs={{
+          overview: { content: overview },
+          messages: isDelaying && { content: <Delayed path={path} isExpected /> },
+          routing: { count: bindings.data?.total_count, content: routing },
+          discarded: {
+            count: totalOf(data, "drop_unroutable"),
+            content: <Discards route={route} vhost={vhost} of={{ exchange: name }} />,
+          },
+          settings: { content: declaration },
+        }}
+      >
+        {" "}
+        {!data.internal && <Publish vhost={vhost} exchange={name} />}
+        {!name.startsWith("amq.") && (
+          <Remove
+            label="Delete exchange"
+            what={`the exchange ${name}`}
+            path={path}
+            warning="Its bindings will be deleted."
+            next={linkTo("exchanges", vhost)}
+          />
+        )}
+      </Tabs>
     </>
   );
 }
@@ -144,7 +218,7 @@ function Routing({ route, vhost, reached, error }: RoutingProps): JSX.Element {
   const key = route.query.get("key");
   return (
     <section>
-      <h2>Where would this key go?</h2>
+      <h2>Test a routing key</h2>
       <label>
         Routing key{" "}
         <input
@@ -157,7 +231,7 @@ function Routing({ route, vhost, reached, error }: RoutingProps): JSX.Element {
       </label>
       <Trouble error={error} />
       <div role="status">
-        {reached?.length === 0 && <p>To no queue.</p>}
+        {reached?.length === 0 && <p>This key matches no queue.</p>}
         {reached !== undefined && reached.length > 0 && (
           <ul class="found">
             {reached.map((queue) => (

@@ -1,11 +1,12 @@
-/** The troubles of `amqp-gateway status`: their count in the header, and a block for each that links to its cause. */
+/** The health warnings of `amqp-gateway status`: their count in the header, and a card for each that links to its cause. */
 import { type Context, createContext, type JSX } from "preact";
 import { useContext } from "preact/hooks";
 import type { Trouble as Finding, Status } from "./api.ts";
+import { Icon } from "./icons.tsx";
 import { type Live, useLive } from "./live.ts";
 import { linkTo } from "./route.ts";
 import { Trouble } from "./table.tsx";
-import { count } from "./words.ts";
+import { count, sentence } from "./words.ts";
 
 const POLL_INTERVAL_MS = 5_000;
 /** Further troubles of one kind are folded away. */
@@ -22,8 +23,8 @@ export const TroublesContext: Context<readonly Finding[]> = createContext<readon
 /** A badge for each kind of trouble that the object with these labels has or causes. */
 export function TroubleMarks({ of }: { readonly of: Finding["labels"] }): JSX.Element {
   const isOwn = (labels: Finding["labels"]): boolean => Object.keys(of).every((key) => labels[key] === of[key]);
-  const marks = useContext(TroublesContext).flatMap(({ kind, labels, causes }) =>
-    isOwn(labels) ? titleOf(kind) : causes?.some(isOwn) ? "fills the storage" : [],
+  const marks = useContext(TroublesContext).flatMap(({ title, labels, causes }) =>
+    isOwn(labels) ? title : causes?.some(isOwn) ? "Fills the storage" : [],
   );
   return (
     <>
@@ -47,48 +48,49 @@ export function HealthCount({ health: { data, error } }: { readonly health: Live
     ...(warnings > 0 ? [`${count(warnings)} ${warnings === 1 ? "warning" : "warnings"}`] : []),
   ];
   const level = error !== undefined || critical > 0 ? "bad" : warnings > 0 ? "warn" : "good";
-  const text = error === undefined ? parts.join(", ") || "healthy" : "health unknown";
-  const short = error !== undefined ? "?" : troubles.length === 0 ? "ok" : `! ${count(troubles.length)}`;
+  const text = error === undefined ? parts.join(", ") || "Healthy" : "Health unknown";
   return (
-    <a class={`badge health ${level}`} href={linkTo("")} title={text} data-short={short}>
-      <span>{text}</span>
+    <a class={`badge health ${level}`} href={linkTo("")}>
+      {text}
     </a>
   );
 }
 
 interface HealthProps {
   readonly health: Live<Status>;
-  /** The parts of the view's address. */
-  readonly place: readonly string[];
+  /** The view's address, without a tab. */
+  readonly here: string;
 }
 
 /** The overview has all troubles. Another view has the critical ones, and those that link to it. */
-export function Health({ health: { data, error }, place }: HealthProps): JSX.Element | null {
-  const isOverview = place[0] === "";
-  if (error !== undefined) return isOverview ? <Trouble error={`The health is unknown: ${error}`} /> : null;
-  if (data === undefined) return isOverview ? <p class="faint">Checking the health…</p> : null;
-  const here = linkTo(...place);
+export function Health({ health: { data, error }, here }: HealthProps): JSX.Element | null {
+  const isOverview = here === linkTo("");
+  if (error !== undefined) return isOverview ? <Trouble error={`The health check failed: ${error}`} /> : null;
+  if (data === undefined) return null;
+  const isObject = /^#\/((queues|exchanges)\/[^/]+|servicebus)\/./.test(here);
   const shown = data.troubles.filter(
     (each) =>
       isOverview ||
       each.severity === "critical" ||
-      linksOf(each).some(([, address]) => address.replace("?part=dead", "") === here || address === location.hash),
+      linksOf(each).some(
+        ([, address]) => address === here || (isObject && address.startsWith(`${here}/`)) || address === location.hash,
+      ),
   );
-  if (shown.length === 0) return isOverview ? <p class="faint">No trouble was found.</p> : null;
+  if (shown.length === 0) return null;
   const kinds = [...new Set(shown.map(({ kind }) => kind))];
   return (
     <div class="troubles">
       {kinds.map((kind) => {
-        const blocks = shown
+        const cards = shown
           .filter((each) => each.kind === kind)
-          .map((each) => <Block key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} />);
-        const folded = blocks.splice(MAX_OPEN_OF_KIND);
+          .map((each) => <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} />);
+        const folded = cards.splice(MAX_OPEN_OF_KIND);
         return [
-          blocks,
+          cards,
           folded.length > 0 && (
             <details key={kind}>
               <summary>
-                {count(folded.length)} more: {titleOf(kind)}
+                {count(folded.length)} more: {shown.find((each) => each.kind === kind)?.title}
               </summary>
               {folded}
             </details>
@@ -99,58 +101,78 @@ export function Health({ health: { data, error }, place }: HealthProps): JSX.Ele
   );
 }
 
-function Block({ trouble, here }: { readonly trouble: Finding; readonly here: string }): JSX.Element {
-  const { severity, kind, text, remedy } = trouble;
+function Card({ trouble, here }: { readonly trouble: Finding; readonly here: string }): JSX.Element {
+  const { severity, title, text, remedy } = trouble;
   const links = linksOf(trouble).filter(([, address]) => address !== here && address !== location.hash);
   return (
-    <article class={severity}>
-      <p class="heading">
-        <span class="severity">{severity}</span> <strong>{titleOf(kind)}</strong>
-      </p>
-      <p>{text}</p>
-      <p>
-        <span class="faint">Remedy:</span> {remedy}
-      </p>
-      {links.length > 0 && (
-        <p class="links">
-          {links.map(([name, address]) => (
-            <a key={address} href={address}>
-              {name}
-            </a>
-          ))}
-        </p>
-      )}
+    <article data-kind={trouble.kind} class={`card ${severity}`}>
+      <div>
+        <h2>
+          <Icon name="warning" />
+          <span class="hidden">{severity} </span>
+          {title}
+        </h2>
+        <p>{sentence(text)}</p>
+        <p class="faint">{sentence(remedy)}</p>
+      </div>
+      <div class="actions">
+        {links.map(([name, address]) => (
+          <a key={address} class="button" href={address}>
+            {name}
+          </a>
+        ))}
+      </div>
     </article>
   );
 }
-
-const titleOf = (kind: string): string => kind.replaceAll("-", " ").replace(/^nats/, "NATS");
 
 /** A connection's name begins with its address and a space. */
 export function linkToPeer(vhost: string, peer: string): string {
   return `${linkTo("connections", vhost)}?${new URLSearchParams({ name: `${peer} ` })}`;
 }
 
-function linksOf({ kind, labels, connection, causes = [] }: Finding): readonly Link[] {
+/** The tab of the affected object on which the operator acts, with the label of its button. */
+function actionOf({
+  kind,
+  labels,
+  returned_by: cause = "",
+}: Finding): readonly [label: string, tab: string] | undefined {
+  switch (kind) {
+    case "dead-letters-lost":
+    case "messages-unroutable":
+      return ["Show discarded messages", "discarded"];
+    case "dead-letters-growing":
+      return ["Show dead letters", labels.entity === undefined ? "messages" : "messages?part=dead"];
+    case "consumers-stuck":
+      return ["Show consumers", "consumers"];
+    // After a timeout, the fault is in the time limit and not in a message.
+    case "redelivery-loop":
+      return /timeout|expired/.test(cause) ? ["Show settings", "settings"] : ["Show looping messages", "messages"];
+    default:
+      return undefined;
+  }
+}
+
+function linksOf(trouble: Finding): readonly Link[] {
+  const { kind, labels, connection, causes = [] } = trouble;
   const { vhost = "/", queue, exchange, entity, shovel, user } = labels;
   const links: Link[] = [];
-  if (queue !== undefined) links.push([`Queue ${queue}`, linkTo("queues", vhost, queue)]);
-  if (exchange !== undefined) links.push([`Exchange ${exchange}`, linkTo("exchanges", vhost, exchange)]);
-  if (entity !== undefined)
-    links.push([
-      `Entity ${entity}`,
-      linkTo("servicebus", entity) + (kind === "dead-letters-growing" ? "?part=dead" : ""),
-    ]);
+  const action = actionOf(trouble);
+  const add = (label: string, address: string): void => {
+    links.push(action === undefined ? [label, address] : [action[0], `${address}/${action[1]}`]);
+  };
+  if (queue !== undefined) add("Open queue", linkTo("queues", vhost, queue));
+  if (exchange !== undefined) add("Open exchange", linkTo("exchanges", vhost, exchange));
+  if (entity !== undefined) add("Open entity", linkTo("servicebus", entity));
   for (const { vhost = "/", queue, entity } of causes) {
-    if (queue !== undefined) links.push([`Queue ${queue}`, linkTo("queues", vhost, queue)]);
-    if (entity !== undefined) links.push([`Entity ${entity}`, linkTo("servicebus", entity)]);
+    if (queue !== undefined) links.push([`Open queue ${queue}`, linkTo("queues", vhost, queue)]);
+    if (entity !== undefined) links.push([`Open entity ${entity}`, linkTo("servicebus", entity)]);
   }
-  if (shovel !== undefined) links.push([`Shovel ${shovel}`, linkTo("shovels", vhost)]);
-  if (user !== undefined) links.push([`User ${user}`, linkTo("admin")]);
-  if (connection !== undefined)
-    links.push([`Connection ${connection.peer}`, linkToPeer(connection.vhost, connection.peer)]);
-  if (/^(storage|stream|copies)-/.test(kind)) links.push(["Storage", linkTo("storage")]);
+  if (shovel !== undefined) links.push(["Open shovels", linkTo("shovels", vhost)]);
+  if (user !== undefined) links.push(["Open users", linkTo("admin")]);
+  if (connection !== undefined) links.push(["Open connection", linkToPeer(connection.vhost, connection.peer)]);
+  if (/^(storage|stream|copies)-/.test(kind)) links.push(["Open storage", linkTo("storage")]);
   if (kind === "replicated-queues")
-    links.push(["Longest queues", `${linkTo("queues", vhost)}?all=1&sort=messages_ready&down=1`]);
+    links.push(["Show the longest queues", `${linkTo("queues", vhost)}?all=1&sort=messages_ready&down=1`]);
   return links;
 }

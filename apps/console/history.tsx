@@ -1,24 +1,27 @@
 /** The charts of a queue's recent history, each with its latest figures beside it. */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { Point, Sample } from "./api.ts";
+import { useEffect, useState } from "preact/hooks";
+import type { MessageStats, Point, Sample } from "./api.ts";
 import { Chart, type Series } from "./chart.tsx";
+import { ratesOf } from "./columns.tsx";
 import { useLive } from "./live.ts";
-import { rate } from "./words.ts";
+import { clock, rate } from "./words.ts";
 
-type Line = Series & { readonly of: string };
+export type Line = Series & { readonly of: string };
 
 export const DEPTH: readonly Line[] = [
   { label: "Ready", of: "ready", color: "--blue" },
   { label: "Unacknowledged", of: "unacked", color: "--amber", dash: [6, 4] },
 ];
 
-const RATES: readonly Line[] = [
+export const RATES: readonly Line[] = [
   { label: "Incoming", of: "publish", color: "--blue" },
   { label: "Delivered", of: "deliver_get", color: "--green" },
   { label: "Acknowledged", of: "ack", color: "--amber", dash: [6, 4] },
   { label: "Redelivered", of: "redeliver", color: "--violet", dash: [2, 3] },
+  { label: "Dead-lettered", of: "dead_letter", color: "--faint", dash: [4, 2] },
+  { label: "Discarded", of: "discard", color: "--red" },
 ];
 
 const SPANS = [
@@ -31,13 +34,16 @@ const SPANS = [
 export function useSpan(longestMs: number): readonly [spanMs: number, buttons: JSX.Element] {
   const [spanMs, setSpan] = useState<number>(SPANS[0][1]);
   const buttons = (
-    <nav class="tabs spans" aria-label="Time span of the charts">
-      {SPANS.filter(([, each]) => each <= longestMs).map(([label, each]) => (
-        <button type="button" key={label} aria-pressed={each === spanMs} onClick={() => setSpan(each)}>
-          {label}
-        </button>
-      ))}
-    </nav>
+    <div class="tools">
+      <h2>Activity</h2>
+      <nav class="choices" aria-label="Time span of the charts">
+        {SPANS.filter(([, each]) => each <= longestMs).map(([label, each]) => (
+          <button type="button" key={label} aria-pressed={each === spanMs} onClick={() => setSpan(each)}>
+            {label}
+          </button>
+        ))}
+      </nav>
+    </div>
   );
   return [spanMs, buttons];
 }
@@ -61,9 +67,35 @@ export function DepthAndRates({ depth, points }: { depth: readonly Line[]; point
     <section>
       {buttons}
       <div class="pair">
-        <History title="Depth" lines={depth} points={shown} />
-        <History title="Messages a second" lines={RATES} points={shown.filter((point) => "publish" in point)} />
+        <History title="Queued messages" lines={depth} points={shown} />
+        <History title="Messages per second" lines={RATES} points={shown.filter((point) => "publish" in point)} />
       </div>
+    </section>
+  );
+}
+
+export const UNROUTABLE: readonly Line[] = [
+  { label: "Unroutable, returned", of: "return_unroutable", color: "--violet", dash: [2, 3] },
+  { label: "Unroutable, discarded", of: "drop_unroutable", color: "--red" },
+];
+
+/** For objects of which the gateway keeps no history: the chart begins when the view opens. */
+export function LiveRates({
+  lines,
+  of,
+}: {
+  lines: readonly Line[];
+  of: { readonly message_stats?: MessageStats | undefined };
+}): JSX.Element {
+  const [points, setPoints] = useState<readonly Point[]>([]);
+  useEffect(
+    () =>
+      setPoints((earlier) => lastSpan([...earlier, { ...ratesOf(of.message_stats), time: Date.now() }], SPANS[0][1])),
+    [of],
+  );
+  return (
+    <section>
+      <History title="Messages per second" lines={lines} points={points} />
     </section>
   );
 }
@@ -78,23 +110,28 @@ interface HistoryProps {
 export function History({ title, lines, points }: HistoryProps): JSX.Element {
   const data = [
     points.map(({ time = 0 }) => time / 1000),
-    ...lines.map(({ of }) => points.map((point) => point[of] ?? 0)),
+    // Lines that stay at zero would cover each other, so only the first of a chart is drawn then.
+    ...lines.map(({ of }, place) => {
+      const isDrawn = place === 0 || points.some((point) => point[of]);
+      return points.map((point) => (isDrawn ? (point[of] ?? 0) : null));
+    }),
   ];
-  const latest = points.at(-1);
+  const [pointed, setPointed] = useState<number>();
+  const latest = points.at(pointed ?? -1);
   return (
-    <div>
-      <h2>{title}</h2>
-      <div class="rates small">
-        <Chart series={lines} data={data} />
-        <dl>
-          {lines.map(({ label, of, color }) => (
-            <div key={label}>
-              <dt class={`key ${color.slice(2)}`}>{label}</dt>
-              <dd>{latest === undefined ? "…" : rate(latest[of] ?? 0)}</dd>
-            </div>
-          ))}
-        </dl>
-      </div>
+    <div class="card">
+      <h2>
+        {title} {pointed !== undefined && latest && <small>at {clock((latest.time ?? 0) / 1000)}</small>}
+      </h2>
+      <Chart series={lines} data={data} onPoint={setPointed} />
+      <dl class="legend">
+        {lines.map(({ label, of, color }) => (
+          <div key={label}>
+            <dt class={`key ${color.slice(2)}`}>{label}</dt>
+            <dd>{latest === undefined ? "…" : rate(latest[of] ?? 0)}</dd>
+          </div>
+        ))}
+      </dl>
     </div>
   );
 }

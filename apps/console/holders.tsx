@@ -18,11 +18,11 @@ export function Holders({ vhost, holders }: { vhost: string; holders: readonly H
         </>
       ),
     },
-    { title: "Holds", isNumber: true, cell: ({ messages }) => count(messages) },
+    { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
     { title: "Size", isNumber: true, cell: ({ message_bytes: bytes }) => octets(bytes) },
-    { title: "For up to", isNumber: true, cell: ({ held_ms: heldMs }) => duration(heldMs) },
+    { title: "Longest wait", isNumber: true, cell: ({ held_ms: heldMs }) => duration(heldMs) },
     {
-      title: "Held longest",
+      title: "Oldest deliveries",
       isWide: true,
       cell: ({ oldest }, place) =>
         oldest
@@ -39,8 +39,8 @@ export function Holders({ vhost, holders }: { vhost: string; holders: readonly H
   ];
   return (
     <section>
-      <h2>Held by clients</h2>
-      <Table caption="Held by clients" columns={columns} items={holders} none="" isStacked />
+      <h2>Unacknowledged messages</h2>
+      <Table caption="Unacknowledged messages" columns={columns} items={holders} none="" />
     </section>
   );
 }

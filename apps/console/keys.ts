@@ -30,7 +30,7 @@ export const OPERATOR_POLICY_KEYS = {
     number("Max bytes", "1000000000", "The queue keeps at most this many bytes of bodies."),
   ),
   overflow: inProfile(choice("When full", "drop-head", "reject-publish", "reject-publish-dlx")),
-  "delivery-limit": number("Delivery limit", "5", "A quorum queue redelivers a message at most this often."),
+  "delivery-limit": number("Delivery limit", "5", "A quorum queue redelivers a message at most this many times."),
   "delayed-retry-min": inProfile(
     number("Retry delay", "1000", "A quorum queue waits this many milliseconds for each failure."),
   ),
@@ -43,12 +43,12 @@ const QUEUE_POLICY_KEYS = {
   "dead-letter-exchange": text(
     "Dead-letter exchange",
     "dlx",
-    "It gets rejected and expired messages. Empty means the default exchange.",
+    "Receives rejected and expired messages. Leave empty for the default exchange.",
   ),
-  "dead-letter-routing-key": text("Dead-letter key", "failed", "It replaces the routing key of a dead letter."),
+  "dead-letter-routing-key": text("Dead-letter key", "failed", "Replaces the routing key of a dead letter."),
   "dead-letter-strategy": inProfile({
     ...choice("Dead-letter strategy", "at-least-once", "at-most-once"),
-    hint: "Only a quorum queue has it.",
+    hint: "Applies only to quorum queues.",
   }),
   "consumer-timeout": inProfile(
     number("Consumer timeout", "1800000", "A consumer must acknowledge within this many milliseconds."),
@@ -59,16 +59,14 @@ const QUEUE_POLICY_KEYS = {
 };
 
 const ALTERNATE: Keys = {
-  "alternate-exchange": text("Alternate exchange", "unrouted", "It gets the messages that match no binding."),
+  "alternate-exchange": text("Alternate exchange", "unrouted", "Receives the messages that match no binding."),
 };
 
 export const POLICY_KEYS: Keys = { ...QUEUE_POLICY_KEYS, ...ALTERNATE };
 
 const QUEUE_SETTINGS: Readonly<Record<QueueSettingKey, Key>> = {
   ...QUEUE_POLICY_KEYS,
-  "max-priority": inProfile(
-    number("Max priority", "5", "A classic queue orders its messages by priorities up to this one."),
-  ),
+  "max-priority": inProfile(number("Max priority", "5", "The highest message priority that a classic queue supports.")),
   "single-active-consumer": flag("Single active consumer", "One consumer at a time gets the messages."),
 };
 
@@ -80,7 +78,7 @@ export const EXCHANGE_ARGUMENTS: Keys = {
   ...ALTERNATE,
   "x-delayed-type": inProfile({
     ...choice("Routing after the delay", "direct", "topic", "fanout", "headers"),
-    hint: "The type x-delayed-message needs it.",
+    hint: "Required for the type x-delayed-message.",
   }),
 };
 
@@ -101,7 +99,7 @@ export const MESSAGE_PROPERTIES: Keys = {
   delivery_mode: number("Delivery mode", "2", "1 is transient, and 2 is persistent."),
   priority: number("Priority", "5"),
   expiration: text("Expiration", "60000", "The message expires after this many milliseconds."),
-  timestamp: number("Timestamp", "1800000000", "It counts the seconds since 1970."),
+  timestamp: number("Timestamp", "1800000000", "Unix time in seconds."),
   type: text("Message type", "order.paid"),
   app_id: text("Application id", "shop"),
 };
@@ -118,7 +116,7 @@ export const SERVICE_BUS_PROPERTIES = {
 
 export const SEND_PROPERTIES: Keys = {
   ...SERVICE_BUS_PROPERTIES,
-  scheduled_enqueue_time: ofType("time")("Scheduled time", "2030-01-01T09:00", "It is in your time zone."),
+  scheduled_enqueue_time: ofType("time")("Scheduled time", "2030-01-01T09:00", "In your local time zone."),
 };
 
 export const CORRELATION_FIELDS: Keys = {
@@ -140,7 +138,7 @@ const OF_ALL_ENTITIES: Keys = {
 };
 const OF_SOURCES: Keys = {
   MaxDeliveryCount: number("Max delivery count", "10", "A message is dead-lettered after this many deliveries."),
-  LockDuration: text("Lock duration", "PT30S", "Write PT30S for 30 seconds. The most is PT5M."),
+  LockDuration: text("Lock duration", "PT30S", "Write PT30S for 30 seconds. The maximum is PT5M."),
   RequiresSession: flag("Sessions", "This cannot be changed later."),
   DeadLetteringOnMessageExpiration: flag("Dead-letter expired messages"),
   ForwardTo: text("Forward to", "archive"),
@@ -167,14 +165,14 @@ export const SHOVEL_KEYS: Keys = {
   "src-uri": text(
     "Source URI",
     "amqp://",
-    "Without a host it is this broker. Another one is amqps://USER:PASSWORD@HOST/VHOST.",
+    "Omit the host for this broker. For a remote broker, use amqps://USER:PASSWORD@HOST/VHOST.",
   ),
   "src-queue": text("Source queue", "orders"),
-  "src-exchange": text("Source exchange", "amq.topic", "It takes the place of the source queue."),
+  "src-exchange": text("Source exchange", "amq.topic", "Use instead of a source queue."),
   "src-exchange-key": text("Source binding key", "#"),
   "dest-uri": text("Destination URI", "amqp://"),
   "dest-queue": text("Destination queue", "archive"),
-  "dest-exchange": text("Destination exchange", "amq.direct", "It takes the place of the destination queue."),
+  "dest-exchange": text("Destination exchange", "amq.direct", "Use instead of a destination queue."),
   "dest-exchange-key": text("Destination routing key", "moved"),
   "src-prefetch-count": number("Prefetch", "1000"),
   "src-delete-after": choice("Delete the shovel after", "queue-length", "never"),

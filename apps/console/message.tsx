@@ -22,7 +22,7 @@ const DEATH_HEADERS = /^x-(death|(first|last)-death-(exchange|queue|reason))$/;
 
 const REASONS: ReadonlyMap<unknown, string> = new Map([
   ["rejected", "A consumer rejected it without requeue."],
-  ["expired", "Its time to live passed."],
+  ["expired", "Its time to live expired."],
   ["maxlen", "The queue was over its length limit."],
   ["delivery_limit", "It was requeued more often than the delivery limit allows."],
 ]);
@@ -44,7 +44,7 @@ export function MessageDetails({ message, source }: { message: Message; source: 
     <div class="message">
       {death !== undefined && (
         <div class="wide">
-          <h3>Why it died</h3>
+          <h3>Dead-letter reason</h3>
           <p>
             <strong>{death.reason || "No reason"}</strong> in{" "}
             <a href={source.linkToOrigin(death.origin)}>{death.origin}</a>.{" "}
@@ -90,17 +90,16 @@ export function textOf({ decoded, payload, payload_encoding: encoding }: Message
 
 function Payload({ preview, source }: { preview: Message; source: Source }): JSX.Element {
   const [isWanted, setWanted] = useState(false);
-  const whole = useLive<readonly Message[]>(
-    isWanted ? `${source.path}/peek?decode=true&sequences=${preview.sequence}` : undefined,
-    0,
-  );
+  const isLooping = preview.returns !== undefined;
+  const peek = `${source.path}/peek?sequences=${preview.sequence}${isLooping ? "&looping=true" : ""}`;
+  const whole = useLive<readonly Message[]>(isWanted ? `${peek}&decode=true` : undefined, 0);
   const message = whole.data?.[0] ?? preview;
   const { decoded, payload_bytes: size } = message;
   const text = textOf(message);
   // A page of messages does not decompress large bodies. These are the starts of gzip and deflate in base64.
   const mayDecode = text === undefined && /^(H4s|e[AFJN])/.test(message.payload);
   const isCut = (size > PREVIEW_BYTES || decoded?.truncated === true || mayDecode) && message === preview;
-  const isEditable = !useCapabilities().read_only && !source.isFixed && preview.state !== "scheduled";
+  const isEditable = !useCapabilities().read_only && !source.isFixed && !isLooping && preview.state !== "scheduled";
   const formatted = useMemo(() => (text === undefined ? undefined : formatJson(text)), [text]);
   return (
     <div>
@@ -113,26 +112,26 @@ function Payload({ preview, source }: { preview: Message; source: Source }): JSX
         </small>
       </h3>
       <pre class="payload">{formatted ?? text ?? message.payload}</pre>
-      <Trouble error={whole.data?.length === 0 ? "The message has left the queue." : whole.error} />
+      <Trouble error={whole.data?.length === 0 ? "The message is no longer in the queue." : whole.error} />
       {isCut && whole.data === undefined && (
         <button type="button" disabled={isWanted && whole.error === undefined} onClick={() => setWanted(true)}>
           {isWanted && whole.error === undefined
             ? "Loading…"
-            : `Show the whole payload${isEditable ? ", to edit it" : ""}`}
+            : `Show the whole payload${isEditable ? " to edit it" : ""}`}
         </button>
       )}
       {!isCut && isEditable && <Repair message={message} source={source} />}{" "}
-      <Download path={source.path} sequence={preview.sequence} />
+      <Download peek={peek} sequence={preview.sequence} />
     </div>
   );
 }
 
 /** Saves the whole body as it was published. */
-function Download({ path, sequence }: { readonly path: string; readonly sequence: number }): JSX.Element {
+function Download({ peek, sequence }: { readonly peek: string; readonly sequence: number }): JSX.Element {
   const [error, setError] = useState<string>();
   const save = async (): Promise<undefined> => {
-    const [message] = await get<readonly Message[]>(`${path}/peek?encoding=base64&sequences=${sequence}`);
-    if (message === undefined) throw new Error("The message has left the queue.");
+    const [message] = await get<readonly Message[]>(`${peek}&encoding=base64`);
+    if (message === undefined) throw new Error("The message is no longer in the queue.");
     download(
       `message-${sequence}.bin`,
       Uint8Array.from(atob(message.payload), (each) => each.charCodeAt(0)),

@@ -16,7 +16,12 @@ const SUMMARY_CHARS = 200;
 /** The filters in the page's address. Each value starts with `=`, because a reason or a session id can be empty. */
 const FILTERS = ["reason", "origin", "state", "session", "message_id", "correlation_id", "header", "text"] as const;
 
-const EMPTY_LIST = { reading: "Reading…", stopped: "None so far.", done: "No messages.", failed: "Unknown." } as const;
+const EMPTY_LIST = {
+  reading: "Reading…",
+  stopped: "None so far.",
+  done: "No messages.",
+  failed: "The messages could not be loaded.",
+} as const;
 
 type Filter = Readonly<Partial<Record<(typeof FILTERS)[number], string>>>;
 
@@ -49,7 +54,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
   // The groups stay while a search has found nothing yet.
   const hadDeaths = useRef(false);
   if (hasDeaths || (state === "done" && Object.keys(filter).length === 0)) hadDeaths.current = hasDeaths;
-  const back = hasDeaths ? "where they died" : undefined;
+  const back = hasDeaths ? "the queues that dead-lettered them" : undefined;
   const filterText = Object.entries(filter).map(([name, value]) => `${name.replace("_", " ")} “${value}”`);
   const all = filterText.length === 0 ? "all messages" : `all messages with ${filterText.join(" and ")}`;
   // The API ends a page of large messages early.
@@ -66,6 +71,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
     setPicked(new Set(picked.has(sequence) ? [...picked].filter((each) => each !== sequence) : [...picked, sequence]));
   return (
     <>
+      {!source.isFixed && <Looping source={source} />}
       {hadDeaths.current && <DeadLetters route={route} source={source} />}
       <section>
         <h2>Messages</h2>
@@ -80,8 +86,6 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
             </span>
           )}
           {state === "stopped" && <span>Stopped after {messages(scanned)}.</span>}
-        </div>
-        <div class="tools">
           <button type="button" onClick={refresh}>
             Refresh
           </button>
@@ -142,13 +146,38 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
           {page.length === 0 && (
             <li class="none">
               {state === "done" && source.unacked
-                ? "No ready messages. Clients hold the unacknowledged ones."
+                ? "No ready messages. The Consumers tab lists the unacknowledged ones."
                 : EMPTY_LIST[state]}
             </li>
           )}
         </ul>
       </section>
     </>
+  );
+}
+
+/** The messages that consumers keep returning. The ordinary list misses them while a consumer holds them. */
+function Looping({ source }: { readonly source: Source }): JSX.Element | null {
+  const path = `${source.path}/peek?looping=true&decode=true&count=${PAGE_SIZE}&truncate=${PREVIEW_BYTES}`;
+  const { data = [] } = useLive<readonly Message[]>(path, 5_000);
+  if (data.length === 0) return null;
+  return (
+    <section>
+      <h2>Looping messages</h2>
+      <ul class="messages looping" aria-label="Looping messages">
+        {data.map((message) => (
+          <li key={message.sequence}>
+            <Row message={message} source={source} />
+            <MoveActions
+              source={source}
+              selection={{ looping: true, sequences: [message.sequence] }}
+              what={`message ${message.sequence}`}
+              back={undefined}
+            />
+          </li>
+        ))}
+      </ul>
+    </section>
   );
 }
 
@@ -160,6 +189,7 @@ function Row({ message, source }: { readonly message: Message; readonly source: 
       <summary>
         <time>{dateTime(time)}</time>
         {death !== undefined && <span class="badge bad">{death.reason || "dead letter"}</span>}
+        {message.returns !== undefined && <span class="badge warn">returned {count(message.returns)} times</span>}
         {state !== undefined && state !== "active" && <span class="badge">{state}</span>}
         <span class="cut">{key ?? plain(properties.subject ?? properties.message_id)}</span>
         <code class="cut rest">{textOf(message)?.slice(0, SUMMARY_CHARS) ?? "(binary)"}</code>
@@ -217,7 +247,7 @@ function DeadLetters({ route, source }: { readonly route: Route; readonly source
       />
       {data?.complete === false && (
         <p>
-          Counted among the first {messages(data.scanned)}. The actions apply to the whole queue.{" "}
+          These counts cover only the first {messages(data.scanned)}. The actions apply to the whole queue.{" "}
           <button type="button" disabled={isWhole} onClick={() => setWhole(true)}>
             {isCurrent ? "Count all" : "Counting…"}
           </button>

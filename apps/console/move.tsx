@@ -43,7 +43,7 @@ export function MoveActions(props: MoveProps): JSX.Element {
     <div class="actions">
       {back !== undefined && (
         <Action {...common("Send back")} run={(_, running) => move({}, running)}>
-          <p>They go to {back}, and to no other queue.</p>
+          <p>The messages return to {back}. No other queue receives a copy.</p>
         </Action>
       )}
       <Action {...common("Move")} run={(form, running) => move(targetOf(form), running)}>
@@ -53,7 +53,11 @@ export function MoveActions(props: MoveProps): JSX.Element {
           <>
             <Field name="kind" label="To" options={["queue", "exchange"]} />
             <Field name="target" label="Target" isRequired />
-            <Field name="key" label="Routing key" hint="For an exchange. Empty: each message's original key." />
+            <Field
+              name="key"
+              label="Routing key"
+              hint="Applies only to an exchange. Leave empty to keep each message's key."
+            />
           </>
         )}
       </Action>
@@ -78,11 +82,11 @@ function targetOf(form: Form): object {
 export async function transfer(path: string, body: object, verb: string, running: Running): Promise<string> {
   running.progress("Counted 0 messages");
   const { moved, total, skipped } = await postWithProgress<Progress>(path, body, running.signal, (step) => {
-    const others = step.passed === undefined ? "" : `, passed ${count(step.passed)} others`;
+    const others = step.passed === undefined ? "" : `, skipped ${count(step.passed)} others`;
     const fraction = step.moved / Math.max(1, step.total);
     if (step.phase === "counting") running.progress(`Counted ${messages(step.total)}${others}`);
     else running.progress(`${verb} ${count(step.moved)} of ${messages(step.total)}${others}`, fraction || undefined);
   });
   const result = moved === total ? `${verb} ${messages(moved)}.` : `${verb} ${count(moved)} of ${messages(total)}.`;
-  return [result, ...skipped.map(({ cause, count: left }) => `${messages(left)} stayed: ${cause}.`)].join(" ");
+  return [result, ...skipped.map(({ cause, count: left }) => `${messages(left)} remained: ${cause}.`)].join(" ");
 }

@@ -3,38 +3,27 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Entity, GatewayNode, Overview as OverviewData, Point, Refusal } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
-import { Chart, type Series } from "./chart.tsx";
-import { DEPTH, History, lastSpan, useSpan } from "./history.tsx";
+import { ratesOf } from "./columns.tsx";
+import { GetStarted } from "./get-started.tsx";
+import { DEPTH, History, type Line, lastSpan, RATES, useSpan } from "./history.tsx";
 import { useLive } from "./live.ts";
-import { type Column, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
-import { count, duration, octets, rate } from "./words.ts";
+import { type Column, Facts, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { count, duration, octets, yesOrNo } from "./words.ts";
 
 const POLL_INTERVAL_MS = 2_000;
 /** The page's own points reach back further than the gateway's history can be old. */
 const LIVE_MS = 120_000;
 const HISTORY_INTERVAL_MS = 60_000;
 
-/** Each with what it counts in the API's `message_stats`. */
-const RATES: readonly (Series & { readonly of: readonly string[] })[] = [
-  { label: "Published", of: ["publish"], color: "--blue" },
-  { label: "Delivered", of: ["deliver_get"], color: "--green" },
-  { label: "Acknowledged", of: ["ack"], color: "--amber", dash: [6, 4] },
-  { label: "Redelivered", of: ["redeliver"], color: "--violet", dash: [2, 3] },
-  { label: "Unroutable", of: ["return_unroutable", "drop_unroutable"], color: "--red", dash: [10, 3, 2, 3] },
+const ALL_RATES: readonly Line[] = [
+  ...RATES,
+  { label: "Returned", of: "return_unroutable", color: "--violet", dash: [10, 3] },
 ];
 
 const ENTITY_DEPTH: typeof DEPTH = [
   { label: "Active", of: "active", color: "--blue" },
   { label: "Dead letters", of: "dead_letters", color: "--red", dash: [6, 4] },
 ];
-
-function ratesOf({ message_stats: stats }: OverviewData): Point {
-  const one = (name: string): number => {
-    const details = stats[`${name}_details`];
-    return typeof details === "object" ? details.rate : 0;
-  };
-  return Object.fromEntries(RATES.flatMap(({ of }) => of.map((name) => [name, one(name)])));
-}
 
 const sum = (values: readonly (number | undefined)[]): number =>
   values.reduce<number>((all, value = 0) => all + value, 0);
@@ -51,7 +40,7 @@ function usePoints(data: OverviewData | undefined, entities: Point | undefined):
     const point = {
       time: Date.now(),
       ...(ready !== null && { ready, unacked }),
-      ...(++answers.current > 1 && ratesOf(data)),
+      ...(++answers.current > 1 && ratesOf(data.message_stats)),
       ...entities,
     };
     setLive((points) => [...points.filter(({ time = 0 }) => time > point.time - LIVE_MS), point]);
@@ -60,7 +49,7 @@ function usePoints(data: OverviewData | undefined, entities: Point | undefined):
   return [...earlier.filter(({ time = 0 }) => time < end), ...live];
 }
 
-export function Overview(): JSX.Element {
+export function Overview({ vhost }: { readonly vhost: string }): JSX.Element {
   const { data, error } = useLive<OverviewData>("overview", POLL_INTERVAL_MS);
   const { tags, servicebus } = useCapabilities();
   const isMonitor = tags.some((tag) => tag === "monitoring" || tag === "administrator");
@@ -77,8 +66,6 @@ export function Overview(): JSX.Element {
       points.filter((point) => name in point),
       spanMs,
     );
-  const rated = having("publish");
-  const rates = RATES.map(({ of }) => rated.map((point) => sum(of.map((name) => point[name]))));
   const { queue_totals: messages, object_totals: things } = data;
   const totals: readonly (readonly [string, number | null])[] = [
     ["Messages ready", messages.messages_ready],
@@ -88,79 +75,81 @@ export function Overview(): JSX.Element {
     ["Connections", things.connections],
     ["Channels", things.channels],
   ];
+  const isEmpty = things.queues === 0 && things.connections === 0 && !entities?.length;
   return (
     <>
       <Trouble error={error} />
-      <section>
-        <div class="tools">amqp {data.product_version}</div>
-        <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
-      </section>
-      {entities && (
+      {isEmpty ? (
+        <GetStarted vhost={vhost} />
+      ) : (
+        <>
+          <Totals totals={totals.map(([name, value]) => [name, count(value)])} />
+          <section>
+            {spanButtons}
+            <div class="pair">
+              <History title="Queued messages" lines={DEPTH} points={having("ready")} />
+              <History title="Messages per second" lines={ALL_RATES} points={having("publish")} />
+            </div>
+          </section>
+        </>
+      )}
+      {entities !== undefined && entities.length > 0 && (
         <section>
-          <Totals
-            totals={[
-              ["Service Bus entities", count(entities.length)],
-              ["Active in entities", count(held("active"))],
-              ["Scheduled in entities", count(held("scheduled"))],
-              ["Dead-lettered in entities", count(held("dead_letters"))],
-            ]}
+          <h2>Service Bus</h2>
+          <div class="pair">
+            <History title="Messages in entities" lines={ENTITY_DEPTH} points={having("active")} />
+            <Facts
+              title="Totals"
+              facts={{
+                Entities: count(entities.length),
+                "Active messages": count(held("active")),
+                "Scheduled messages": count(held("scheduled")),
+                "Dead-lettered messages": count(held("dead_letters")),
+              }}
+            />
+          </div>
+        </section>
+      )}
+      {(!isEmpty || data.refusals.length > 0) && (
+        <section>
+          <h2>Recent client errors</h2>
+          <Table
+            caption="Recent client errors"
+            columns={REFUSALS}
+            items={data.refusals}
+            none="No client has received an error since logging in."
           />
         </section>
       )}
-      <section>
-        {spanButtons}
-        <h2>Messages a second</h2>
-        <div class="rates">
-          <Chart series={RATES} data={[rated.map(({ time = 0 }) => time / 1000), ...rates]} />
-          <dl>
-            {RATES.map(({ label, color }, place) => (
-              <div key={label}>
-                <dt class={`key ${color.slice(2)}`}>{label}</dt>
-                <dd>{rated.length === 0 ? "…" : rate(rates[place]?.at(-1) ?? 0)}</dd>
-              </div>
-            ))}
-          </dl>
-        </div>
-      </section>
-      <section>
-        <History title="Depth of all queues" lines={DEPTH} points={having("ready")} />
-      </section>
-      {entities && (
-        <section>
-          <History title="Depth of all Service Bus entities" lines={ENTITY_DEPTH} points={having("active")} />
-        </section>
-      )}
-      <section>
-        <h2>Recent refusals</h2>
-        <Table
-          caption="Recent refusals"
-          columns={REFUSALS}
-          items={data.refusals}
-          none="No client has received an error after its login."
-        />
-      </section>
       {isMonitor && (
         <section>
           <h2>Gateways</h2>
           <Trouble error={nodes.error} />
-          <Table caption="Gateways" columns={NODES} items={nodes.data ?? []} none={noneOf(nodes, "None answers.")} />
+          <Table
+            caption="Gateways"
+            columns={NODES}
+            items={nodes.data ?? []}
+            none={noneOf(nodes, "No gateway responded.")}
+          />
         </section>
       )}
+      <p class="faint">This gateway runs amqp {data.product_version}.</p>
     </>
   );
 }
 
 const REFUSALS: readonly Column<Refusal>[] = [
-  { title: "Ago", isNumber: true, cell: ({ time }) => duration(Date.now() - time) },
   { title: "Error", cell: ({ code, name }) => <span class="whole">{`${code} ${name}`}</span> },
-  { title: "What the client was told", cell: ({ text }) => <span class="long">{text}</span> },
+  { title: "Reply text", isWide: true, cell: ({ text }) => <span class="long">{text}</span> },
   { title: "User", cell: ({ user }) => user },
   { title: "Address", cell: ({ peer }) => <span class="whole">{peer}</span> },
+  { title: "Time", isNumber: true, cell: ({ time }) => `${duration(Date.now() - time)} ago` },
 ];
 
 const NODES: readonly Column<GatewayNode>[] = [
-  { title: "Process", cell: ({ name }) => name },
-  { title: "Running for", isNumber: true, cell: ({ uptime }) => duration(uptime) },
+  { title: "Host", cell: ({ name }) => name.replace(/.*@/, "") },
+  { title: "Node name", cell: ({ name }) => name },
+  { title: "Uptime", isNumber: true, cell: ({ uptime }) => duration(uptime) },
   { title: "Memory", isNumber: true, cell: ({ mem_used: used }) => octets(used) },
-  { title: "Topology leader", cell: ({ leads }) => (leads ? "yes" : "") },
+  { title: "Topology leader", cell: ({ leads }) => yesOrNo(leads) },
 ];

@@ -72,11 +72,15 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
       <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <EditPolicy kind={kind} />}</div>
       <Trouble error={error} />
       <Table
-        caption={`Each ${noun}`}
+        caption={kind.isOperator ? "Operator policies" : "Policies"}
         columns={columns}
         items={data ?? []}
-        none={noneOf({ data, error }, "There are none.")}
-        isStacked
+        none={noneOf(
+          { data, error },
+          kind.isOperator
+            ? "No operator policies. They set limits that users cannot raise."
+            : "No policies. A policy applies settings to all queues or exchanges that match a pattern.",
+        )}
       />
     </>
   );
@@ -98,6 +102,7 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       name={title}
       title={title}
       verb="Save"
+      isPrimary={policy === undefined && !kind.isOperator}
       tag={tag}
       run={async (form) => {
         if (policy === undefined) await checkIsNew(path, noun, form.text("name"));
@@ -121,7 +126,7 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
         value={policy?.definition}
         other="key"
       />
-      <p>A lower limit removes messages from the matching queues at once.</p>
+      <p>Lowering a limit can immediately remove messages from the matching queues.</p>
     </Action>
   );
 }

@@ -7,15 +7,17 @@ import { Badges } from "./badges.tsx";
 import { AGE, ChooseVhost, IN_AND_OUT, isOfAll, NameLink, SIZE, sizeOf, vhostColumn } from "./columns.tsx";
 import { ConnectionLink } from "./connections.tsx";
 import { Delayed } from "./delayed.tsx";
+import { DiscardCounts, DiscardedLink, Discards, discardedOf } from "./discards.tsx";
 import { TroubleMarks } from "./health.tsx";
 import { QueueHistory } from "./history.tsx";
 import { Holders } from "./holders.tsx";
 import { useLive } from "./live.ts";
 import { Messages } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
-import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { Tabs } from "./tabs.tsx";
 import { Bind, DeclareQueue, Publish, Remove, Unbind } from "./topology-actions.tsx";
-import { count, duration, json, messages, named } from "./words.ts";
+import { count, duration, json, messages, named, yesOrNo } from "./words.ts";
 
 type Listed = Queue & { readonly message_age?: number };
 
@@ -38,7 +40,7 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
     ...vhostColumn(route),
     { title: "Ready", sort: "messages_ready", isNumber: true, cell: (queue) => count(queue.messages_ready) },
     {
-      title: "Unacknowledged",
+      title: "Unacked",
       sort: "messages_unacknowledged",
       isNumber: true,
       cell: (queue) => count(queue.messages_unacknowledged),
@@ -46,6 +48,12 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
     { title: "Consumers", sort: "consumers", isNumber: true, cell: ({ consumers }) => count(consumers) },
     SIZE,
     ...IN_AND_OUT,
+    {
+      title: "Discarded",
+      sort: "message_stats.discard",
+      isNumber: true,
+      cell: (queue) => <DiscardedLink total={discardedOf(queue)} base={["queues", queue.vhost, queue.name]} />,
+    },
     AGE,
     { title: "Features", isWide: true, cell: (queue) => <Features queue={queue} /> },
   ];
@@ -56,7 +64,7 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
       what="queues"
       columns={columns}
       fields={FIELDS}
-      none={`There are no queues${isOfAll(route) ? "" : ` in virtual host ${vhost}`} yet: clients declare them.`}
+      none={`There are no queues${isOfAll(route) ? "" : ` in virtual host ${vhost}`} yet.`}
     >
       {isOfAll(route) ? <ChooseVhost /> : <DeclareQueue vhost={vhost} />}
     </List>
@@ -64,7 +72,7 @@ export function Queues({ route, vhost }: { readonly route: Route; readonly vhost
 }
 
 const FIELDS =
-  "name,vhost,type,durable,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition,overruled_settings,messages_ready,messages_unacknowledged,consumers,message_stats,message_age,message_bytes";
+  "name,vhost,type,durable,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition,overruled_settings,messages_ready,messages_unacknowledged,consumers,message_stats,message_age,message_bytes,discards";
 
 /** The declared arguments and the values that a policy gives the queue: those that apply, or the others. */
 function settingsOf(queue: Queue, isApplied: boolean = true): readonly (readonly [string, unknown])[] {
@@ -96,42 +104,26 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
     ["Consumers", count(data.consumers)],
     ["Size", sizeOf(data)],
     ["Oldest message", age(data.head_message_timestamp) || "none"],
+    ["Discarded", count(discardedOf(data))],
   ];
-  return (
+  const overview = (
     <>
-      <Trouble error={error} />
-      <div class="tools">
-        <span>
-          {data.type} queue{data.owner_gateway ? `, owned by ${data.owner_gateway}` : ""}
-        </span>
-        <Features queue={data} />
-        <div class="actions end">
-          <Publish vhost={vhost} exchange="amq.default" queue={name} />
-          {data.type !== "stream" && (
-            <Action
-              label="Purge"
-              title={`Purge the queue ${name}?`}
-              verb="Purge"
-              isDestructive
-              run={async () => {
-                await send("DELETE", `${path}/contents`);
-                return `Purged the queue ${name}.`;
-              }}
-            >
-              <p>This deletes all ready messages, now {count(data.messages_ready)}, and cannot be undone.</p>
-            </Action>
-          )}
-          <Remove
-            label="Delete queue"
-            what={`the queue ${name}`}
-            path={path}
-            warning={`Its bindings and ${data.messages_ready === null ? "messages" : messages(data.messages_ready + data.messages_unacknowledged)} are lost.`}
-            next={linkTo("queues", vhost)}
-          />
-        </div>
-      </div>
       <Totals totals={numbers} />
       <QueueHistory path={path} />
+      <Facts
+        title="Details"
+        facts={{
+          Type: data.type,
+          "Virtual host": vhost,
+          "Owning gateway": data.owner_gateway,
+          Features: settings.length > 0 ? <Features queue={data} /> : undefined,
+        }}
+      />
+    </>
+  );
+  const queued = (
+    <>
+      {" "}
       <Messages
         route={route}
         source={{
@@ -142,43 +134,111 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
           linkToOrigin: (origin) => linkTo("queues", vhost, origin),
         }}
       />
-      {data.holders.length > 0 && <Holders vhost={vhost} holders={data.holders} />}
       <Delayed path={path} />
-      <section>
-        <div class="tools">
-          <h2>Bindings</h2>
-          <Bind vhost={vhost} queue={name} />
-        </div>
-        <Trouble error={bindings.error} />
-        <Table
-          caption="Bindings"
-          columns={bindingColumns(vhost)}
-          items={bindings.data ?? []}
-          none={noneOf(bindings, "There are none.")}
+    </>
+  );
+  const consumers = (
+    <>
+      {" "}
+      <Table
+        caption="Consumers"
+        columns={consumerColumns(vhost)}
+        items={data.consumer_details}
+        none="This queue has no consumers."
+      />
+      {data.holders.length > 0 && <Holders vhost={vhost} holders={data.holders} />}
+    </>
+  );
+  const routing = (
+    <section>
+      <div class="tools">
+        <h2>Bindings</h2>
+        <Bind vhost={vhost} queue={name} />
+      </div>
+      <Trouble error={bindings.error} />
+      <Table
+        caption="Bindings"
+        columns={bindingColumns(vhost)}
+        items={bindings.data ?? []}
+        none={noneOf(bindings, "This queue has no bindings.")}
+      />
+    </section>
+  );
+  const declaration = (
+    <>
+      <Facts
+        title="Properties"
+        facts={{
+          Type: data.type,
+          Durable: yesOrNo(data.durable),
+          Exclusive: yesOrNo(data.exclusive),
+          "Auto-delete": yesOrNo(data.auto_delete),
+          Policy: policies.length > 0 ? <a href={linkTo("policies", vhost)}>{policies.join(", ")}</a> : "none",
+        }}
+      />
+      <Facts
+        title="Effective arguments and policy"
+        facts={Object.fromEntries(
+          settings.map(([key, value]) => [
+            key,
+            /^(x-)?dead-letter-exchange$/.test(key) ? (
+              <TargetExchange key={key} vhost={vhost} name={String(value)} />
+            ) : (
+              value
+            ),
+          ]),
+        )}
+      />
+      {overruled.length > 0 && <p class="faint">Overridden: {named(Object.fromEntries(overruled))}</p>}
+    </>
+  );
+  return (
+    <>
+      <Trouble error={error} />
+      <Tabs
+        route={route}
+        base={["queues", vhost, name]}
+        tabs={{
+          overview: { content: overview },
+          messages: { count: data.messages_ready, content: queued },
+          consumers: { count: data.consumers, content: consumers },
+          routing: { count: bindings.data?.length, content: routing },
+          discarded: {
+            count: discardedOf(data),
+            content: (
+              <>
+                <DiscardCounts of={data} />
+                <Discards route={route} vhost={vhost} of={{ queue: name }} />
+              </>
+            ),
+          },
+          settings: { content: declaration },
+        }}
+      >
+        {" "}
+        <Publish vhost={vhost} exchange="amq.default" queue={name} />
+        {data.type !== "stream" && (
+          <Action
+            label="Purge"
+            title={`Purge the queue ${name}?`}
+            verb="Purge"
+            isDestructive
+            run={async () => {
+              await send("DELETE", `${path}/contents`);
+              return `Purged the queue ${name}.`;
+            }}
+          >
+            <p>This deletes all ready messages (currently {count(data.messages_ready)}) and cannot be undone.</p>
+          </Action>
+        )}
+        <Remove
+          label="Delete queue"
+          what={`the queue ${name}`}
+          path={path}
+          warning={`Its bindings and ${data.messages_ready === null ? "messages" : messages(data.messages_ready + data.messages_unacknowledged)} will be deleted.`}
+          next={linkTo("queues", vhost)}
         />
-      </section>
-      <section>
-        <h2>Consumers</h2>
-        <Table
-          caption="Consumers"
-          columns={consumerColumns(vhost)}
-          items={data.consumer_details}
-          none="Nobody consumes this queue: its messages wait."
-          isStacked
-        />
-      </section>
-      {settings.length > 0 && (
-        <section>
-          <h2>Arguments and policy</h2>
-          {policies.length > 0 && (
-            <p>
-              Policy: <a href={linkTo("policies", vhost)}>{policies.join(", ")}</a>
-            </p>
-          )}
-          <Pairs pairs={settings} />
-          {overruled.length > 0 && <p class="faint">Overruled: {named(Object.fromEntries(overruled))}</p>}
-        </section>
-      )}
+      </Tabs>
     </>
   );
 }
@@ -196,15 +256,33 @@ export function ExchangeLink({ vhost, name }: { readonly vhost: string; readonly
   return <a href={linkTo("exchanges", vhost, name || "amq.default")}>{name || "(default)"}</a>;
 }
 
+/** An exchange that an argument names. Nothing checks that name when the argument is declared. */
+export function TargetExchange({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+  const path = `${pathOf("exchanges", vhost)}?${new URLSearchParams({ name, columns: "name" })}`;
+  const { data, isCurrent } = useLive<readonly { readonly name: string }[]>(name === "" ? undefined : path, 10_000);
+  const isMissing = isCurrent && data?.every((each) => each.name !== name);
+  return isMissing ? (
+    <>
+      {name} <span class="badge bad">does not exist</span>
+    </>
+  ) : (
+    <ExchangeLink vhost={vhost} name={name} />
+  );
+}
+
 function consumerColumns(vhost: string): readonly Column<Consumer>[] {
   return [
-    { title: "Tag", cell: (consumer) => consumer.consumer_tag },
-    { title: "User", cell: ({ channel_details: channel }) => channel.user },
     {
-      title: "Connection",
-      cell: ({ channel_details: { connection_name: name } }) =>
-        name.startsWith("shovel:") ? "a shovel" : <ConnectionLink vhost={vhost} name={name} />,
+      title: "Client",
+      cell: ({ channel_details: { connection_name: name, user_provided_name: given } }) => (
+        <>
+          {given !== undefined && <div>{given}</div>}
+          {name.startsWith("shovel:") ? "Shovel" : <ConnectionLink vhost={vhost} name={name} />}
+        </>
+      ),
     },
+    { title: "Consumer tag", cell: (consumer) => consumer.consumer_tag },
+    { title: "User", cell: ({ channel_details: channel }) => channel.user },
     { title: "Unacknowledged", isNumber: true, cell: (consumer) => count(consumer.messages_unacknowledged) },
     { title: "Prefetch", isNumber: true, cell: ({ prefetch_count: most }) => (most === 0 ? "unlimited" : count(most)) },
     { title: "Acknowledgement", cell: ({ ack_required: acknowledges }) => (acknowledges ? "manual" : "automatic") },

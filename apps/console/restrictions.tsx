@@ -58,7 +58,7 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
         caption={`${title} limits`}
         columns={columns}
         items={limits ?? []}
-        none={noneOf(live, "There are none.")}
+        none={noneOf(live, "No limits are set.")}
       />
     </section>
   );
@@ -117,7 +117,7 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
           <Remove
             what={describe(each)}
             path={pathOf("topic-permissions", each.vhost, each.user, each.exchange)}
-            warning="The user may then use every routing key there."
+            warning="The user may then use every routing key on this exchange."
           />
         </div>
       ),
@@ -137,7 +137,7 @@ export function TopicPermissions(props: TopicProps): JSX.Element {
         caption="Topic permissions"
         columns={TOPIC_COLUMNS}
         items={live.data ?? []}
-        none={noneOf(live, "There are none, so every routing key is allowed.")}
+        none={noneOf(live, "No topic permissions are set, so every routing key is allowed.")}
       />
     </section>
   );

@@ -31,6 +31,7 @@ export function CreateEntity({ topic }: { readonly topic?: string }): JSX.Elemen
       label={title}
       title={title}
       verb="Create"
+      isPrimary
       tag="administrator"
       run={async (form) => {
         const name = topic === undefined ? form.text("name") : `${topic}/Subscriptions/${form.text("name")}`;
@@ -131,7 +132,7 @@ function FilterFields({ filter }: Pick<Rule, "filter">): JSX.Element {
           label="SQL filter"
           rows={2}
           value={isSql ? filter : ""}
-          hint="Such as amount > 100"
+          hint="For example, amount > 100"
           isRequired
         />
       ) : (
@@ -167,6 +168,7 @@ export function Send({ name }: { readonly name: string }): JSX.Element {
   return (
     <Action
       label="Send"
+      isPrimary
       title={`Send to ${name}`}
       verb="Send"
       tag="administrator"
@@ -180,7 +182,7 @@ export function Send({ name }: { readonly name: string }): JSX.Element {
       }}
     >
       <Field name="payload" label="Payload" rows={5} />
-      <Check name="base64" label="Decode it from base64" />
+      <Check name="base64" label="Decode from base64" />
       <MessageProperties keys={SEND_PROPERTIES} />
     </Action>
   );

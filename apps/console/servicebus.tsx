@@ -13,10 +13,11 @@ import {
   type SubscriptionMatch,
 } from "./api.ts";
 import { AGE, IN_AND_OUT, NameLink, SIZE, sizeOf } from "./columns.tsx";
+import { DiscardCounts, DiscardedLink, Discards, discardedOf } from "./discards.tsx";
 import { Form } from "./fields.tsx";
 import { linkToPeer, TroubleMarks } from "./health.tsx";
 import { DepthAndRates } from "./history.tsx";
-import { SERVICE_BUS_PROPERTIES } from "./keys.ts";
+import { ENTITY_PROPERTIES, SERVICE_BUS_PROPERTIES } from "./keys.ts";
 import { failureOf, useLive } from "./live.ts";
 import { filterOf, Messages, showOnly } from "./messages.tsx";
 import { linkTo, type Route } from "./route.ts";
@@ -30,9 +31,10 @@ import {
   readMessageProperties,
   Send,
 } from "./servicebus-actions.tsx";
-import { type Column, List, noneOf, Pairs, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "./table.tsx";
+import { Tabs } from "./tabs.tsx";
 import { Remove } from "./topology-actions.tsx";
-import { count, duration, plain } from "./words.ts";
+import { count, duration, isoDuration, plain, yesOrNo } from "./words.ts";
 
 const linkToEntity = (name: string): string => linkTo("servicebus", name);
 
@@ -40,14 +42,15 @@ const ENTITIES: readonly Column<Entity>[] = [
   {
     title: "Name",
     sort: "name",
-    cell: ({ name }) => (
+    cell: (entity) => (
       <>
-        <NameLink href={linkToEntity(name)} name={name} />
-        <TroubleMarks of={{ entity: name }} />
+        <NameLink href={linkToEntity(entity.name)} name={entity.name} />
+        <TroubleMarks of={{ entity: entity.name }} />
+        <small class="long">{features(entity)}</small>
       </>
     ),
   },
-  { title: "Kind", sort: "kind", cell: ({ kind }) => kind },
+  { title: "Type", sort: "kind", cell: ({ kind }) => <span class="whole">{kind}</span> },
   {
     title: "Active",
     sort: "active",
@@ -61,7 +64,7 @@ const ENTITIES: readonly Column<Entity>[] = [
     isNumber: true,
     cell: ({ name, kind, dead_letters: dead }) =>
       dead > 0 ? (
-        <a href={`${linkToEntity(name)}?part=dead`} aria-label={`${count(dead)} dead letters in ${name}`}>
+        <a href={`${linkToEntity(name)}/messages?part=dead`} aria-label={`${count(dead)} dead letters in ${name}`}>
           {count(dead)}
         </a>
       ) : (
@@ -71,12 +74,16 @@ const ENTITIES: readonly Column<Entity>[] = [
   { title: "Receivers", sort: "receivers", isNumber: true, cell: ({ receivers }) => receivers },
   SIZE,
   ...IN_AND_OUT,
+  {
+    title: "Discarded",
+    isNumber: true,
+    cell: (entity) => <DiscardedLink total={discardedOf(entity)} base={["servicebus", entity.name]} />,
+  },
   AGE,
-  { title: "Features", isWide: true, cell: (entity) => <span class="words">{features(entity)}</span> },
 ];
 
 const FIELDS =
-  "name,kind,active,scheduled,dead_letters,transfer_dead_letters,properties,receivers,message_bytes,message_stats,message_age";
+  "name,kind,active,scheduled,dead_letters,transfer_dead_letters,properties,receivers,message_bytes,message_stats,message_age,discards";
 
 const RECEIVERS: readonly Column<Receiver>[] = [
   { title: "Client", cell: ({ client }) => client },
@@ -90,7 +97,7 @@ const RECEIVERS: readonly Column<Receiver>[] = [
   },
   { title: "Locked", isNumber: true, cell: ({ locked }) => count(locked) },
   {
-    title: "Held longest",
+    title: "Oldest lock",
     cell: ({ sequence, held_ms: heldMs }) => heldMs !== undefined && `#${sequence}, for ${duration(heldMs)}`,
   },
 ];
@@ -154,37 +161,9 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
         ["Dead letters", data.dead_letters],
         ["Transfer dead letters", data.transfer_dead_letters],
       ];
-  return (
+  const overview = (
     <>
-      <Trouble error={error} />
-      <div class="tools">
-        <span>
-          {kind}
-          {kind === "subscription" && (
-            <>
-              {" "}
-              of <a href={linkToEntity(topic)}>{topic}</a>
-            </>
-          )}
-          {features(data) && `, ${features(data)}`}
-        </span>
-        <div class="actions end">
-          {kind !== "subscription" && <Send name={name} />}
-          {isEditable && <EditEntity entity={data} />}
-          {isEditable && (
-            <Remove
-              label={`Delete ${kind}`}
-              what={`the ${kind} ${name}`}
-              path={path}
-              warning={
-                isTopic ? "Its subscriptions and their messages are lost." : "Its messages and dead letters are lost."
-              }
-              next={linkTo("servicebus")}
-              tag="administrator"
-            />
-          )}
-        </div>
-      </div>
+      {" "}
       <Totals
         totals={[
           ...totals.map(([title, value]) => [title, count(value)] as const),
@@ -199,46 +178,107 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
               ]),
         ]}
       />
-      {isTopic && (
-        <section>
-          <div class="tools">
-            <h2>Subscriptions</h2>
-            {isEditable && <CreateEntity topic={name} />}
-          </div>
-          <Table
-            caption="Subscriptions"
-            columns={ENTITIES}
-            items={data.subscriptions}
-            none="There are none: messages are dropped."
-            isStacked
-          />
-        </section>
-      )}
-      {isTopic && <Match path={path} />}
-      {(!isTopic || data.scheduled > 0) && <EntityMessages route={route} name={name} isTopic={isTopic} />}
-      {properties.RequiresSession?.toLowerCase() === "true" && <Sessions route={route} path={path} />}
-      {kind === "subscription" && <Rules entity={data} isEditable={isEditable} />}
-      {!isTopic && (
-        <section>
-          <h2>Receivers</h2>
-          <Table
-            caption="Receivers"
-            columns={RECEIVERS}
-            items={data.receiver_details}
-            none="No receiver is attached."
-            isStacked
-          />
-        </section>
-      )}
       {!isTopic && <DepthAndRates depth={DEPTH} points={data.history} />}
-      <section class="pair">
-        <div>
-          <h2>Properties</h2>
-          <Pairs pairs={Object.entries(properties).map(([key, value]) => [key, describeProperty(value)])} />
-        </div>
-      </section>
+      <Facts
+        title="Details"
+        facts={{
+          Type: kind,
+          Topic: kind === "subscription" ? <a href={linkToEntity(topic)}>{topic}</a> : undefined,
+          Features: features(data) || undefined,
+        }}
+      />
     </>
   );
+  const queued = (
+    <>
+      <EntityMessages route={route} name={name} isTopic={isTopic} />
+      {properties.RequiresSession?.toLowerCase() === "true" && <Sessions route={route} path={path} />}
+    </>
+  );
+  const receivers = (
+    <Table caption="Receivers" columns={RECEIVERS} items={data.receiver_details} none="No receiver is attached." />
+  );
+  const subscriptions = (
+    <>
+      {" "}
+      <section>
+        <div class="tools">
+          <h2>Subscriptions</h2>
+          {isEditable && <CreateEntity topic={name} />}
+        </div>
+        <Table
+          caption="Subscriptions"
+          columns={ENTITIES}
+          items={data.subscriptions}
+          none="This topic has no subscriptions, so it discards every message."
+        />
+      </section>
+      <Match path={path} />
+    </>
+  );
+  return (
+    <>
+      <Trouble error={error} />
+      <Tabs
+        route={route}
+        base={["servicebus", name]}
+        tabs={{
+          overview: { content: overview },
+          messages: (!isTopic || data.scheduled > 0) && {
+            count: data.scheduled + (isTopic ? 0 : data.active + data.dead_letters + data.transfer_dead_letters),
+            content: queued,
+          },
+          consumers: !isTopic && { label: "Receivers", count: data.receiver_details.length, content: receivers },
+          routing: isTopic
+            ? { label: "Subscriptions", count: data.subscriptions.length, content: subscriptions }
+            : kind === "subscription" && {
+                label: "Rules",
+                count: data.rules.length,
+                content: <Rules entity={data} isEditable={isEditable} />,
+              },
+          discarded: {
+            count: discardedOf(data),
+            content: (
+              <>
+                <DiscardCounts of={data} />
+                <Discards route={route} vhost="/" of={{ entity: data.name }} />
+              </>
+            ),
+          },
+          settings: { content: <Facts title="Properties" facts={readableProperties(data)} /> },
+        }}
+      >
+        {" "}
+        {kind !== "subscription" && <Send name={name} />}
+        {isEditable && <EditEntity entity={data} />}
+        {isEditable && (
+          <Remove
+            label={`Delete ${kind}`}
+            what={`the ${kind} ${name}`}
+            path={path}
+            warning={
+              isTopic
+                ? "Its subscriptions and their messages will be deleted."
+                : "Its messages and dead letters will be deleted."
+            }
+            next={linkTo("servicebus")}
+            tag="administrator"
+          />
+        )}
+      </Tabs>
+    </>
+  );
+}
+
+/** The properties under the labels of their form, with durations and flags in words. */
+function readableProperties({ kind, properties }: Entity): Readonly<Record<string, string>> {
+  const entries = Object.entries(properties).map(([key, value]) => {
+    const label =
+      ENTITY_PROPERTIES[kind][key]?.label ?? key.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+    if (/^(UserMetadata|Forward)/.test(key)) return [label, value];
+    return [label, /^(true|false)$/i.test(value) ? yesOrNo(/true/i.test(value)) : isoDuration(describeProperty(value))];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** Each tab shows one state of the entity's messages, or one of its dead-letter queues. A search carries over. */
@@ -261,7 +301,7 @@ function EntityMessages({ route, name, isTopic }: { route: Route; name: string; 
   return (
     <>
       {!isTopic && (
-        <nav class="tabs" aria-label="Kinds of messages">
+        <nav class="choices" aria-label="Kinds of messages">
           {TABS.map(({ label, state, ...tab }) => (
             <button
               type="button"
@@ -295,7 +335,7 @@ function Sessions({ route, path }: { readonly route: Route; readonly path: strin
       ),
     },
     { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
-    { title: "Held by a receiver", cell: ({ locked }) => (locked ? "yes" : "no") },
+    { title: "Locked", cell: ({ locked }) => (locked ? "yes" : "no") },
     { title: "Has state", cell: ({ has_state: hasState }) => (hasState ? "yes" : "no") },
   ];
   return (
@@ -321,7 +361,7 @@ function Rules({ entity: { name, rules }, isEditable }: { entity: Entity; isEdit
       cell: ({ filter, filterParameters }) => <code>{`${plain(filter)} ${plain(filterParameters)}`}</code>,
     },
     {
-      title: "Action",
+      title: "SQL action",
       cell: ({ action, actionParameters }) => <code>{`${plain(action)} ${plain(actionParameters)}`}</code>,
     },
     {
@@ -351,7 +391,7 @@ function Rules({ entity: { name, rules }, isEditable }: { entity: Entity; isEdit
         caption="Rules"
         columns={isEditable ? columns : columns.slice(0, -1)}
         items={rules}
-        none="Without a rule it gets no messages."
+        none="This subscription has no rules, so it receives no messages."
       />
     </section>
   );
@@ -360,7 +400,7 @@ function Rules({ entity: { name, rules }, isEditable }: { entity: Entity; isEdit
 const MATCHES: readonly Column<SubscriptionMatch>[] = [
   { title: "Subscription", cell: ({ subscription }) => <a href={linkToEntity(subscription)}>{subscription}</a> },
   { title: "Reached", cell: ({ rules }) => (rules.length > 0 ? <span class="badge good">yes</span> : "no") },
-  { title: "By the rules", cell: ({ rules }) => rules.join(", ") },
+  { title: "Matching rules", cell: ({ rules }) => rules.join(", ") },
 ];
 
 function Match({ path }: { readonly path: string }): JSX.Element {
@@ -383,7 +423,7 @@ function Match({ path }: { readonly path: string }): JSX.Element {
   return (
     <section>
       <h2>Which subscriptions would a message reach?</h2>
-      <form class="inline" onSubmit={submit}>
+      <form class="inline card" onSubmit={submit}>
         <MessageProperties keys={SERVICE_BUS_PROPERTIES} />
         <button type="submit">Test the rules</button>
       </form>

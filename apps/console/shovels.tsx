@@ -70,7 +70,12 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     <>
       <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <NewShovel path={pathIn(vhost)} vhost={vhost} />}</div>
       <Trouble error={error} />
-      <Table caption="Each shovel" columns={columns} items={data} none="There are none." isStacked />
+      <Table
+        caption="Shovels"
+        columns={columns}
+        items={data}
+        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one."
+      />
     </>
   );
 }
@@ -95,6 +100,7 @@ function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: str
   return (
     <Action
       label="New shovel"
+      isPrimary
       title="New shovel"
       verb="Start"
       tag={TAG}
@@ -160,7 +166,7 @@ function Restart({ vhost, name }: { readonly vhost: string; readonly name: strin
         return `Restarted the shovel ${name}.`;
       }}
     >
-      <p>It returns its unconfirmed messages to the source, and connects again.</p>
+      <p>The shovel requeues its unconfirmed messages and reconnects.</p>
     </Action>
   );
 }

@@ -18,20 +18,18 @@ export function Storage(): JSX.Element {
         columns={STREAMS}
         items={data ?? []}
         none={noneOf({ data, error }, "NATS lists no stream.")}
-        isStacked
       />
       <section>
-        <h2>What takes the space</h2>
+        <h2>Largest queues and entities</h2>
         <Table
-          caption="What takes the space"
+          caption="Largest queues and entities"
           columns={KEEPERS}
           items={data?.flatMap(({ largest }) => largest).sort((one, other) => other.bytes - one.bytes) ?? []}
-          none={noneOf({ data, error }, "No queue or entity with messages has been measured.")}
-          isStacked
+          none={noneOf({ data, error }, "No stored messages have been measured yet.")}
         />
         <p class="faint">
-          To free space, consume from the top of this list. A message is stored once, and stays until the last queue or
-          NATS consumer that keeps it is done with it.
+          To free space, consume or purge the queues at the top of this list. A message that several queues or NATS
+          consumers share is stored once, and is removed after all of them have consumed it.
         </p>
       </section>
     </>
@@ -45,11 +43,11 @@ function KeeperName({ kind, vhost, name }: Pick<Keeper, "kind" | "vhost" | "name
 
 const KEEPERS: readonly Column<Keeper>[] = [
   { title: "Name", cell: (keeper) => <KeeperName {...keeper} /> },
-  { title: "In", cell: ({ kind, vhost }) => ({ queue: vhost, entity: "Service Bus", consumer: "NATS" })[kind] },
+  { title: "Location", cell: ({ kind, vhost }) => ({ queue: vhost, entity: "Service Bus", consumer: "NATS" })[kind] },
   { title: "Stored", isNumber: true, cell: ({ bytes }) => octets(bytes) },
   { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
   {
-    title: "Also kept by",
+    title: "Shared with",
     cell: ({ vhost, sharers, shared_with: others }) => [
       others.map((other, place) => [place > 0 && ", ", <KeeperName key={other.name} vhost={vhost} {...other} />]),
       sharers > others.length && ` and ${count(sharers - others.length)} more`,
@@ -83,9 +81,13 @@ const STREAMS: readonly Column<Stream>[] = [
   },
   { title: "Size", isWide: true, cell: (stream) => <Size stream={stream} /> },
   { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
-  { title: "Oldest", isNumber: true, cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)) },
   {
-    title: "Oldest is in",
+    title: "Oldest message",
+    isNumber: true,
+    cell: ({ oldest }) => (oldest === null ? "" : duration(Date.now() - oldest)),
+  },
+  {
+    title: "Retained for",
     cell: ({ held_by: queue }) => queue !== null && <KeeperName kind="queue" {...queue} />,
   },
   { title: "Replicas", cell: (stream) => <Replicas stream={stream} /> },

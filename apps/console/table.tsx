@@ -1,5 +1,5 @@
 /** Tables, and lists that the gateway sorts, filters and cuts into pages: ten thousand rows never reach the browser. */
-import type { ComponentChildren, JSX } from "preact";
+import { type ComponentChildren, isValidElement, type JSX } from "preact";
 import type { Page } from "./api.ts";
 import { useCapabilities } from "./capabilities.ts";
 import { type Live, useLive } from "./live.ts";
@@ -31,17 +31,16 @@ interface TableProps<T> {
   /** Shown where there are no items. */
   readonly none: string;
   readonly sorting?: Sorting;
-  /** On a phone, each row becomes a block of labelled values. */
-  readonly isStacked?: boolean;
 }
 
-export function Table<T>({ caption, columns: all, items, none, sorting, isStacked }: TableProps<T>): JSX.Element {
+/** On a phone, each row becomes a block of labelled values. */
+export function Table<T>({ caption, columns: all, items, none, sorting }: TableProps<T>): JSX.Element {
   const { read_only: isReadOnly } = useCapabilities();
   const columns = all.filter(({ isAction }) => !(isAction && isReadOnly));
   return (
     // A scrolling area must be reachable by keyboard.
     <section class="scroll" aria-label={caption} tabindex={0}>
-      <table class={isStacked ? "stacked" : undefined}>
+      <table class="stacked">
         <caption class="hidden">{caption}</caption>
         <thead>
           <tr>
@@ -138,16 +137,15 @@ export function List<T>({ route, path, what, columns, fields, none, one, childre
   return (
     <>
       <div class="tools">
-        <label>
-          Name contains{" "}
-          <input
-            type="search"
-            value={name}
-            onInput={({ currentTarget }) => change(route, { name: currentTarget.value, page: "" })}
-          />
-        </label>
+        <input
+          type="search"
+          aria-label="Name contains"
+          placeholder="Name contains…"
+          value={name}
+          onInput={({ currentTarget }) => change(route, { name: currentTarget.value, page: "" })}
+        />
         {data !== undefined && (
-          <span role="status">
+          <span role="status" class="faint">
             {data.filtered_count.toLocaleString("en")}
             {data.filtered_count === data.total_count ? "" : ` of ${data.total_count.toLocaleString("en")}`}{" "}
             {data.total_count === 1 ? (one ?? what.slice(0, -1)) : what}
@@ -179,9 +177,8 @@ export function List<T>({ route, path, what, columns, fields, none, one, childre
           caption={what}
           columns={columns}
           items={data.items}
-          none={name === "" ? none : `No ${what} have that in their name.`}
+          none={name === "" ? none : `No ${what} match this filter.`}
           sorting={{ by, isReversed, choose }}
-          isStacked
         />
       )}
     </>
@@ -203,7 +200,7 @@ export function Waiting({ error }: { readonly error: string | undefined }): JSX.
 
 /** The text of a table without rows, which is `none` only once its data has arrived. */
 export function noneOf({ data, error }: Pick<Live<unknown>, "data" | "error">, none: string): string {
-  return data !== undefined ? none : error === undefined ? "Loading…" : "Unknown.";
+  return data !== undefined ? none : error === undefined ? "Loading…" : "The data could not be loaded.";
 }
 
 export function Totals({ totals }: { readonly totals: readonly (readonly [string, string])[] }): JSX.Element {
@@ -226,9 +223,20 @@ export function Pairs({ pairs }: { readonly pairs: readonly (readonly [string, u
       {pairs.map(([name, value]) => (
         <div key={name}>
           <dt>{name}</dt>
-          <dd>{plain(value)}</dd>
+          <dd>{isValidElement(value) ? value : plain(value) || <span class="faint">(empty)</span>}</dd>
         </div>
       ))}
     </dl>
+  );
+}
+
+/** A card of names and values. It leaves out those that are undefined or null. */
+export function Facts({ title, facts }: { title: string; facts: Readonly<Record<string, unknown>> }): JSX.Element {
+  const pairs = Object.entries(facts).filter(([, value]) => value !== undefined && value !== null);
+  return (
+    <section class="card">
+      <h2>{title}</h2>
+      {pairs.length === 0 ? <span class="faint">None.</span> : <Pairs pairs={pairs} />}
+    </section>
   );
 }

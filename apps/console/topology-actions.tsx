@@ -12,6 +12,7 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
   return (
     <Action
       label="New queue"
+      isPrimary
       title="Declare a queue"
       verb="Declare"
       run={async (form) => {
@@ -27,7 +28,7 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
       <Field name="name" label="Name" isRequired />
       <Field name="type" label="Type" options={["default", "classic", "quorum", "stream"]} />
       <Check name="durable" label="Durable" isOn />
-      <Check name="auto_delete" label="Delete it after its last consumer" />
+      <Check name="auto_delete" label="Auto-delete when the last consumer leaves" />
       <Entries name="arguments" label="Arguments" keys={QUEUE_ARGUMENTS} other="argument" />
     </Action>
   );
@@ -37,6 +38,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
   return (
     <Action
       label="New exchange"
+      isPrimary
       title="Declare an exchange"
       verb="Declare"
       run={async (form) => {
@@ -53,7 +55,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
       <Field name="name" label="Name" isRequired />
       <Field name="type" label="Type" options={EXCHANGE_TYPES} />
       <Check name="durable" label="Durable" isOn />
-      <Check name="auto_delete" label="Delete it after its last binding" />
+      <Check name="auto_delete" label="Auto-delete when the last binding is removed" />
       <Check name="internal" label="Internal" />
       <Entries name="arguments" label="Arguments" keys={EXCHANGE_ARGUMENTS} other="argument" />
     </Action>
@@ -97,7 +99,9 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
         return "Removed the binding.";
       }}
     >
-      <p>It gets no more messages for the key “{key}”.</p>
+      <p>
+        The {type} will no longer receive messages through the binding key “{key}”.
+      </p>
     </Action>
   );
 }
@@ -107,6 +111,7 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
   return (
     <Action
       label="Publish"
+      isPrimary
       title={`Publish to ${queue ?? exchange}`}
       verb="Publish"
       run={async (form) => {
@@ -120,13 +125,13 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
           payload_encoding: form.flag("base64") ? "base64" : "string",
         });
         const { routed } = (await response.json()) as { readonly routed: boolean };
-        if (!routed) throw new Error("No queue takes this message, so it was not published.");
+        if (!routed) throw new Error("The message was not routed to any queue.");
         return "Published the message.";
       }}
     >
       {queue === undefined && <Field name="key" label="Routing key" />}
       <Field name="payload" label="Payload" rows={5} />
-      <Check name="base64" label="Decode it from base64" />
+      <Check name="base64" label="Decode from base64" />
       <Entries name="properties" label="Properties" keys={MESSAGE_PROPERTIES} other="property" />
       <Entries name="headers" label="Headers" other="header" />
     </Action>

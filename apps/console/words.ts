@@ -61,3 +61,19 @@ export function dateTime(milliseconds: number): string {
 export function plain(value: unknown): string {
   return typeof value === "string" ? value : (JSON.stringify(value) ?? "");
 }
+
+export const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
+
+/** Adds a full stop, and capitalizes a first word that is plain English, but not one such as `cert.pem`. */
+export function sentence(text: string): string {
+  return text.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase()) + (/[.?!]$/.test(text) ? "" : ".");
+}
+
+/** An ISO 8601 duration in words: `PT1M30S` is `1 minute 30 seconds`. Other text stays as it is. */
+export function isoDuration(text: string): string {
+  const [, ...values] = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:([\d.]+)S)?)?$/.exec(text) ?? [];
+  const parts = ["day", "hour", "minute", "second"].flatMap((unit, at) =>
+    values[at] === undefined ? [] : `${values[at]} ${unit}${values[at] === "1" ? "" : "s"}`,
+  );
+  return parts.join(" ") || text;
+}

@@ -30,7 +30,11 @@ export async function logIn(page: Page, user: string, password: string): Promise
   await page.getByLabel("User").fill(user);
   await page.getByLabel("Password").fill(password);
   await page.keyboard.press("Enter");
-  await page.getByRole("navigation", { name: "Views" }).waitFor();
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+}
+
+export async function openTab(page: Page, name: string): Promise<void> {
+  await page.getByRole("navigation", { name: "Tabs" }).getByRole("link", { name }).click();
 }
 
 /** Values by their labels. `+Label` first adds that key. An object holds the entries to add with the button of that name. */

@@ -7,7 +7,17 @@ import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
-import { act, type Fields, faultsOf, fill, launchBrowser, logIn, screenshot, withoutBrowser } from "./browser.ts";
+import {
+  act,
+  type Fields,
+  faultsOf,
+  fill,
+  launchBrowser,
+  logIn,
+  openTab,
+  screenshot,
+  withoutBrowser,
+} from "./browser.ts";
 import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "./haystack.ts";
 import { declareWork, poison, poisonEntity, type Site, startSite } from "./incident.ts";
 
@@ -41,6 +51,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     for (const body of ["first", POISON, "last"]) await poison(channel, ["invoices", "dead"], body);
     const page = await open("queues/%2F");
     await page.getByRole("link", { name: "dead", exact: true }).click();
+    await openTab(page, "Messages");
     await expect
       .poll(() => page.getByRole("region", { name: "Dead letters" }).innerText())
       .toMatch(/rejected\s+invoices\s+3/);
@@ -82,7 +93,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const client = connect(connectionString(site.gateway.port));
     await poisonEntity(client, ["parked"], { body: "needle" }, "Wanted");
     await poisonEntity(client, ["parked"], { body: "hay" }, "Unwanted");
-    const page = await open("servicebus/parked");
+    const page = await open("servicebus/parked/messages");
     await page.getByLabel("Search for").fill("needle");
     await page.keyboard.press("Enter");
     await page.getByText("Only text “needle”").waitFor();
@@ -121,7 +132,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
 
     it("finds one of AMQP 0-9-1 and repairs it, and a consumer gets it", async () => {
       await fillQueue(large);
-      const page = await open("queues/%2F/failed", {}, large.http.url);
+      const page = await open("queues/%2F/failed/messages", {}, large.http.url);
       // The page sees only the first line of this search, which therefore cannot end before it is stopped.
       await page.evaluate(`{
         const real = fetch;
@@ -170,7 +181,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await channel.assertQueue("retry", { messageTtl: 30_000, maxLength: 1_000, deadLetterExchange: "orders" });
     await http.ask("PUT", "vhosts/shop.prod", {});
     await http.ask("PUT", "queues/shop.prod/audit.log", { arguments: { "x-queue-type": "stream" } });
-    const page = await open("exchanges/%2F/later");
+    const page = await open("exchanges/%2F/later/messages");
     await page.getByRole("region", { name: "Delayed messages" }).getByText("remind").waitFor();
     expect(await faultsOf(page)).toEqual([]);
     await page.getByRole("link", { name: "Storage" }).click();
@@ -203,6 +214,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.keyboard.press("Escape");
     await act(page, "New queue", { Name: "inbox", Type: "quorum" });
     await page.getByRole("link", { name: "inbox" }).click();
+    await openTab(page, "Bindings");
     await act(page, "Add binding", { Exchange: "news", "Binding key": "eu.#" });
     await page.getByRole("link", { name: "news" }).click();
     await page.getByRole("link", { name: "queue inbox" }).waitFor();
@@ -210,9 +222,10 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     expect(await http.get("queues/%2F/inbox/peek")).toMatchObject([
       { payload: "hello", properties: { headers: { a: 1 } } },
     ]);
+    await openTab(page, "Bindings");
     await act(page, "Unbind inbox from news for the key eu.#");
     expect(await http.get("exchanges/%2F/news/bindings/source")).toEqual([]);
-    await page.goBack();
+    await page.goto(`${http.url}/#/queues/%2F/inbox`);
     await page.getByRole("button", { name: "Purge" }).click();
     // Cancel has the focus, so a stray Enter destroys nothing.
     await page.getByRole("dialog").waitFor();
@@ -250,10 +263,11 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await act(page, "New policy", { Name: "ttl", Pattern: "^none$", "+Message TTL": "1000" });
     await act(page, "Edit the policy ttl", { Priority: "3" });
     expect(await http.get("policies/%2F/ttl")).toMatchObject({ priority: 3, definition: { "message-ttl": 1000 } });
-    await page.getByRole("link", { name: "Admin" }).click();
+    await page.getByRole("link", { name: "Users" }).click();
     await act(page, "New user", { Name: "app", Password: "secret-2" });
     await page.getByRole("cell", { name: "app", exact: true }).waitFor();
     await act(page, "Grant access", { User: "app" });
+    await page.getByRole("link", { name: "Definitions" }).click();
     const downloading = page.waitForEvent("download");
     await page.getByRole("button", { name: "Export" }).click();
     const buffer = readFileSync(await (await downloading).path());
@@ -274,12 +288,14 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
   });
 
   it("creates a subscription with a rule, tests the rules, and sends", async () => {
-    const page = await open("servicebus/events");
+    const page = await open("servicebus/events/routing");
     await act(page, "New subscription", { Name: "eu", "+Max delivery count": "2" });
     await page.getByRole("link", { name: "events/Subscriptions/eu" }).click();
+    await openTab(page, "Rules");
     await act(page, "Delete the rule $Default");
     await act(page, "New rule", { Name: "region", "SQL filter": "region = 'eu'" });
     await act(page, "Edit");
+    await page.goBack();
     await page.goBack();
     const properties = { "Add property": { region: "eu", amount: 5 } };
     await fill(page.getByRole("main"), properties);
@@ -307,15 +323,19 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await submit("Edit the user clerk", { "admin has no effect": false, "management may log in to this page": true });
     await submit("Limit a user", { User: "clerk", Limit: "max-channels", Value: "7" });
     expect(await http.get("users/clerk")).toMatchObject({ tags: ["management"], limits: { "max-channels": 7 } });
-    await act(page, "Limit a virtual host", { Limit: "max-queues", Value: "900" });
-    expect(await http.get("vhost-limits")).toEqual([{ vhost: "/", value: { "max-queues": 900 } }]);
     await submit("Restrict routing keys", { User: "clerk", "Topic exchange": "amq.topic", Write: "^eu" });
     expect(await http.get("topic-permissions")).toMatchObject([{ user: "clerk", write: "^eu", read: ".*" }]);
+    await page.getByRole("link", { name: "Virtual hosts" }).click();
+    await act(page, "Limit a virtual host", { Limit: "max-queues", Value: "900" });
+    expect(await http.get("vhost-limits")).toEqual([{ vhost: "/", value: { "max-queues": 900 } }]);
 
     await page.getByRole("link", { name: "Service Bus" }).click();
     await page.locator(".notice").waitFor({ state: "detached" });
     await submit("New queue or topic", { Name: "news", Kind: "topic", "+Message time to live": "P1D" });
     await page.getByRole("link", { name: "news", exact: true }).click();
+    await openTab(page, "Settings");
+    await page.getByText("1 day", { exact: true }).waitFor();
+    await openTab(page, "Subscriptions");
     await submit("Edit", { "Message time to live": "never", "Max size in MB": "2048" });
     expect((await http.get("servicebus/news")).properties).toMatchObject({
       DefaultMessageTimeToLive: expect.stringMatching(/^P10675199D/),
@@ -323,8 +343,10 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     });
     await act(page, "New subscription", { Name: "paid" });
     await page.getByRole("link", { name: "news/Subscriptions/paid" }).click();
+    await openTab(page, "Rules");
     const paid = { "+Subject": "paid", "Add property": { amount: 5 } };
     await submit("Edit the rule $Default", { "Kind of filter": "correlation", ...paid });
+    await page.goBack();
     await page.goBack();
     await act(page, "Send", { Payload: "yes", ...paid });
     await act(page, "Send", { Payload: "no", "+Subject": "paid" });
@@ -344,7 +366,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
         headers,
       });
     await channel.waitForConfirms();
-    const page = await open("queues/%2F/zipped");
+    const page = await open("queues/%2F/zipped/messages");
     await fill(page.getByRole("main"), { "Search by": "Correlation id", "Search for": "2" });
     await page.keyboard.press("Enter");
     await expect.poll(() => page.locator("summary code").allInnerTexts()).toEqual(['{"order":2}']);
@@ -427,16 +449,16 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
       );
       const page = await open("", options);
       for (const [name, place, text] of [
-        ["dead", "queues/%2F/dead", "Send back"],
+        ["dead", "queues/%2F/dead/messages", "Send back"],
         ["all-queues", "queues/%2F?all=1", "invoices"],
         ["routes", "exchanges/%2F/orders?key=invoices.eu", "invoices.*"],
         ["entities", "servicebus", "carts"],
         ["entity", "servicebus/payments?part=dead", "Send back"],
-        ["topic", "servicebus/events", "Test the rules"],
-        ["subscription", "servicebus/events%2FSubscriptions%2Fbilling", "amount > 100"],
+        ["topic", "servicebus/events/routing", "Test the rules"],
+        ["subscription", "servicebus/events%2FSubscriptions%2Fbilling/routing", "amount > 100"],
         ["streams", "storage", "AMQP_SB"],
         ["policies", "policies/%2F", "Operator policies"],
-        ["admin", "admin", "Export"],
+        ["admin", "admin", "Grant access"],
       ] as const) {
         await page.goto(`${site.http.url}/#/${place}`);
         await page.getByText(text).first().waitFor();
@@ -459,12 +481,12 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const { http, channel } = await startSite({ args: ["--management-read-only"] });
     await declareWork(channel, "invoices", "dead");
     await poison(channel, ["invoices", "dead"], POISON);
-    const page = await open("queues/%2F/dead", {}, http.url);
+    const page = await open("queues/%2F/dead/messages", {}, http.url);
     await page.getByText("read-only").waitFor();
     await page.getByRole("button", { name: "rejected" }).waitFor();
     await expect
       .poll(() => page.getByRole("button").allInnerTexts())
-      .toEqual(["Log out", "10 minutes", "1 hour", "rejected", "Search", "Refresh"]);
+      .toEqual(["Skip to content", "Log out", "rejected", "Search", "Refresh"]);
     await page.close();
   });
 });

@@ -15,24 +15,24 @@ import {
   fill,
   launchBrowser,
   logIn,
+  openTab,
   overlapsOf,
   screenshot,
   withoutBrowser,
 } from "./browser.ts";
 
-/** Kept to be looked at. */
 /** A name that would be markup. */
 const EVIL = `<img src=x onerror="document.title='owned'">`;
 
 const VIEWS = [
   ["overview", "", "404 no-queue"],
   ["queues", "queues/%2F", "archive"],
-  ["queue", "queues/%2F/invoices", "*.paid"],
-  ["owned-queue", "queues/%2F/archive", "classic queue, owned by rabbit@"],
+  ["queue", "queues/%2F/invoices/routing", "*.paid"],
+  ["owned-queue", "queues/%2F/archive", "rabbit@"],
   ["exchanges", "exchanges/%2F", "amq.topic"],
   ["exchange", "exchanges/%2F/orders?key=eu.paid", "invoices"],
   ["connections", "connections/%2F", "AMQP 0-9-1"],
-  ["channels", "channels/%2F", "Prefetch of a consumer"],
+  ["channels", "channels/%2F", "Consumer prefetch"],
   ["storage", "storage", "KV_amqp"],
   ["check", "check", "may do what a gateway needs"],
 ] as const;
@@ -47,7 +47,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     const gateway = await startGateway({ args });
     url = managementUrl(gateway);
     browser = await launchBrowser();
-    connection = await connect(gateway.url);
+    connection = await connect(gateway.url, { clientProperties: { connection_name: "archiver" } });
     const channel = await connection.createConfirmChannel();
     await channel.assertExchange("orders", "topic");
     for (const name of ["invoices", "archive", EVIL]) await channel.assertQueue(name);
@@ -97,7 +97,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.reload();
     await page.getByText("404 no-queue").waitFor();
     expect(await overlapsOf(page)).toEqual([]);
-    for (const place of ["", "queues/%2F/archive", "connections/%2F", "channels/%2F"]) {
+    for (const place of ["", "queues/%2F/archive/consumers", "connections/%2F", "channels/%2F"]) {
       await page.goto(`${url}/#/${place}`);
       await page
         .getByText(/127\.0\.0\.1:\d+/)
@@ -105,6 +105,31 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
         .waitFor();
       expect(await brokenAddressesOf(page), place).toEqual([]);
     }
+    await page.context().close();
+  });
+
+  it("folds its sidebar into a menu on a phone", async () => {
+    const page = await open({ viewport: { width: 390, height: 844 } });
+    const [menu, views] = [page.getByRole("button", { name: "Menu" }), page.getByRole("navigation", { name: "Views" })];
+    expect(await views.isVisible()).toBe(false);
+    await menu.press("Enter");
+    await page.keyboard.press("Tab");
+    expect(await page.locator(":focus").textContent()).toBe("Overview");
+    await page.keyboard.press("Escape");
+    expect(await views.isVisible()).toBe(false);
+    await menu.click();
+    await views.getByRole("link", { name: "Queues" }).click();
+    await page.getByRole("link", { name: "archive" }).waitFor();
+    expect(await views.isVisible()).toBe(false);
+    await page.context().close();
+  });
+
+  it("gives a tab an address that survives a reload, and names a consumer's client", async () => {
+    const page = await open();
+    await page.goto(`${url}/#/queues/%2F/archive`);
+    await openTab(page, "Consumers");
+    await page.reload();
+    expect(await page.getByRole("region", { name: "Consumers" }).textContent()).toMatch(/archiver.*slow/);
     await page.context().close();
   });
 
@@ -163,7 +188,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await submit({ Name: "ttl", Pattern: "^b", "+Message TTL": "2" });
     await dialog.getByText("The policy ttl already exists").waitFor();
     await page.keyboard.press("Escape");
-    await page.getByRole("link", { name: "Admin" }).click();
+    await page.getByRole("link", { name: "Users" }).click();
     await page.getByRole("button", { name: "New user" }).click();
     await submit({ Name: "shop", Password: "other" });
     await dialog.getByText("The user shop already exists").waitFor();
@@ -182,11 +207,13 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.getByLabel("Name contains").fill("arch");
     await expect.poll(() => page.getByRole("status").textContent()).toBe("1 of 3 queues");
     await page.getByRole("link", { name: "archive" }).press("Enter");
+    await page.getByRole("link", { name: "Messages" }).press("Enter");
     const messages = page.getByRole("list", { name: "Messages" }).getByRole("listitem");
     await expect.poll(() => messages.count()).toBe(20);
     expect(await messages.first().textContent()).toContain('{"order":5}');
     await page.getByRole("button", { name: "Next" }).press("Enter");
     await expect.poll(() => messages.first().textContent()).toContain('{"order":25}');
+    await page.goBack();
     await page.goBack();
     await expect.poll(() => page.getByLabel("Name contains").inputValue()).toBe("arch");
     await page.context().close();
@@ -211,6 +238,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     const page = await open();
     await page.getByRole("link", { name: "Queues" }).click();
     await page.getByRole("link", { name: EVIL }).click();
+    await openTab(page, "Messages");
     await page.locator("summary").click();
     await expect.poll(() => page.getByText(EVIL).count()).toBeGreaterThan(4);
     expect(await page.locator("img").count()).toBe(1);

@@ -102,7 +102,7 @@ it.skipIf(withoutTools)(
     ]);
     const [{ dead_letters: deadLetters }] = await http.get("servicebus");
     await expect
-      .poll(() => page.locator("dt:text('Dead-lettered in entities') + dd").textContent())
+      .poll(() => page.locator("dt:text('Dead-lettered messages') + dd").textContent())
       .toBe(`${deadLetters}`);
     // The charts open with the time before the first message.
     expect((await http.get("overview/history"))[0]).toMatchObject({ ready: 0, dead_letters: 0, publish: 0 });

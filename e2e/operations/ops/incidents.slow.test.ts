@@ -10,7 +10,7 @@ import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { faultsOf, screenshot } from "../management/browser.ts";
+import { faultsOf, openTab, screenshot } from "../management/browser.ts";
 import { expectReported, openOverview, withoutTools } from "./reported.ts";
 
 afterAll(releaseAll);
@@ -119,13 +119,18 @@ it.skipIf(withoutTools)(
     // The charts follow the new width in a later frame.
     await expect.poll(() => page.evaluate("document.documentElement.scrollWidth"), { timeout: 20_000 }).toBe(390);
     await screenshot(page, "incidents-phone");
-    await page.getByRole("link", { name: "Queue hung" }).click();
+    await page
+      .getByRole("article")
+      .filter({ hasText: "Queue hung" })
+      .getByRole("link", { name: "Show consumers" })
+      .click();
     await expect
       .poll(() => page.getByRole("article").allTextContents())
-      .toEqual([expect.stringContaining("queue hung")]);
+      .toEqual([expect.stringMatching(/queue hung/i)]);
     await expect
-      .poll(() => page.getByRole("region", { name: "Held by clients" }).textContent())
+      .poll(() => page.getByRole("region", { name: "Unacknowledged messages" }).textContent())
       .toMatch(/<b>billing<\/b>.*#\d+ hung/s);
+    await openTab(page, "Messages");
     await page.locator("li summary").first().click();
     const [download] = await Promise.all([
       page.waitForEvent("download"),
@@ -133,16 +138,16 @@ it.skipIf(withoutTools)(
     ]);
     expect(readFileSync(await download.path())).toEqual(Buffer.alloc(1));
     await screenshot(page, "incident-queue-phone");
-    await page.getByRole("link", { name: /^Connection 127/ }).click();
+    await page.getByRole("link", { name: "Open connection" }).click();
     await expect
       .poll(() => page.locator("tbody tr").allTextContents())
       .toEqual([expect.stringMatching("^<b>billing</b>.*running")]);
     await hung.close();
     await expect.poll(texts).toMatch(/queue hung [^"]* no consumer [^"]* the last was client <b>billing/);
     await page.setViewportSize({ width: 1280, height: 800 });
-    await page.goto(`${http.url}/#/queues/%2F/bounded`);
-    await page.getByText("Overruled: max-length").waitFor();
-    await page.getByText("policy lengths").waitFor();
+    await page.goto(`${http.url}/#/queues/%2F/bounded/settings`);
+    await page.getByText("Overridden: max-length").waitFor();
+    await page.getByRole("link", { name: "lengths" }).waitFor();
     await screenshot(page, "incident-policy");
 
     // A publisher without confirms fills the storage.
@@ -155,10 +160,10 @@ it.skipIf(withoutTools)(
     await page.getByRole("link", { name: /^\d+ critical, \d+ warnings$/ }).waitFor();
     await screenshot(page, "incident-blocked");
     await page.getByRole("navigation").getByRole("link", { name: "Storage" }).click();
-    const largest = page.getByRole("region", { name: "What takes the space" }).getByRole("link").first();
+    const largest = page.getByRole("region", { name: "Largest queues and entities" }).getByRole("link").first();
     await expect.poll(() => largest.textContent()).toBe("orphan");
     await page.getByRole("link", { name: "Queues" }).click();
-    await page.getByRole("row", { name: /^orphan .*fills the storage/ }).waitFor();
+    await page.getByRole("row", { name: /^orphan .*Fills the storage/ }).waitFor();
 
     await Promise.all([sending.close(), receiving.close()]);
     for (const queue of Object.keys(queues))

@@ -73,6 +73,8 @@ export async function expectReported(
       .poll(async () => (await start([command], { NATS_URL: natsUrl }).end).out.split("\n"), { interval: 1_000 })
       .toEqual(expect.arrayContaining(lines));
 
-  const rows = page.getByRole("article", { includeHidden: true });
-  await expect.poll(async () => await rows.allTextContents(), { interval: 500 }).toEqual(expect.arrayContaining(lines));
+  for (const [kind, text] of expected)
+    await expect
+      .poll(() => page.locator(`article[data-kind=${kind}]`).allTextContents(), { interval: 500 })
+      .toContainEqual(expect.stringMatching(new RegExp(`^(warning|critical) .*${text}`, "i")));
 }
