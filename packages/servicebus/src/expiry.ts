@@ -8,8 +8,9 @@ import type { Listed } from "./nats/listing.ts";
 import type { Store } from "./nats/store.ts";
 import type { Queue } from "./queue/queue.ts";
 
-const SWEEP_INTERVAL_MS = 5_000;
-/** The pause after a long sweep, as a multiple of its duration. */
+/** With the clock margin, this leaves one of the promised five seconds for the sweep. */
+const SWEEP_INTERVAL_MS = 3_000;
+/** The pause after a long sweep, as a multiple of its duration without the removals, which no pause would save. */
 const SWEEP_PAUSE_FACTOR = 10;
 const MAX_SWEEP_PAUSE_MS = 60_000;
 /** A replica whose clock is behind by less than this delivers no message that is expired here. */
@@ -39,6 +40,8 @@ export class Expiry {
   #version = "";
   #sweeping: Promise<void> | undefined;
   #failure: unknown;
+  /** The time that the latest sweep spent on successful removals. */
+  #removingMs = 0;
 
   constructor(store: Store, entities: Entities, log: Log, lifetime: Lifetime) {
     this.#lifetime = lifetime;
@@ -53,7 +56,7 @@ export class Expiry {
     this.#lifetime.every(SWEEP_INTERVAL_MS, async () => {
       const start = performance.now();
       await this.sweep();
-      const afterSweepMs = sweeps.after(performance.now() - start) * SWEEP_PAUSE_FACTOR;
+      const afterSweepMs = sweeps.after(performance.now() - start - this.#removingMs) * SWEEP_PAUSE_FACTOR;
       return Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
     });
   }
@@ -80,6 +83,7 @@ export class Expiry {
       this.#version = version;
     }
     this.#failure = undefined;
+    this.#removingMs = 0;
     const ranges: Range[] = [];
     for (const range of this.#ranges) {
       if (range.dueAt > natsNow()) append(ranges, range);
@@ -139,11 +143,13 @@ export class Expiry {
     let deferred = 0;
     for (const some of inGroups(messages)) {
       if (this.#lifetime.hasEnded) break;
+      const start = performance.now();
       const results = await Promise.allSettled(some.map(({ sequence }) => queue.expire(sequence)));
       for (const result of results) {
         // A dead letter may not fit, while the deletion of other messages makes room.
         if (result.status === "rejected") this.#failure = result.reason;
         else if (result.value === "deferred") deferred++;
+        else this.#removingMs += (performance.now() - start) / some.length;
       }
     }
     return deferred;
