@@ -93,8 +93,6 @@ async function receiveAll(
 }
 
 function entity(name: string, { sessionId, delayMs }: { sessionId?: string; delayMs?: number } = {}): Backlog {
-  // The SDK's renewal throws on the neighbour's messages, which have no id.
-  const options = { maxAutoLockRenewalDurationInMs: 0 };
   return {
     name,
     entity: { RequiresSession: sessionId !== undefined },
@@ -108,7 +106,7 @@ function entity(name: string, { sessionId, delayMs }: { sessionId?: string; dela
     },
     drain: async ({ serviceBus }, expected) =>
       await receiveAll(
-        sessionId === undefined ? serviceBus.createReceiver(name, options) : await serviceBus.acceptNextSession(name),
+        sessionId === undefined ? serviceBus.createReceiver(name) : await serviceBus.acceptNextSession(name),
         expected,
       ),
   };

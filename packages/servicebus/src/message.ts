@@ -129,10 +129,10 @@ function withSymbolicFooter(message: Message): Message {
 }
 
 /** The message with a message-id, without which some clients cannot settle. */
-export function withId(message: Message): Message {
+export function withId(message: Message, toId: () => string = newId): Message {
   const { properties } = message;
   if (properties?.messageId !== undefined) return message;
-  return withSections(message, { properties: { ...properties, messageId: newId() } });
+  return withSections(message, { properties: { ...properties, messageId: toId() } });
 }
 
 /** The message with that subject, which Service Bus calls its label, if it has none. */
@@ -192,7 +192,9 @@ export function timeToLive(message: Message): number {
 }
 
 /** A stored message as a client is given it. @throws CodecError */
-export function toDelivered(message: Message, stored: Facts): readonly Uint8Array[] {
+export function toDelivered(read: Message, stored: Facts): readonly Uint8Array[] {
+  // The message of another NATS client may lack an id, and gets the same one at each delivery.
+  const message = withId(read, () => `${stored.time}-${stored.sequence}`);
   const facts =
     stored.isDeadLetter === true ? { ...stored, time: enqueuedTimeOfDeadLetter(message, stored.time) } : stored;
   const { header } = message;
