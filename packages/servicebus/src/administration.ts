@@ -10,7 +10,6 @@ import {
   namespaceOf,
   pathOf,
   splitSubscription,
-  TRANSFER_SUFFIX,
   tokenOf,
   withoutNamespace,
 } from "./descriptions/addresses.ts";
@@ -29,7 +28,7 @@ import { DescriptionError, TooManyEntities } from "./descriptions/description-er
 import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./descriptions/forwarding.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./descriptions/rule.ts";
 import { checkTierCount, checkTierSize } from "./descriptions/tier.ts";
-import type { MessageCounts } from "./entities/counts.ts";
+import { counterOf, type MessageCounts, type StoredMessageCounts } from "./entities/counts.ts";
 import { deleteEntity, empty, finishDeletion, tokensOf } from "./entities/deletion.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
@@ -96,6 +95,8 @@ export interface ServiceBusAdministration {
   /** A queue, a topic or a subscription; undefined where there is none. */
   get(path: string): Promise<AdministeredEntity | undefined>;
   counts(path: string): Promise<RuntimeCounts>;
+  /** Counts the entities of a list together. One that was deleted since is empty. */
+  countAll(entities: readonly AdministeredEntity[]): Promise<ReadonlyMap<AdministeredEntity, RuntimeCounts>>;
   /** @param rule the only one that a subscription is to begin with, in place of one that takes all messages */
   create(
     kind: EntityKind,
@@ -147,6 +148,8 @@ export interface ServiceBusAdministration {
    */
   authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined>;
 }
+
+type NamedEntity = Pick<AdministeredEntity, "kind" | "path">;
 
 /** A write is retried when someone else changes the same entity. */
 const MAX_WRITE_ATTEMPTS = 100;
@@ -229,30 +232,43 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async counts(path: string): Promise<RuntimeCounts> {
+    const entity = { path, kind: (await this.#find(path)).kind };
+    return await (await this.#counterFor([entity]))(entity);
+  }
+
+  async countAll(entities: readonly AdministeredEntity[]): Promise<ReadonlyMap<AdministeredEntity, RuntimeCounts>> {
+    const count = await this.#counterFor(entities);
+    return new Map(await Promise.all(entities.map(async (entity) => [entity, await count(entity)] as const)));
+  }
+
+  /** Returns a function that counts one of these entities. Its calls share their requests. */
+  async #counterFor(entities: readonly NamedEntity[]): Promise<(entity: NamedEntity) => Promise<RuntimeCounts>> {
+    const { store } = this.#shared;
+    const count = await counterOf(store, entities.length);
+    let measuring: ReturnType<typeof store.admission.sizes> | undefined;
+    return async (entity) => {
+      const token = tokenOf(this.#pathOf(entity.path));
+      const counts = await count(token);
+      const mayHaveBytes = entity.kind === "topic" || Object.values(counts).some((each) => each > 0);
+      if (!mayHaveBytes) return await this.#toRuntimeCounts(entity, counts, 0);
+      measuring ??= store.admission.sizes();
+      return await this.#toRuntimeCounts(entity, counts, (await measuring).of(token));
+    };
+  }
+
+  async #toRuntimeCounts(
+    { kind, path }: NamedEntity,
+    counts: StoredMessageCounts,
+    size: number,
+  ): Promise<RuntimeCounts> {
     const { store, records, entities } = this.#shared;
-    const { kind } = await this.#find(path);
     const accessedAt = Math.max(entities.accessedAt(this.#pathOf(path)), await store.accessedAt(this.#pathOf(path)));
-    const token = tokenOf(this.#pathOf(path));
-    const count = (subjects: string): Promise<number> => store.count(`${store.root}.${token}${subjects}`);
-    const counts = await Promise.all([
-      count(".m.due"),
-      count(".m.active"),
-      count(".m.session.*"),
-      count(".m.scheduled.*"),
-      count("$dlq.m.>"),
-      count(`${TRANSFER_SUFFIX}.m.>`),
-    ]);
-    const [due, active, sessions, scheduled, dead, transfer] = counts;
-    const size = kind === "topic" || counts.some((each) => each > 0) ? await store.admission.sizeOf(token) : 0;
     const subscriptions = kind === "topic" ? records.subscriptions(this.#pathOf(path)) : [];
     const rules = subscriptions.flatMap((each) => each.rules);
     const correlationFilters = rules.filter(({ filter }) => typeof filter !== "string").length;
     return {
-      active: active + sessions + due,
-      deadLetter: dead,
-      scheduled,
+      ...counts,
       transfer: 0,
-      transferDeadLetter: transfer,
       size,
       accessedAt,
       subscriptions: subscriptions.length,

@@ -116,12 +116,7 @@ export class SendAdmission {
     return checking;
   }
 
-  /** The size that an entity's limit applies to. In a large stream it can be some seconds old. */
-  async sizeOf(token: string): Promise<number> {
-    return (await this.sizes()).of(token);
-  }
-
-  /** As {@link sizeOf}, for many entities. */
+  /** The sizes that the entities' limits apply to. In a large stream they can be some seconds old. */
   async sizes(): Promise<Pick<Sizes, "of">> {
     if (!this.#isLarge) await this.#measure();
     else if (performance.now() > this.#validUntil) await atMost(REPORT_WAIT_MS, this.#measureOnce());

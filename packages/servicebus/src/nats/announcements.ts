@@ -160,6 +160,11 @@ export class Announcements {
     return this.#expected(RETURN_GRACE_MS).length === 0;
   }
 
+  /** Whether the lease of a gateway that served this stream has expired within this time, and the gateway has not returned. */
+  hasLostGateway(withinMs: number): boolean {
+    return this.#gateways.absent(withinMs).some((lease) => !this.#excused.has(lease));
+  }
+
   #expected(graceMs: number): readonly string[] {
     return [...this.#gateways.others, ...this.#gateways.absent(graceMs)].filter((lease) => !this.#excused.has(lease));
   }
@@ -187,6 +192,7 @@ export class Announcements {
 
   /** The entity's latest traffic on the other replicas that answer; 0 for never. */
   async accessedAt(path: string): Promise<number> {
+    if (this.isAlone) return 0;
     const { answers } = await this.#askAbout(path, { graceMs: 0 });
     return Math.max(0, ...answers.map(({ accessedAt = 0 }) => accessedAt));
   }

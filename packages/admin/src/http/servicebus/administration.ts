@@ -14,6 +14,7 @@ import {
   AdministrationError,
   type AdministrationFailure,
   emulatorToken,
+  type RuntimeCounts,
   type ServiceBusAdministration,
   splitSubscription,
 } from "@amqp/broker/internal";
@@ -34,7 +35,6 @@ import { childOf, childrenOf, MAX_TAGS, node, readXml } from "./xml.ts";
 const MAX_BODY_BYTES = 256 * 1024;
 /** The default and maximum number of entities on a page. */
 const PAGE_SIZE = 100;
-const MAX_PAGE_ATTEMPTS = 20;
 const RESET_NEEDS_POST = "a reset needs POST.";
 const OWN_TOKEN_LIFETIME_MS = 3_600_000;
 /** The first version of the API in which a topic counts its filters. */
@@ -201,7 +201,8 @@ export class AdministrationApi {
       case "entity": {
         const entity = await entities.get(resource.path);
         if (entity !== undefined) {
-          return { status: 200, type: "entry", body: writeEntry(await this.#entry(entity, request), origin) };
+          const entry = this.#entry(entity, await entities.counts(entity.path), request);
+          return { status: 200, type: "entry", body: writeEntry(entry, origin) };
         }
         // Azure answers so, and clients take it for 404.
         if (resource.kind === "entity" || (await entities.get(resource.topic)) === undefined) return nothing(origin);
@@ -289,21 +290,13 @@ export class AdministrationApi {
     const { page, next } = pageOf(request.query);
     const { resource, origin } = request;
     const path = resource.kind === "subscriptions" ? `${resource.topic}/Subscriptions` : `$Resources/${title}`;
-    const counted = new Map<string, Entry>();
-    // A page that has lost an entity is filled again, because some clients take a short page for the last one.
-    for (let attempt = 1; ; attempt++) {
-      const { entries: shown, next: following } = next(await list(page));
-      const count = async (entity: AdministeredEntity): Promise<unknown> =>
-        counted.has(entity.path) || counted.set(entity.path, await this.#entry(entity, request));
-      await Promise.all(shown.map((entity) => count(entity).catch(ignoreDeleted)));
-      const entries = shown.flatMap((entity) => counted.get(entity.path) ?? []);
-      if (entries.length === shown.length || following === undefined || attempt === MAX_PAGE_ATTEMPTS)
-        return feed({ title, path, entries, next: following }, origin);
-    }
+    const { entries: shown, next: following } = next(await list(page));
+    const counted = await request.entities.countAll(shown);
+    const entries = [...counted].map(([entity, counts]) => this.#entry(entity, counts, request));
+    return feed({ title, path, entries, next: following }, origin);
   }
 
-  async #entry(entity: AdministeredEntity, { host, entities, origin }: Request): Promise<Entry> {
-    const counts = await entities.counts(entity.path);
+  #entry(entity: AdministeredEntity, counts: RuntimeCounts, { host, origin }: Request): Entry {
     const { sqlFilters: _, correlationFilters: __, ...older } = counts;
     return entryOf(entity, entityNode(entity, { host }, origin.apiVersion < FILTER_COUNTS_VERSION ? older : counts));
   }
@@ -433,10 +426,6 @@ function entryOf({ path, createdAt, updatedAt }: AdministeredEntity, description
 
 function feed(content: Feed, origin: Origin): Answer {
   return { status: 200, type: "feed", body: writeFeed(content, origin) };
-}
-
-function ignoreDeleted(error: unknown): void {
-  if (!(error instanceof AdministrationError && error.failure === "not-found")) throw error;
 }
 
 function nothing(origin: Origin): Answer {
