@@ -33,7 +33,7 @@ export { hasSpareSubscriptions } from "./connection/subscription-limit.ts";
 export { HEADER_LIMIT, toOutgoing } from "./connection/wire.ts";
 export { Acks, type Settlement } from "./consume/acks.ts";
 export { LEADERLESS_TIMEOUT_MS, toFilters } from "./consume/consumers.ts";
-export { Delivery, IN_PROGRESS, probeSubject, toAckSubject } from "./consume/delivery.ts";
+export { Delivery, IN_PROGRESS, parseAckSubject, probeSubject, toAckSubject } from "./consume/delivery.ts";
 export { Fetch } from "./consume/fetch.ts";
 export { type BriefPull, type Cursor, type DeliverySink, type Pull, Pulls } from "./consume/pull.ts";
 export { Reader, type ReaderSink, type ReaderSource } from "./consume/reader.ts";
@@ -51,6 +51,7 @@ export { type Deleted, Deletions, unansweredDeletion } from "./stream/deletions.
 export { listStreams, readStreamList, type StreamList } from "./stream/list.ts";
 export { cancelling, OverdueSchedules, type Schedule } from "./stream/overdue.ts";
 export { RollbackGuard, STALE_LEADER_MS, StorageRolledBack } from "./stream/rollback.ts";
+export { ROLLUP_HEADER, rollupIn, warnOfRollup } from "./stream/rollups.ts";
 export { accountUsage, MIN_DISK_RESERVE_BYTES, orUnlimited, roomOf } from "./stream/room.ts";
 export { type ArchivedMessage, type MessageRun, Snapshots, type StreamDescription } from "./stream/snapshots.ts";
 export { fullSpaces, RECORD_BYTES, StreamSpace } from "./stream/space.ts";

@@ -5,6 +5,9 @@ import { JetStreamError } from "../api/errors.ts";
 import { atMost, sleep } from "../util/wait.ts";
 import type { StoredMessage, StreamRequests } from "./stream-requests.ts";
 
+/** A stored message with its header block. */
+export type BrowsedMessage = StoredMessage & { readonly head: Buffer };
+
 /** A filter that matched many subjects at its last batch. */
 interface WideFilter {
   /** An estimate. */
@@ -40,7 +43,7 @@ export class Browser {
   }
 
   /** Returns fewer than `count` messages only at the end of the stream, or after {@link MAX_BROWSED_BYTES}. */
-  async browse(filter: string, from: number, count: number): Promise<readonly StoredMessage[]> {
+  async browse(filter: string, from: number, count: number): Promise<readonly BrowsedMessage[]> {
     const wide = this.#wideFilters.get(filter) ?? { subjects: 0, first: 1 };
     const readsSingly = wide.subjects >= count * SUBJECTS_PER_READ;
     const start = readsSingly ? Math.max(from, wide.first) : from;
@@ -58,14 +61,14 @@ export class Browser {
     start: number,
     count: number,
     mayBatch: boolean,
-  ): Promise<{ readonly found: readonly StoredMessage[]; readonly pending: number }> {
-    const found: StoredMessage[] = [];
+  ): Promise<{ readonly found: readonly BrowsedMessage[]; readonly pending: number }> {
+    const found: BrowsedMessage[] = [];
     let bytes = 0;
     let pending = 0;
     let attempts = mayBatch ? 1 : 0;
     const position = (): number => (found.at(-1)?.sequence ?? start - 1) + 1;
     const hasRoom = (): boolean => found.length < count && bytes < MAX_BROWSED_BYTES;
-    const add = (message: StoredMessage): void => {
+    const add = (message: BrowsedMessage): void => {
       found.push(message);
       bytes += message.payload.length;
     };
@@ -123,7 +126,7 @@ export class Browser {
 }
 
 /** The subjects of the `pending` later messages, if as many of them differ as of those found. */
-function estimateSubjects(found: readonly StoredMessage[], pending: number): number {
+function estimateSubjects(found: readonly BrowsedMessage[], pending: number): number {
   if (pending < SUBJECTS_PER_READ) return 0;
   const { size } = new Set(found.map(({ subject }) => subject));
   return size === 1 && found.length > 1 ? 1 : (pending * size) / found.length;
@@ -150,6 +153,6 @@ function readDirect(
   return getDirectBatch(stream, query, { timeoutMs: DIRECT_GET_TIMEOUT_MS, attempts });
 }
 
-function toStored({ subject, sequence, time, body: payload }: DirectMessage): StoredMessage {
-  return { subject, sequence, time: Date.parse(time), payload };
+function toStored({ subject, sequence, time, headers: head, body: payload }: DirectMessage): BrowsedMessage {
+  return { subject, sequence, time: Date.parse(time), head, payload };
 }

@@ -1,6 +1,6 @@
 // Lists stored messages without their bodies. NATS tells each one's size, and a header holds its time to live.
 import { CodecError, Message } from "@amqp/codec10";
-import type { Browser, Stream } from "@amqp/jetstream/internal";
+import { type Browser, ROLLUP_HEADER, rollupIn, type Stream } from "@amqp/jetstream/internal";
 import { readMessage, timeToLive } from "../message.ts";
 
 /** Milliseconds, or `none`. Messages of earlier releases and of other NATS clients lack it. */
@@ -19,6 +19,7 @@ export interface Listed {
   /** When it was stored, in milliseconds since the epoch. */
   readonly time: number;
   readonly bytes: number;
+  readonly isRollup?: boolean | undefined;
   /** The message's own, in milliseconds. Always set with {@link ListedRange.needsTtl}. */
   readonly timeToLive: number | undefined;
 }
@@ -60,11 +61,12 @@ export async function* listPages(
     if (unknown >= 0 || page.length === 0) {
       readsBodiesUpTo = page[unknown]?.sequence ?? readsBodiesUpTo;
       page = (await browser.browse(filter, next, unknown >= 0 ? unknown + 1 : count)).map(
-        ({ payload, subject, sequence, time }) => ({
+        ({ head, payload, subject, sequence, time }) => ({
           subject,
           sequence,
           time,
           bytes: payload.length,
+          isRollup: rollupIn(head) !== "",
           timeToLive: needsTtl ? timeToLive(readMessage(payload)) : undefined,
         }),
       );
@@ -81,6 +83,7 @@ async function listHeaders(stream: Stream, filter: string, from: number, count: 
   return listed.map(({ subject, sequence, time, headers }) => {
     const text = headers?.get(TTL_HEADER) ?? "";
     const ttl = text === NO_TTL ? Number.POSITIVE_INFINITY : /^\d+$/.test(text) ? Number(text) : undefined;
-    return { subject, sequence, time, bytes: Number(headers?.last("Nats-Msg-Size")) || 0, timeToLive: ttl };
+    const bytes = Number(headers?.last("Nats-Msg-Size")) || 0;
+    return { subject, sequence, time, bytes, isRollup: headers?.has(ROLLUP_HEADER), timeToLive: ttl };
   });
 }

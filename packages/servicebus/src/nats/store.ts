@@ -35,6 +35,7 @@ import {
   OverdueSchedules,
   Requests,
   RollbackGuard,
+  rollupIn,
   type Schedule,
   type StoredMessage,
   type Stream,
@@ -42,6 +43,7 @@ import {
   StreamWriter,
   toBootError,
   unguarded,
+  warnOfRollup,
 } from "@amqp/jetstream/internal";
 import { isLiteralSubject, Lifetime, Limiter, reportRefusedPurge } from "@amqp/jetstream/util";
 import type { NatsConnection } from "@nats-io/nats-core";
@@ -101,6 +103,8 @@ const MAX_BATCH_HEADER_BYTES = 200;
 /** The PubAck of an atomic batch must not wait behind its deliveries, because NATS is idle until it gets the next batch. */
 const DELIVERY_TURN_BYTES: number = 256 * 1024;
 const MAX_CONCURRENT_BROWSES = 4;
+/** The subjects on which messages wait for a receiver. The gateway publishes no rollups there. */
+const QUEUED_SUBJECT = /\.m\.(?:active|due|session\.[^.]+|[*>])$/;
 const NO_TTL_HEADER_BLOCK = encodeHeaders(WITHOUT_TTL);
 
 export class Store {
@@ -126,6 +130,7 @@ export class Store {
   #pendingBytes = 0;
   /** At the last {@link state}, which each sweep for expired messages reads. */
   streamBytes: number = 0;
+  firstSequence: number = 0;
   readonly #options: StoreOptions;
   readonly #sync: (() => Promise<void>) | undefined;
   readonly #connections: Connections;
@@ -435,6 +440,11 @@ export class Store {
     return this.#announcements?.isAlone !== false;
   }
 
+  /** See {@link Announcements.hasLostGateway}. */
+  hasLostGateway(withinMs: number): boolean {
+    return this.#announcements?.hasLostGateway(withinMs) === true;
+  }
+
   /** See {@link Announcements.idle}. */
   async idle(path: string, limitMs: number): Promise<number | undefined> {
     return await this.#announcements?.idle(path, limitMs);
@@ -507,6 +517,7 @@ export class Store {
     const state = await this.#stream.state();
     this.#sizes.streamMessages = state.messages;
     this.streamBytes = state.bytes;
+    this.firstSequence = state.firstSequence;
     return state;
   }
 
@@ -522,7 +533,13 @@ export class Store {
 
   /** Reads one message from the stream's leader. */
   async get(which: MessageQuery): Promise<StoredMessage | undefined> {
-    return await this.#stream.get(which);
+    const stored = await this.#stream.get(which);
+    if (stored !== undefined && rollupIn(stored.head) !== "") this.#sawRollup(stored);
+    return stored;
+  }
+
+  #sawRollup(message: Pick<Listed, "subject" | "sequence">): void {
+    if (QUEUED_SUBJECT.test(message.subject.slice(this.root.length))) warnOfRollup(this.log, message);
   }
 
   /**
@@ -565,8 +582,11 @@ export class Store {
   }
 
   /** See {@link listPages}. */
-  list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]> {
-    return listPages(this.#stream, this.#browser, filter, range, this.streamBytes);
+  async *list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]> {
+    for await (const page of listPages(this.#stream, this.#browser, filter, range, this.streamBytes)) {
+      for (const message of page) if (message.isRollup === true) this.#sawRollup(message);
+      yield page;
+    }
   }
 
   /** See {@link BatchesOptions.admit}. */

@@ -4,6 +4,7 @@
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
 import { atMost, isLiteralSubject } from "@amqp/jetstream/util";
 import type { Store } from "../nats/store.ts";
+import type { Deferrals } from "./deferrals.ts";
 import type { Records } from "./records.ts";
 
 /** A shorter interval finds a session that another replica has released sooner, and lists the leases more often. */
@@ -22,6 +23,7 @@ const RESCAN_PAUSE_FACTOR = 100;
 export interface SessionSearch {
   readonly store: Store;
   readonly records: Records;
+  readonly deferrals: Deferrals;
   /** Matches the messages of all sessions. */
   readonly filter: string;
   /** The subjects of the sessions that a client of any replica holds. */
@@ -176,17 +178,15 @@ export class FreeSessions {
   }
 
   async #hasReceivable(subject: string): Promise<boolean> {
-    const { store, records } = this.#search;
     const start = performance.now();
-    for (let from = 1; ; ) {
-      const message = await store.get({ seq: from, next_by_subj: subject });
+    for (let above = 0; ; ) {
+      const { message, isMoved, skippedUpTo } = await this.#search.deferrals.next(subject, above);
       if (message === undefined) {
-        if (from > 1) this.#scanCostMs += performance.now() - start;
+        if (skippedUpTo > 0) this.#scanCostMs += performance.now() - start;
         return false;
       }
-      const record = await records.readIfKnown(message.sequence);
-      if (record?.state !== "deferred" && record?.state !== "moved") return true;
-      from = message.sequence + 1;
+      if (!isMoved) return true;
+      above = message.sequence;
     }
   }
 }

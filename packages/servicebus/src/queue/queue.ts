@@ -14,12 +14,14 @@ import type { NewMessage } from "../nats/batches.ts";
 import { silentHolder } from "../nats/holders.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
+import { Deferrals } from "./deferrals.ts";
 import { Duplicates } from "./duplicates.ts";
 import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
 import { hasStamp, Locks, newToken, sequenceOf } from "./locks.ts";
 import { requeueLostDeliveries } from "./lost-deliveries.ts";
+import { OrphanedLocks } from "./orphaned-locks.ts";
 import { type EndingPull, QueuePull } from "./queue-pull.ts";
 import { type MessageRecord, Records } from "./records.ts";
 import { Removals } from "./removals.ts";
@@ -66,6 +68,8 @@ export class Queue implements Target {
   /** The subject prefix of the queue's messages and records. */
   readonly subject: string;
   readonly records: Records;
+  readonly deferrals: Deferrals;
+  readonly orphans: OrphanedLocks;
   readonly leases: Leases;
   readonly use: Use;
   readonly settlement: Settlement;
@@ -93,7 +97,7 @@ export class Queue implements Target {
   /** The latest delivery of each message whose checks are in progress. */
   readonly #checking: Map<number, Delivery> = new Map<number, Delivery>();
   readonly #adoptions: KeyedMutex = new KeyedMutex();
-  #unregister: (() => void) | undefined;
+  #unregister: readonly (() => void)[] | undefined;
   #opening: Promise<void> | undefined;
   #forwardedAt: number | undefined;
 
@@ -114,12 +118,14 @@ export class Queue implements Target {
     this.active = session?.subjects.at(-1) ?? `${this.subject}.m.active`;
     this.subjects = session?.subjects ?? [this.active];
     this.#consumer = token;
-    this.reader = session && new SessionReader(store, session.subjects);
     this.isSession = session !== undefined;
     this.#store = store;
     this.#context = context;
     this.use = session?.queue.use ?? new Use();
     this.records = session?.queue.records ?? new Records(store, `${this.subject}.r`);
+    this.deferrals = session?.queue.deferrals ?? new Deferrals(store, this.records);
+    this.reader = session && new SessionReader(store, session.subjects, this.deferrals);
+    this.orphans = new OrphanedLocks(store, this.subject);
     this.#removals = new Removals(store, this.active, this.subjects.length === 1, this.records);
     this.leases = session?.queue.leases ?? new Leases(store, `${this.subject}.l`, () => this.options.lockDuration);
     const { duplicateWindow, lockDuration } = settings.options;
@@ -201,10 +207,10 @@ export class Queue implements Target {
     return `${this.subject}.m.>`;
   }
 
-  /** Called periodically to republish stranded messages. */
-  async recover(): Promise<void> {
+  /** Called periodically to republish stranded messages. `hasMessages` saves an empty queue its request. */
+  async recover(hasMessages?: (subject: string) => Promise<boolean>): Promise<void> {
     await this.forwarding.forwardPending();
-    if (this.#opening === undefined || this.isSession) return;
+    if (this.#opening === undefined || this.isSession || (await hasMessages?.(this.active)) === false) return;
     await this.forwarding.recoverSkipped(this.#consumer);
   }
 
@@ -222,7 +228,10 @@ export class Queue implements Target {
   async #open(): Promise<void> {
     if (!this.isSession) {
       const { holders, consumers } = this.#store;
-      this.#unregister ??= holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery));
+      this.#unregister ??= [
+        holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery)),
+        this.orphans.register(),
+      ];
       consumers.reconnectListeners.add(this.#reconnected);
     }
     await Promise.all([this.#learnRecords(), this.reader?.open()]);
@@ -232,8 +241,9 @@ export class Queue implements Target {
   /** A short session does not pay for the records of all others. */
   async #learnRecords(): Promise<void> {
     if (this.isSession && this.records.areMany && this.subjects.length === 1) {
-      const messages = await this.#store.browse(this.active, 1, SHORT_SESSION_MESSAGES);
-      const last = messages.at(-1)?.sequence ?? 0;
+      const floor = this.deferrals.floorOf(this.active);
+      const messages = await this.#store.browse(this.active, floor + 1, SHORT_SESSION_MESSAGES);
+      const last = messages.at(-1)?.sequence ?? floor;
       if ((await this.#store.get({ seq: last + 1, next_by_subj: this.active })) === undefined) {
         await this.records.listAmong(messages.map(({ sequence }) => sequence));
         return;
@@ -334,7 +344,7 @@ export class Queue implements Target {
 
   /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
   close(): void {
-    this.#unregister?.();
+    for (const unregister of this.#unregister ?? []) unregister();
     this.#store.consumers.reconnectListeners.delete(this.#reconnected);
     this.settlement.close();
   }
@@ -387,7 +397,7 @@ export class Queue implements Target {
     const { run } = this;
     // First, because the reads must follow a holder's settlement, and must not fence one that is in progress.
     if (await this.#isHeldElsewhere(message)) return undefined;
-    const record = await this.records.readAndFence(sequence);
+    const record = await this.#readForHolder(message, since);
     if (record?.state === "moved") {
       await this.settlement.remove(sequence);
       return undefined;
@@ -402,6 +412,18 @@ export class Queue implements Target {
     if (this.#checking.get(sequence) !== message) return undefined;
     if (run !== this.run || this.#isStale(since) || this.settlement.isHeld(message)) return undefined;
     return this.#lock(message, record, since, showsToken);
+  }
+
+  /** The message's record, which includes a delivery whose lock ended with its gateway. As in Azure, those of dead letters do not count. */
+  async #readForHolder(message: Delivery, since: number): Promise<MessageRecord | undefined> {
+    const { sequence, attempts } = message;
+    const record = await this.records.readAndFence(sequence);
+    if (this.isSession || this.deadLetters === undefined || (record?.state ?? "active") !== "active") return record;
+    if (!(await this.orphans.isOrphaned(message, record, this.options.lockDuration))) return record;
+    // A record must not outlive its message, nor change under another holder.
+    const isStored = (await this.#store.get({ seq: sequence })) !== undefined;
+    if (!isStored || this.#checking.get(sequence) !== message || this.#isStale(since)) return record;
+    return await this.records.countFailure(sequence, attempts - 1, record);
   }
 
   async #isHeldElsewhere({ sequence, deliverySequence }: Delivery): Promise<boolean> {
@@ -435,7 +457,7 @@ export class Queue implements Target {
         this.runInBackground(returning);
         return undefined;
       }
-      // A message is over the delivery limit here only if MaxDeliveryCount was lowered.
+      // A message is over the delivery limit here if MaxDeliveryCount was lowered, or its last lock ended with its gateway.
       this.settlement.removeInBackground(
         held,
         isExpired ? this.settlement.expire(held, record, message) : this.settlement.deadLetterExhausted(held, record),

@@ -17,6 +17,10 @@ export interface MessageRecord {
   readonly changed: Entries;
   /** The number of deliveries that a client did not process. */
   readonly deliveries?: number;
+  /** JetStream's own count at the latest of these deliveries; 0 if it is unknown. */
+  readonly attempts?: number;
+  /** When the record was stored, in milliseconds since the epoch. */
+  readonly time?: number;
   /** A batch that expects this record may be in transit. */
   readonly isIntent?: boolean;
   /** The record's own stream sequence, for conditional updates. */
@@ -49,11 +53,11 @@ export class Records {
     return this.#known;
   }
 
-  /** The sequences of the deferred messages. It may lack the latest ones. */
-  async deferred(): Promise<ReadonlySet<number>> {
+  /** The sequences of the deferred messages, among `count` records from a stream sequence on. It may lack the latest ones. */
+  async deferred(from: number = 1, count: number = Number.POSITIVE_INFINITY): Promise<ReadonlySet<number>> {
     const found = new Set<number>();
-    for (let next = 1; ; ) {
-      const page = await this.#store.browse(`${this.#subject}.*`, next, BROWSED_RECORDS);
+    for (let next = from, left = count; ; left -= BROWSED_RECORDS) {
+      const page = await this.#store.browse(`${this.#subject}.*`, next, Math.min(left, BROWSED_RECORDS));
       for (const { subject, sequence, payload } of page) {
         if (decode(payload).state === "deferred") found.add(Number(subject.slice(this.#subject.length + 1)));
         next = sequence + 1;
@@ -96,7 +100,7 @@ export class Records {
       return undefined;
     }
     this.#known.add(sequence);
-    return { ...decode(stored.payload), version: stored.sequence };
+    return { ...decode(stored.payload), version: stored.sequence, time: stored.time };
   }
 
   /** Like {@link read}, but without a request for a message that has no known record. */
@@ -134,6 +138,23 @@ export class Records {
     );
   }
 
+  /** Counts a failed delivery of an earlier holder. Resolves to the current record. */
+  async countFailure(
+    sequence: number,
+    attempts: number,
+    before: MessageRecord | undefined,
+  ): Promise<MessageRecord | undefined> {
+    const record = {
+      state: "active",
+      changed: before?.changed ?? [],
+      deliveries: (before?.deliveries ?? 0) + 1,
+      attempts,
+    } as const;
+    // A full store must still deliver.
+    const written = await this.#write(sequence, record, before, {}).catch(() => undefined);
+    return written ?? (await this.readAndFence(sequence));
+  }
+
   async #write(
     sequence: number,
     record: MessageRecord,
@@ -147,11 +168,11 @@ export class Records {
   /** Encodes a record for a batch, which is stored only if `before` is still the current record. */
   toMessage(
     sequence: number,
-    { state, changed, deliveries = 0, isIntent = false }: MessageRecord,
+    { state, changed, deliveries = 0, isIntent = false, attempts = 0 }: MessageRecord,
     before: MessageRecord | undefined,
   ): NewMessage {
     this.#known.add(sequence);
-    const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries, isIntent]);
+    const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries, isIntent, attempts]);
     const headers = replacing(before?.version ?? 0);
     return { subject: `${this.#subject}.${sequence}`, headers, payload };
   }
@@ -175,12 +196,13 @@ export class Records {
 
 function decode(payload: Uint8Array): MessageRecord {
   const value = decodeValue(payload);
-  const [state, changed, deliveries, isIntent] = Array.isArray(value) ? value : [];
+  const [state, changed, deliveries, isIntent, attempts] = Array.isArray(value) ? value : [];
   const isMap = typeof changed === "object" && changed !== null && "type" in changed && changed.type === "map";
   return {
     state: STATES[Number(state)] ?? "active",
     changed: isMap ? (changed.value as Entries) : [],
     deliveries: Number(deliveries ?? 0),
     isIntent: isIntent === true,
+    attempts: Number(attempts ?? 0),
   };
 }

@@ -4,6 +4,7 @@ import { DEPOSED_LEADER_MS, type DeliverySink, type StoredMessage } from "@amqp/
 import { atMost, Lifetime, TaskStatus } from "@amqp/jetstream/util";
 import { toDelivery } from "../nats/arrivals.ts";
 import type { Store } from "../nats/store.ts";
+import type { Deferrals } from "./deferrals.ts";
 import type { EndingPull } from "./queue-pull.ts";
 
 /** The limits of one read. Larger reads save round trips, take more memory, and waste more when a message is returned. */
@@ -37,6 +38,7 @@ interface Demand {
 export class SessionReader {
   readonly #store: Store;
   readonly #subjects: readonly string[];
+  readonly #deferrals: Deferrals;
   readonly #status: TaskStatus;
   readonly #lifetime: Lifetime = new Lifetime();
   readonly #unlisten: readonly (() => void)[];
@@ -58,7 +60,8 @@ export class SessionReader {
   #doubtsUntil = 0;
   #serving: Promise<void> | undefined;
 
-  constructor(store: Store, subjects: readonly string[]) {
+  constructor(store: Store, subjects: readonly string[], deferrals: Deferrals) {
+    this.#deferrals = deferrals;
     this.#store = store;
     this.#subjects = subjects;
     this.#status = new TaskStatus({ name: "servicebus-session", failure: "a session cannot be read", log: store.log });
@@ -199,11 +202,20 @@ export class SessionReader {
     const [subject = "", otherSubject] = this.#subjects;
     const from = this.#position + 1;
     const expectsFew = Math.min(count, this.#deliveriesSinceEmpty) < MIN_BATCH_MESSAGES;
-    if (expectsFew || otherSubject !== undefined) return [(await this.#readFrom(from)) ?? []].flat();
+    if (otherSubject !== undefined) return [(await this.#readFrom(from)) ?? []].flat();
+    if (expectsFew) return await this.#readUndeferred(subject);
     if (await this.#trustsBatches()) return await this.#store.browseInTurn(subject, from, count);
     // A lagging follower may answer a batch with messages that an earlier holder has completed, so the leader confirms each.
     for (const { sequence } of await this.#store.browseInTurn(subject, from, fitting)) this.#upcoming.push(sequence);
     return await this.#readUpcoming(count);
+  }
+
+  async #readUndeferred(subject: string): Promise<readonly StoredMessage[]> {
+    const { message, skippedUpTo } = await this.#deferrals.next(subject, this.#position);
+    // The gap in the numbering keeps `Removals` from purging across the skipped messages.
+    if (skippedUpTo > this.#position) this.#deliveries++;
+    this.#position = skippedUpTo;
+    return message === undefined ? [] : [message];
   }
 
   /** Whether any server may answer a batch, because all should have applied the previous holder's deletions by now. */

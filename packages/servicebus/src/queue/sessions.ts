@@ -41,6 +41,7 @@ export class Sessions implements Target {
     this.#free = new FreeSessions({
       store: context.store,
       records: queue.records,
+      deferrals: queue.deferrals,
       filter: `${queue.subject}.m.session.*`,
       heldSubjects: () => this.heldSubjects(),
     });

@@ -4,7 +4,7 @@
 
 import { type Entries, fields, type Message, type Outcome } from "@amqp/codec10";
 import type { DiscardReason, ReturnCause } from "@amqp/core/ports";
-import type { Delivery } from "@amqp/jetstream/internal";
+import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
 import { atMost, sleep, within } from "@amqp/jetstream/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
@@ -13,6 +13,7 @@ import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason
 import type { HeldMessage, Settler, Step } from "./held-message.ts";
 import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
 import type { Locks } from "./locks.ts";
+import type { OrphanedLocks } from "./orphaned-locks.ts";
 import type { MessageRecord, Records } from "./records.ts";
 import type { Removals } from "./removals.ts";
 import type { SessionReader } from "./session-reader.ts";
@@ -46,6 +47,7 @@ interface SettledQueue {
   readonly options: QueueOptions;
   readonly deadLetters: Target | undefined;
   readonly records: Records;
+  readonly orphans: OrphanedLocks;
   readonly leases: Leases;
   readonly use: Use;
   readonly isSession: boolean;
@@ -183,6 +185,7 @@ export class Settlement implements Settler {
       this.#queue.reader.requeue(sequence);
       return;
     }
+    this.#queue.orphans.returned(sequence, parseAckSubject(ackSubject)?.attempts ?? 0);
     if (this.#store.isAlone) this.#returned.set(sequence, ackSubject);
     else this.#returned.clear();
     this.#removals.requeue(sequence, () => {
@@ -386,10 +389,12 @@ export class Settlement implements Settler {
         { ...this.#maxDeliveriesReason, changed },
         before,
       );
-    // An abandoned deferred message stays deferred.
-    const staysDeferred = isDeferred || ackSubject === undefined;
+    // An abandoned deferred message stays deferred. So does a session's whose deferral was stored late: see deferrals.ts.
+    const staysDeferred =
+      isDeferred || ackSubject === undefined || (this.#queue.isSession && before?.state === "deferred");
     const state = staysDeferred ? "deferred" : "active";
-    const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries } as const;
+    const attempts = parseAckSubject(ackSubject)?.attempts ?? 0;
+    const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries, attempts } as const;
     return {
       messages: [this.#queue.records.toMessage(sequence, record, before)],
       finish: async () => {

@@ -1,0 +1,51 @@
+// The delivery counts of messages whose gateway was killed.
+import { afterAll, expect, it } from "vitest";
+import { startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { connect, connectionString, entityFile, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
+import { openReplica } from "../../harness/servicebus/replica.ts";
+import { Transactor } from "../../harness/transactor.ts";
+
+afterAll(releaseAll);
+
+it("a lock that expires after its gateway was killed counts as one failed delivery", async () => {
+  const { url } = await startNats();
+  const queues = ["abandoned", "released", "poison", "held"].map((Name) => ({
+    Name,
+    Properties: { LockDuration: "PT10S", MaxDeliveryCount: Name === "poison" ? 1 : 10 },
+  }));
+  const dies = await startGateway({ env: { NATS_URL: url, AMQP_SERVICEBUS_CONFIG: entityFile(queues) } });
+  const bystander = await openReplica(url);
+  const { connection, administration } = await openReplica(url);
+  const doomed = connect(connectionString(dies.port));
+  const releasing = await Transactor.connect(bystander.port, putToken(bystander.port));
+  for (const { Name } of queues) {
+    await doomed.createSender(Name).sendMessages({ body: Name });
+    if (Name === "released") {
+      await releasing.settle(await releasing.take(await releasing.receiver(Name, 1, true)), undefined, {
+        type: "released",
+      });
+      continue;
+    }
+    const receiver = doomed.createReceiver(Name, { maxAutoLockRenewalDurationInMs: 0 });
+    const message = await receiveOne(receiver);
+    if (Name === "abandoned") await receiver.abandonMessage(message);
+  }
+  releasing.destroy();
+  await dies.kill("SIGKILL");
+
+  // A change is answered when the killed gateway has lost its lease.
+  await administration.create("queue", "other", {});
+  const client = connect(connection);
+  const held = client.createReceiver("held");
+  const again = await receiveOne(held);
+  expect(again.deliveryCount).toBe(1);
+  await held.abandonMessage(again);
+  expect((await receiveOne(held)).deliveryCount).toBe(2);
+  expect((await receiveOne(client.createReceiver("abandoned"))).deliveryCount).toBe(1);
+  expect((await receiveOne(client.createReceiver("released"))).deliveryCount).toBe(0);
+  await client.createSender("poison").sendMessages({ body: "next" });
+  expect((await receiveOne(client.createReceiver("poison"))).body).toBe("next");
+  await expect.poll(() => administration.counts("poison")).toMatchObject({ deadLetter: 1 });
+});
