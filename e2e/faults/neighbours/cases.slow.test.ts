@@ -1,4 +1,6 @@
 // Acts of a neighbour in NATS that need a backlog of a particular shape.
+import { encodeMessage } from "@amqp/codec10";
+import { headers } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { openNats } from "../../harness/nats-client.ts";
@@ -108,4 +110,42 @@ it("keeps the markers of Service Bus namespaces beside a foreign one with a wild
   await openReplica(url, [{ Name: "jobs" }]);
   await neighbour.nats.flush();
   expect(filters.join()).not.toContain("*");
+});
+
+it("gives a foreign Service Bus message an id, without which the SDK cannot settle it", async () => {
+  const { booted, neighbour } = await open({ AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }]) });
+  for (const body of ["no AMQP", encodeMessage({ body: Buffer.from("no id") })])
+    await neighbour.stream.publish("amqp-sb.jobs.m.active", body);
+  const receiver = connect(connectionString(booted.port)).createReceiver("jobs");
+  const ids = (await receiver.peekMessages(2)).map(({ messageId }) => messageId);
+  expect.soft(new Set(ids).size).toBe(2);
+  for (const id of ids) {
+    const message = await receiveOne(receiver);
+    expect(message.messageId).toBe(id);
+    await receiver.completeMessage(message);
+  }
+});
+
+it.for([
+  ["amqp-sb.received.m.active", "sub"],
+  ["amqp-sb.jobs.m.active", "sub"],
+  ["amqp-sb.other", "all"],
+  ["amqp-d._.due", "sub"],
+  ["amqp-d._.at.*", "sub"],
+  ["amqp-d._.other", "all"],
+] as const)("names a foreign rollup on %s of %s", async ([subject, scope]) => {
+  const entities = entityFile([{ Name: "jobs" }, { Name: "received" }]);
+  const { booted, neighbour, channel } = await open({ AMQP_SERVICEBUS_CONFIG: entities });
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "topic" } });
+  channel.publish("later", "key", Buffer.from("x"), { headers: { "x-delay": 3_600_000 } });
+  await channel.waitForConfirms();
+  const rollup = headers();
+  rollup.set("Nats-Rollup", scope);
+  await neighbour.stream.publish(subject, "foreign", { headers: rollup });
+  const client = connect(connectionString(booted.port));
+  if (subject.includes("received"))
+    await receiveOne(client.createReceiver("received", { receiveMode: "receiveAndDelete" }));
+  await expect
+    .poll(() => booted.lines.filter(({ msg }) => msg.includes("Nats-Rollup")))
+    .toMatchObject([{ level: "warn", subject }]);
 });

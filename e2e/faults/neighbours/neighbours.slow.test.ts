@@ -65,7 +65,7 @@ it.concurrent.for(cases)("a neighbour of each stream %s: %s", async ([, profile,
   const acknowledgements = await Promise.all(all.map((backlog) => backlog.hold?.(clients, HELD.length)));
   const streams = (await streamsOf(neighbour)).filter(({ name }) => !(row.sparesBucket && name.startsWith("KV_")));
   await Promise.all(streams.map(row.act));
-  const { warning } = row;
+  const { warning = entities.length > 0 ? row.serviceBusWarning : undefined } = row;
   if (warning !== undefined) await until(() => lines.some(({ level, msg }) => level === "warn" && warning.test(msg)));
   for (const { name } of streams)
     await until(async () => !(await neighbour.manager.streams.info(name)).config.subject_transform);
@@ -97,4 +97,6 @@ it.concurrent.for(cases)("a neighbour of each stream %s: %s", async ([, profile,
 
   await expect.poll(neighbour.messages, { message: "the stream is still trimmed" }).toBe(0);
   expect([...lines, ...gateway.lines].filter(({ task }) => task === "purge-guard")).toEqual([]);
+  for (const { serviceBusWarning } of ROWS.filter((other) => other !== row))
+    expect(lines.filter(({ msg }) => serviceBusWarning?.test(msg))).toEqual([]);
 });

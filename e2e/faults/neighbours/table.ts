@@ -23,6 +23,8 @@ export interface Row {
   readonly deletes?: "doomed" | "earlier";
   /** The gateway logs this warning. */
   readonly warning?: RegExp;
+  /** The gateway logs this warning if it serves Service Bus. */
+  readonly serviceBusWarning?: RegExp;
   /** With a nats-server that has this fault, of which the start warns, a queue with a consumer can lose its held messages. */
   readonly serverFault?: RegExp;
   readonly isBehindLeaf?: boolean;
@@ -134,6 +136,7 @@ export const ROWS: readonly Row[] = [
   {
     title: "publishes rollups",
     act: (stream) => publish(stream, inlets(stream), { "Nats-Rollup": "sub" }),
+    serviceBusWarning: /Nats-Rollup/,
     deletes: "earlier",
   },
   {
@@ -154,5 +157,11 @@ export const ROWS: readonly Row[] = [
     serverFault: /can lose a queue's other unacknowledged messages/,
     deletes: "doomed",
   },
-  { title: "purges it", act: ({ api, name }) => api(`STREAM.PURGE.${name}`), deletes: "earlier", sparesBucket: true },
+  {
+    title: "purges it",
+    act: ({ api, name }) => api(`STREAM.PURGE.${name}`),
+    deletes: "earlier",
+    sparesBucket: true,
+    serviceBusWarning: /AMQP_SB was purged/,
+  },
 ];

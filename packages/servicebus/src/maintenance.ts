@@ -26,10 +26,15 @@ export function startMaintenance(
   // One status per queue, so that healthy queues do not hide one that keeps failing.
   const recoveries = new WeakMap<Queue, TaskStatus>();
   const recover = async (): Promise<void> => {
+    let listing: Promise<ReadonlyMap<string, number>> | undefined;
+    const hasMessages = async (subject: string): Promise<boolean> => {
+      listing ??= store.subjects(`${store.root}.*.m.active`);
+      return (await listing).has(subject);
+    };
     for (const queue of entities.queues) {
       const status = recoveries.get(queue) ?? new TaskStatus({ ...recovery, fields: { entity: queue.name } });
       recoveries.set(queue, status);
-      await report(status, queue.recover());
+      await report(status, queue.recover(hasMessages));
     }
   };
   const leftovers = new TaskStatus({
@@ -62,6 +67,7 @@ export function followRecords(
     const { lapsed } = gateways;
     if (lapsed.some((lease) => !seen.includes(lease))) await records.open();
     seen = lapsed;
+    await records.checkForPurge();
   };
   lifetime.every(RECORDS_INTERVAL_MS, () => report(status, follow()));
 }

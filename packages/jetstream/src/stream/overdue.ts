@@ -13,6 +13,7 @@ import type { Log } from "../log.ts";
 import { NO_PUB_ACK, parsePubAck } from "../publish/pub-ack.ts";
 import { TaskStatus } from "../util/background.ts";
 import { isLiteralSubject } from "../util/wildcards.ts";
+import { ROLLUP_HEADER, rollupIn, warnOfRollup } from "./rollups.ts";
 import type { StreamRequests } from "./stream-requests.ts";
 
 const SWEEP_INTERVAL_MS = 5_000;
@@ -59,6 +60,7 @@ export class OverdueSchedules {
   readonly #closed: AbortController = new AbortController();
   #pages: readonly Page[] = [];
   #created = "";
+  #checkedFirst = 0;
   #overdue: readonly Schedule[] = [];
 
   constructor(options: OverdueSchedulesOptions) {
@@ -97,6 +99,7 @@ export class OverdueSchedules {
   async #sweep(): Promise<number> {
     const { stream, log } = this.#options;
     const info = await stream.info();
+    await this.#checkFirst(info);
     const start = performance.now();
     const earlier = this.#overdue;
     const { overdue, listed } = await this.#findOverdue(info);
@@ -113,6 +116,16 @@ export class OverdueSchedules {
       "NATS had not released due messages, so the gateway has",
     );
     return searchMs;
+  }
+
+  /** A rollup that has deleted all schedules and other messages is the stream's first message. */
+  async #checkFirst({ state: { first_seq: seq, messages } }: StreamInfo): Promise<void> {
+    if (messages === 0 || seq === this.#checkedFirst) return;
+    const first = await this.#options.stream.get({ seq });
+    this.#checkedFirst = seq;
+    const scope = rollupIn(first?.head);
+    if (first !== undefined && (scope === "all" || (scope === "sub" && !isLiteralSubject(first.subject))))
+      warnOfRollup(this.#options.log, first);
   }
 
   async #findOverdue({
@@ -150,6 +163,11 @@ export class OverdueSchedules {
       if (next === undefined || next > upTo) return;
       if (next === missed) throw new Error(`the schedule at sequence ${next} could not be listed`);
       const listed = await stream.consumers.list([filter], next - 1, PAGE_SCHEDULES);
+      for (const { subject, sequence, headers } of listed) {
+        // NATS adds the header to each schedule.
+        const isSchedule = headers?.has("Nats-Schedule") === true && isLiteralSubject(subject);
+        if (!isSchedule && headers?.has(ROLLUP_HEADER) === true) warnOfRollup(this.#options.log, { subject, sequence });
+      }
       const schedules = listed
         .filter(({ sequence }) => sequence <= upTo)
         .map(({ sequence, subject, headers }) => ({

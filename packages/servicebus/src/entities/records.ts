@@ -60,6 +60,8 @@ export class EntityRecords implements Described {
   /** Counts the writes and announcements that failed, and so may have left a record that other replicas do not know. */
   #failures = 0;
   #announcedFailures = 0;
+  /** The stream's first sequence at the latest check for a purge. */
+  #checkedFirst = 0;
   /** Called with the path, in lower case, of each entity that was made, changed or deleted, here or elsewhere. */
   changed: (path: string) => void = () => undefined;
 
@@ -136,8 +138,31 @@ export class EntityRecords implements Described {
   async read(path: string): Promise<EntityRecord | undefined> {
     await this.announceUnconfirmed();
     const before = this.#byPath.get(path)?.record;
-    if ((await this.#read(path)) !== before) await this.#announce(path);
+    if ((await this.#read(path, this.#store.catchUp() === undefined)) !== before) await this.#announce(path);
     return this.#byPath.get(path)?.record;
+  }
+
+  /** Warns if the stream now starts behind a cached record that nothing has replaced. The cache must be up to date. */
+  async checkForPurge(): Promise<void> {
+    const { firstSequence } = this.#store;
+    const from = this.#checkedFirst;
+    if (firstSequence === from) return;
+    for (const [path, kept] of this.#byPath) {
+      if (kept.sequence < from || kept.sequence >= firstSequence || kept.record.isEnding === true) continue;
+      const stored = await this.#store.get({ last_by_subj: this.#subjectOf(path) });
+      if (stored !== undefined || this.#byPath.get(path) !== kept) continue;
+      this.#warnOfPurge(path);
+      break;
+    }
+    this.#checkedFirst = firstSequence;
+  }
+
+  #warnOfPurge(entity: string): void {
+    const { log, stream } = this.#store;
+    log.warn(
+      { entity },
+      `the stream ${stream} was purged, which deleted Service Bus entities: create them again, or restart the gateway for those of the entity file`,
+    );
   }
 
   /** After a failed change, has all replicas read the records again. */
@@ -163,13 +188,15 @@ export class EntityRecords implements Described {
     }
   }
 
-  async #read(path: string): Promise<EntityRecord | undefined> {
+  async #read(path: string, isCacheCurrent = false): Promise<EntityRecord | undefined> {
     for (;;) {
       const before = this.#byPath.get(path)?.sequence;
       const stored = await this.#store.get({ last_by_subj: this.#subjectOf(path) });
       // Something newer may have come meanwhile.
       if (this.#byPath.get(path)?.sequence !== before) continue;
       if (stored?.sequence === before) return this.#byPath.get(path)?.record;
+      // A gateway would have announced the deletion first.
+      if (stored === undefined && isCacheCurrent && this.get(path) !== undefined) this.#warnOfPurge(path);
       const record = stored && (this.#parse(stored) ?? this.#byPath.get(path)?.record);
       if (stored === undefined || record === undefined) this.#forget(path);
       else this.#keep({ record, sequence: stored.sequence });

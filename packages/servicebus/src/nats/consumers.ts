@@ -9,10 +9,13 @@ import {
   Delivery,
   IN_PROGRESS,
   Pulls,
+  rollupIn,
   type Stream,
   toAckSubject,
   toFilters,
+  warnOfRollup,
 } from "@amqp/jetstream/internal";
+import { forEachConcurrently } from "@amqp/jetstream/util";
 
 /** The timeout of a request, and the expiry of a pull. */
 export const REQUEST_TIMEOUT_MS = 2_500;
@@ -31,6 +34,8 @@ const MAX_NAME_CHARS = 255;
 const HASHED_NAME_PREFIX_CHARS = 64;
 /** A settlement is decided at least this long before JetStream can give its message to another replica. */
 const MIN_SETTLEMENT_MARGIN_MS = 500;
+/** Before more deletions than this, the consumers are listed, because most queues have none. */
+const CONCURRENT_DELETIONS = 16;
 const NAK = Buffer.from("-NAK");
 const TERM = Buffer.from("+TERM");
 
@@ -81,7 +86,11 @@ export class EntityConsumers {
       expires: REQUEST_TIMEOUT_MS,
       // A standalone server takes back a message that it sends too late. A cluster redelivers it only after the ack wait.
       flowing: () => (connection.isClustered ? DRAIN_FLOW_MS : 0),
-      decode: (frame, known) => new Delivery(frame, known),
+      decode: (frame, known) => {
+        const delivery = new Delivery(frame, known);
+        if (rollupIn(frame.head) !== "") warnOfRollup(log, delivery);
+        return delivery;
+      },
     });
   }
 
@@ -173,6 +182,12 @@ export class EntityConsumers {
     const name = consumerName(token);
     this.pulls.forget(this.#stream, name);
     await this.#stream.consumers.delete(name);
+  }
+
+  async deleteAll(tokens: readonly string[]): Promise<void> {
+    const names = tokens.length > CONCURRENT_DELETIONS ? new Set(await this.#stream.consumers.names()) : undefined;
+    const present = tokens.filter((token) => names?.has(consumerName(token)) !== false);
+    await forEachConcurrently(present, CONCURRENT_DELETIONS, (token) => this.delete(token));
   }
 
   pull(token: string, sink: DeliverySink, isBrief = false): BriefPull {

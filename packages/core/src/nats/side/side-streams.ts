@@ -9,12 +9,14 @@ import {
   type Pulls,
   RECORD_BYTES,
   type Requests,
+  rollupIn,
   type Stream,
   StreamRequests,
   type StreamSettings,
   type StreamSpec,
   streamNames,
   unless,
+  warnOfRollup,
 } from "@amqp/jetstream/internal";
 import { Lifetime, untilDone } from "@amqp/jetstream/util";
 import type { LeaseCheck, Queue } from "@amqp/topology";
@@ -168,7 +170,12 @@ export class NatsSideStreams implements SideStreams {
           );
         writer.schedules.store(bytes, publish, writer.track(sink), tag);
       },
-      read: async (seq) => (await this.#stream(name).get({ seq }))?.payload,
+      read: async (seq) => {
+        const stored = await this.#stream(name).get({ seq });
+        // A rollup is the first due message, which the check for late messages reads.
+        if (stored?.subject === due && rollupIn(stored.head) !== "") warnOfRollup(this.#options.log, stored);
+        return stored?.payload;
+      },
       watchSchedules: () => {
         const { link: publishing, log, requests } = this.#options;
         return new OverdueSchedules({
