@@ -390,7 +390,7 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
       default:
         if (request.came === 0) this.#idle = true;
         this.#expected = request.came;
-        this.#isDormant = request.came === 0 && request.wait && !this.#isBrief;
+        this.#isDormant = request.came === 0 && request.wait && (!this.#isBrief || request.expiry > BRIEF_MS);
         this.#sink.ended(missing, end === "busy" ? "expired" : end);
     }
     this.#pump();
