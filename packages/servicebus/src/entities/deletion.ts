@@ -2,6 +2,7 @@
 // consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
 // gateway was killed, finishes the deletion, so a recreated entity is empty.
 
+import { forEachConcurrently } from "@amqp/jetstream/util";
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { Store } from "../nats/store.ts";
 import { USED } from "./last-use.ts";
@@ -11,6 +12,12 @@ import type { EntityRecord, EntityRecords } from "./records.ts";
  * For more tokens than this, the subjects are listed first and empty ones skipped: a purge costs more than an entry in that list.
  */
 const MAX_BLIND_PURGES = 10;
+/** A purge visits every message between its first and its last match. These are the costs of other work, counted in such visits. */
+const DELETION_COST = 150;
+const LISTING_COST = 50;
+/** Requests of other entities wait behind at most this many. */
+const CONCURRENT_PURGES = 8;
+const CONCURRENT_DELETIONS = 200;
 const MAX_EMPTYING_PASSES = 3;
 
 /** Returns false if the entity does not exist, or `mayEnd` rejects its record. */
@@ -61,7 +68,7 @@ export async function finishDeletion(
   const subscriptions = paths.flatMap((path) => records.subscriptions(path));
   if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store);
   const tokens = ending.flatMap(tokensOf);
-  await Promise.all(tokens.map((token) => store.consumers.delete(token)));
+  await store.consumers.deleteAll(tokens);
   // Later messages belong to a recreated entity.
   const before = (await store.state()).lastSequence + 1;
   // Somebody else may have finished the deletion and created the entity again.
@@ -78,31 +85,65 @@ export async function finishDeletion(
 export async function empty(isWanted: (token: string) => boolean, store: Store, signal?: AbortSignal): Promise<void> {
   for (let pass = 0; pass < MAX_EMPTYING_PASSES; pass++) {
     const below = (await store.state()).lastSequence + 1;
-    const filters = new Set<string>();
-    for (const subject of (await store.subjects(`${store.root}.>`)).keys()) {
-      const [token = "", part, rest] = subject.slice(store.root.length + 1).split(".", 3);
-      if (isWanted(token) && part !== "s" && part !== USED)
-        filters.add(rest === undefined ? subject : `${store.root}.${token}.${part}.>`);
-    }
+    const subjects = [...(await store.subjects(`${store.root}.>`))].filter(([subject]) => {
+      const [token = "", part] = partsOf(subject, store);
+      return isWanted(token) && part !== "s" && part !== USED;
+    });
     if (pass === 0) signal?.throwIfAborted();
     // After an outage, a further pass would delete what was sent since the client left.
-    if (filters.size === 0 || signal?.aborted === true) return;
+    if (subjects.length === 0 || signal?.aborted === true) return;
+    const filters = new Set<string>();
+    for (const subject of await deleteScattered(new Map(subjects), store, below)) {
+      const [token, part, rest] = partsOf(subject, store);
+      filters.add(rest === undefined ? subject : `${store.root}.${token}.${part}.>`);
+    }
     // Messages first: one that outlived its record would be delivered again.
     const messages = [...filters].filter((filter) => filter.endsWith(".m.>"));
     const others = [...filters].filter((filter) => !filter.endsWith(".m.>"));
-    for (const some of [messages, others]) await Promise.all(some.map((filter) => store.purge(filter, below)));
+    for (const some of [messages, others])
+      await forEachConcurrently(some, CONCURRENT_PURGES, (filter) => store.purge(filter, below));
   }
 }
 
 /** Deletes the contents of entities below a sequence. */
 async function purge(tokens: readonly string[], store: Store, below: number): Promise<void> {
-  let holding = tokens;
+  let holding = new Set(tokens);
   if (tokens.length > MAX_BLIND_PURGES) {
-    const subjects = [...(await store.subjects(`${store.root}.>`)).keys()];
-    const present = new Set(subjects.map((subject) => tokenIn(store.root, subject)));
-    holding = tokens.filter((token) => present.has(token));
+    const all = await store.subjects(`${store.root}.>`);
+    const own = new Map([...all].filter(([subject]) => holding.has(tokenIn(store.root, subject))));
+    holding = new Set((await deleteScattered(own, store, below)).map((subject) => tokenIn(store.root, subject)));
   }
-  await Promise.all(holding.map((token) => store.purge(`${store.root}.${token}.>`, below)));
+  await forEachConcurrently(holding, CONCURRENT_PURGES, (token) => store.purge(`${store.root}.${token}.>`, below));
+}
+
+/**
+ * Deletes messages singly where purges would cost more. The copies for a topic's subscriptions alternate in the stream, so each
+ * subscription's purge would visit them all. Resolves to the subjects that still need a purge.
+ * @param subjects the number of messages on each subject that is to be emptied
+ */
+async function deleteScattered(
+  subjects: ReadonlyMap<string, number>,
+  store: Store,
+  below: number,
+): Promise<readonly string[]> {
+  const { root } = store;
+  const queued = [...subjects].filter(([subject]) => partsOf(subject, store)[1] === "m");
+  const queues = new Set(queued.map(([subject]) => tokenIn(root, subject))).size;
+  const messages = queued.reduce((sum, [, count]) => sum + count, 0);
+  const largest = queued.reduce((most, [, count]) => Math.max(most, count), 0);
+  // One large backlog among small ones is not scattered.
+  const saved = queues * (messages - largest) - messages * DELETION_COST;
+  if (saved <= 0 || saved < (await store.state()).messages * LISTING_COST) return [...subjects.keys()];
+  for await (const page of store.list(`${root}.*.m.>`, { above: 0, upTo: below - 1 })) {
+    const own = page.filter(({ subject }) => subjects.has(subject));
+    await forEachConcurrently(own, CONCURRENT_DELETIONS, ({ sequence }) => store.remove(sequence));
+  }
+  return [...(await store.subjects(`${root}.>`)).keys()].filter((subject) => subjects.has(subject));
+}
+
+/** The entity's token and the next two of a subject. */
+function partsOf(subject: string, { root }: Store): readonly string[] {
+  return subject.slice(root.length + 1).split(".", 3);
 }
 
 /** The subject tokens of an entity and its dead-letter queues. */
