@@ -49,7 +49,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "the tag management": routes(`
     GET overview  GET overview/history  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
     GET connections  GET connections/*  GET connections/*/channels  GET vhosts/*/connections
-    GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*
+    GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*  GET discards  GET discards/*
     GET queues  GET queues/detailed  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
     GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route
     GET exchanges/*/*/bindings/source  GET exchanges/*/*/bindings/destination

@@ -84,6 +84,8 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
     "queues?page=1",
     "exchanges",
     "bindings",
+    "discards",
+    "discards/{vhost}",
     "servicebus",
   ];
   for (const path of ["overview", "overview/history", "status", "check", "storage", "capabilities", ...lists])

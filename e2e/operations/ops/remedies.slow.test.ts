@@ -235,7 +235,10 @@ it("a poison message: dead-lettering ends the loop, and moving it back ends the 
   let handle: Handler = (channel, message) => channel.nack(message);
   await work("mailer", "poison", async (channel, message) => handle(channel, await sleep(50, message)));
   await burst(channel, "poison", 1, 10);
-  await reported("redelivery-loop", /^queue poison in vhost shop .* client mailer .*let the client dead-letter it/);
+  await reported(
+    "redelivery-loop",
+    /^The queue poison in vhost shop .* client mailer .*without a requeue. A classic queue has no delivery limit/,
+  );
   handle = (channel, message) => channel.reject(message, false);
   const { labels } = await reported(
     "dead-letters-growing",
@@ -243,6 +246,86 @@ it("a poison message: dead-lettering ends the loop, and moving it back ends the 
   );
   handle = (channel, message) => channel.ack(message);
   expect((await http.ask("POST", `queues/shop/${labels.queue}/move`, {})).body).toMatchObject({ moved: 1 });
+  await ended();
+});
+
+it("a nack loop in a quorum queue: the printed command finds the message, and discarding it frees the others", async () => {
+  const channel = await declare({ nacked: { arguments: { ...QUORUM.arguments, "x-delivery-limit": 3 } } });
+  await work(
+    "mailer",
+    "nacked",
+    async (channel, message) =>
+      `${message.content}` === "bad" ? channel.nack(await sleep(50, message)) : channel.ack(message),
+    1,
+  );
+  for (const body of ["bad", "good"]) channel.sendToQueue("nacked", Buffer.from(body));
+  const { remedy } = await reported("redelivery-loop", /with nack.* no delivery limit counts.*without a requeue\.$/);
+  const peek = /`amqp-gateway (.*)`/.exec(remedy)?.[1]?.split(" ") ?? [];
+  const run = async (args: readonly string[]): Promise<string> =>
+    (await start(args, { NATS_URL: gateway.natsUrl }).end).out;
+  const [, sequence = ""] = /returns=\d+.*sequence=(\d+)\nbad\n$/.exec(await run(peek)) ?? [];
+  expect(await run([...peek.with(1, "discard"), "--sequence", sequence])).toBe("discarded 1 of 1 messages\n");
+  await ended();
+  expect(await http.get("queues/shop/nacked")).toMatchObject({ messages: 0, discards: { removed: 1 } });
+  expect(await run(["discards", "nacke", "--vhost", "shop"])).toMatch(/queue nacked +removed +dropped +1 /);
+});
+
+it("a reject loop in a quorum queue: a lower delivery limit ends it", async () => {
+  const channel = await declare({ rejected: { arguments: { ...QUORUM.arguments, "x-delivery-limit": 100_000 } } });
+  await work("mailer", "rejected", async (channel, message) => channel.reject(await sleep(50, message)));
+  await burst(channel, "rejected", 1, 10);
+  const { labels } = await reported("redelivery-loop", /rejects them.*give the queue a lower delivery limit/);
+  await http.ask("PUT", "policies/shop/limit", { pattern: labels.queue, definition: { "delivery-limit": 3 } });
+  await ended();
+});
+
+it("a Service Bus handler that outlasts its locks: a longer LockDuration ends the loop without a dead letter", async () => {
+  await http.ask("PUT", "servicebus/slow", { properties: { LockDuration: "PT1S", MaxDeliveryCount: 1_000 } });
+  onTestFinished(async () => void (await http.ask("DELETE", "servicebus/slow")));
+  const client = connectBus(connectionString(gateway.port));
+  await client.createSender("slow").sendMessages(Array.from({ length: 5 }, (_, body) => ({ body })));
+  client
+    .createReceiver("slow", { maxAutoLockRenewalDurationInMs: 0 })
+    .subscribe({ processMessage: () => sleep(1_500), processError: async () => undefined }, { maxConcurrentCalls: 20 });
+  const { labels } = await reported("redelivery-loop", /Their locks expire.*: Raise the entity's LockDuration/);
+  expect((await http.get("overview")).refusals).toContainEqual(
+    expect.objectContaining({ name: "com.microsoft:message-lock-lost", text: expect.stringMatching(/^slow: /) }),
+  );
+  await http.ask("PUT", `servicebus/${labels.entity}`, { properties: { LockDuration: "PT1M" } });
+  await ended();
+  await expect.poll(() => http.get("servicebus/slow"), POLL).toMatchObject({ active: 0, dead_letters: 0 });
+});
+
+it("a misspelled routing key and a missing dead-letter exchange: the printed bindings end both warnings", async () => {
+  const channel = await declare({
+    parcels: { deadLetterExchange: "failed" },
+    kept: {},
+    "innocent.ttl": { messageTtl: 0 },
+  });
+  for (const exchange of ["events", "innocent.unheard"]) await channel.assertExchange(exchange, "topic");
+  for (const key of ["invoice.paid", "parcel.created"]) await channel.bindQueue("parcels", "events", key);
+  await work("sorter", "parcels", (channel, message) => channel.reject(message, false));
+  await work("archive", "kept");
+  const other = await open("innocent.publisher");
+  repeat(async () => {
+    channel.publish("events", "parcels.created", Buffer.from("m"));
+    other.publish("events", "parcel.created", Buffer.from("m"));
+    other.publish("innocent.unheard", "any", Buffer.from("m"));
+    other.sendToQueue("innocent.ttl", Buffer.from("m"));
+  });
+  const bind = async ({ remedy }: Trouble): Promise<void> => {
+    const [, exchange = "", key = ""] = /bind a queue to (\S+) with the key "(.*?)"/.exec(remedy) ?? [];
+    await channel.bindQueue("kept", exchange, key);
+  };
+  const unroutable = await reported(
+    "messages-unroutable",
+    /^The exchange events in vhost shop .*"parcels.created" and came from client importer .*nearest binding is "parcel.created"/,
+  );
+  expect(unroutable).toMatchObject({ title: "Messages reach no queue" });
+  await reported("dead-letters-lost", /^The queue parcels .* failed does not exist.*declare the exchange failed/);
+  await bind(unroutable);
+  await channel.assertExchange("failed", "direct");
+  await bind(await reported("dead-letters-lost", /failed has no queue for the routing key "parcel.created"/));
   await ended();
 });
 

@@ -38,6 +38,7 @@ interface Options extends Omit<MessageSelection, "sequences"> {
 }
 
 const BAR_WIDTH = 20;
+const LOOPING_HELP = "only messages that consumers keep returning, even if a consumer holds them now";
 
 export function addExploring(group: Command, machine: Machine, examples: (...lines: string[]) => string): void {
   const add = (
@@ -65,6 +66,7 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
       examples(
         "amqp-gateway queue peek invoices --count 1",
         "amqp-gateway queue peek dead --text A-1042",
+        "amqp-gateway queue peek invoices --looping",
         "amqp-gateway queue peek orders --dead-letters",
       ),
     );
@@ -89,6 +91,16 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
         "amqp-gateway queue move events/Subscriptions/billing --dead-letters",
       ),
     );
+  add(
+    group
+      .command("discard <queue>")
+      .requiredOption("--sequence <numbers>", "the messages, as queue peek shows them", toSequences)
+      .option("--looping", LOOPING_HELP)
+      .option("--json", "print the result as JSON"),
+    (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal, { kind: "discard" })),
+  )
+    .description("delete single messages")
+    .addHelpText("after", examples("amqp-gateway queue discard invoices --looping --sequence 42"));
   add(
     addTarget(
       group
@@ -120,6 +132,7 @@ function addTarget(command: Command): Command {
 
 function addSelection(command: Command): Command {
   return command
+    .option("--looping", LOOPING_HELP)
     .option("--message-id <id>", "only messages with this id")
     .option("--correlation-id <id>", "only messages with this correlation id")
     .option("--header <name[=value]>", "only messages with this header", toSearchTerm)
@@ -167,6 +180,7 @@ function toSelection(options: Options): MessageSelection {
   const { sequence, reason, origin, state, session, messageId, correlationId, header, text, count } = options;
   return {
     sequences: sequence && new Set(sequence),
+    looping: options.looping,
     reason,
     origin,
     state,
@@ -218,7 +232,11 @@ async function peek(explorer: QueueExplorer, options: Options, queue: string, si
   for (const message of messages) process.stdout.write(format(message, options.json === true));
   if (messages.length > 0 || signal.aborted) return;
   const isSearch = Object.values(filters).some((value) => value !== undefined);
-  printError(isSearch ? `no ready message in ${queue} matches` : `${queue} has no ready messages`);
+  printError(isSearch ? noMatch(queue, options) : `${queue} has no ready messages`);
+}
+
+function noMatch(queue: string, { looping }: Options): string {
+  return `no ${looping ? "looping" : "ready"} message in ${queue} matches`;
 }
 
 function format(message: BrowsedMessage, isJson: boolean): string {
@@ -228,9 +246,13 @@ function format(message: BrowsedMessage, isJson: boolean): string {
       { ...message, exchange, routingKey, redelivered, typedHeaders: message.encodeTypedHeaders?.() },
       isJson,
     );
-  const facts = { sequence, state, time: new Date(time).toISOString(), death };
+  const facts = { sequence, returns: message.returns, state, time: new Date(time).toISOString(), death };
   if (isJson) return `${escapeLine(JSON.stringify({ ...facts, properties, ...payloadToJson(body) }))}\n`;
-  return formatFacts([facts.time, state ?? ""], { ...properties, sequence }, body);
+  return formatFacts(
+    [facts.time, state ?? ""],
+    { ...properties, sequence, ...(message.returns && { returns: message.returns }) },
+    body,
+  );
 }
 
 async function showGroups(explorer: QueueExplorer, { json }: Options): Promise<void> {
@@ -247,16 +269,23 @@ async function showGroups(explorer: QueueExplorer, { json }: Options): Promise<v
   );
 }
 
-async function move(explorer: QueueExplorer, options: Options, queue: string, signal: AbortSignal): Promise<void> {
-  const result = await withProgress("move:", (tell) =>
-    explorer.move(toSelection(options), toTarget(options), { signal, onProgress: (progress) => tell(toBar(progress)) }),
+async function move(
+  explorer: QueueExplorer,
+  options: Options,
+  queue: string,
+  signal: AbortSignal,
+  target: MoveTarget = toTarget(options),
+): Promise<void> {
+  const [verb, done] = target.kind === "discard" ? ["discard", "discarded"] : ["move", "moved"];
+  const result = await withProgress(`${verb}:`, (tell) =>
+    explorer.move(toSelection(options), target, { signal, onProgress: (progress) => tell(toBar(progress)) }),
   );
   const { total, moved, skipped } = result;
   const selected = skipped.reduce((all, { count }) => all + count, total);
   if (options.json) printJson(result);
-  else if (selected === 0 && !signal.aborted) print(`no ready message in ${queue} matches`);
-  else print(`moved ${moved} of ${selected} messages`);
-  for (const { cause, count } of skipped) warn(`${count} not moved: ${cause}`);
+  else if (selected === 0 && !signal.aborted) print(noMatch(queue, options));
+  else print(`${done} ${moved} of ${selected} messages`);
+  for (const { cause, count } of skipped) warn(`${count} not ${done}: ${cause}`);
   if (moved < total || skipped.length > 0) process.exitCode = 1;
 }
 

@@ -8,11 +8,11 @@ import { escapeLine } from "./output.ts";
 
 const Line = only({
   ...{ exchange: text, routing_key: text, typed_headers: v.optional(text), ...Content.entries },
-  ...v.entriesFromList(["redelivered", "time", "sequence"], v.optional(v.unknown())),
+  ...v.entriesFromList(["redelivered", "time", "sequence", "returns"], v.optional(v.unknown())),
 });
 
 /** A browsed message has a sequence number. */
-export type ShownMessage = ManagedMessage & { readonly sequence?: number };
+export type ShownMessage = ManagedMessage & { readonly sequence?: number; readonly returns?: number };
 
 export function toJsonLine(message: ShownMessage): string {
   const { exchange, routingKey, redelivered, time, sequence, properties, typedHeaders, body } = message;
@@ -23,6 +23,7 @@ export function toJsonLine(message: ShownMessage): string {
       redelivered,
       time: new Date(time).toISOString(),
       sequence,
+      returns: message.returns,
       properties,
       typed_headers: typedHeaders && Buffer.from(typedHeaders).toString("base64"),
       ...payloadToJson(body),

@@ -141,6 +141,7 @@ export function formatMessage(message: ShownMessage, isJson: boolean): string {
     exchange === "" ? "(default)" : exchange,
     JSON.stringify(routingKey),
     ...(redelivered ? ["redelivered"] : []),
+    ...(message.returns === undefined ? [] : [`returns=${message.returns}`]),
   ];
   return formatFacts(facts, sequence === undefined ? properties : { ...properties, sequence }, body);
 }

@@ -20,6 +20,7 @@ import { showConfig } from "./config.ts";
 import { toCount } from "./count.ts";
 import { importDefinitions, readDefinitions, writeDefinitions } from "./definitions.ts";
 import { serveForDevelopment } from "./dev.ts";
+import { addDiscards } from "./discards.ts";
 import { addEntities } from "./entities.ts";
 import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
@@ -62,6 +63,7 @@ export function program(): Command {
   addTopology(line);
   addDefinitions(line);
   addPolicies(line, machine, examples);
+  addDiscards(line, machine, examples);
   addShovels(line, machine, examples);
   addMigrate(line, machine, examples);
   addUsers(line, machine, examples);

@@ -7,13 +7,25 @@ import type { Command } from "commander";
 import type { Logger } from "../telemetry/log.ts";
 import type { NatsConnections } from "./nats.ts";
 
-const CHANGES = ["set", "delete", "grant", "revoke", "purge", "move", "repair", "import", "restart", "consume"];
+const CHANGES = [
+  "set",
+  "delete",
+  "grant",
+  "revoke",
+  "purge",
+  "move",
+  "discard",
+  "repair",
+  "import",
+  "restart",
+  "consume",
+];
 /** These change nothing, but copy messages or password hashes out of the broker. */
 const COPIES = ["backup", "export"];
 /** Passwords and NATS credentials are not among them. */
 const LOGGED_OPTIONS = [
   ...["vhost", "tags", "configure", "write", "read", "operator", "servicebus", "deadLetters", "to", "exchange", "key"],
-  ...["count", "reason", "origin", "sequence", "messageId", "header", "text", "state", "session", "secrets"],
+  ...["count", "reason", "origin", "sequence", "looping", "messageId", "header", "text", "state", "session", "secrets"],
 ];
 
 const subjectOf = (bucket: string): string => `_AMQP.${bucket}.$audit`;

@@ -125,6 +125,14 @@ groups:
           summary: "{{ $labels.queue }}{{ $labels.entity }} has new dead letters"
           description: "Read their reasons on the page, fix the consumer, and move them back."
 
+      - alert: AmqpDeadLettersLost
+        expr: max by (job, namespace, vhost, queue) (amqp_trouble{kind="dead-letters-lost"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The dead letters of {{ or $labels.queue `further queues` }} are being lost"
+          description: "The dead-letter exchange is missing, or routes them to no queue. Declare it, and bind a queue to it."
+
       - alert: AmqpConsumersMissing
         expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="consumers-missing"})
         for: 5m
@@ -155,7 +163,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.queue $labels.entity `Further queues` }}: {{ or $labels.client `a consumer` }} gets the same messages again and again"
-          description: "Read that client's log for the message that fails. Let the client dead-letter it, or set a delivery limit."
+          description: "The remedy depends on how the messages come back. Read it on the page, or run amqp-gateway status."
 
       - alert: AmqpPublishersBlocked
         expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="publishers-blocked"})
@@ -200,12 +208,12 @@ groups:
           description: "The stream {{ $labels.stream }} keeps them until they are consumed, or the queue is purged or deleted."
 
       - alert: AmqpMessagesUnroutable
-        expr: sum by (job, namespace, instance) (rate(amqp_global_messages_unroutable_dropped_total[5m])) > 0
+        expr: max by (job, namespace, vhost, exchange) (amqp_trouble{kind="messages-unroutable"})
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Messages on {{ $labels.instance }} reach no queue"
-          description: "{{ $value | humanize }} a second are published to an exchange without a matching binding, and dropped."
+          summary: "Messages to {{ or $labels.exchange `further exchanges` }} reach no queue"
+          description: "They match no binding, and are dropped. amqp-gateway status names the routing key, the publisher and the nearest binding."
 
       - alert: AmqpMessagesRedelivered
         expr: |

@@ -1,5 +1,8 @@
 /** Judges the consumers of one queue or Service Bus entity from a series of readings. It does no I/O. */
+
+import type { ReturnCause } from "@amqp/broker";
 import { describeClients, type NamedClient } from "./clients.ts";
+import { explainCause, loopRemedy, mainCause } from "./loops.ts";
 import { Rise } from "./rise.ts";
 import { nameOf, type Trouble, toDuration, trouble } from "./troubles.ts";
 
@@ -41,6 +44,9 @@ export interface Reading {
   readonly acknowledged: number;
   /** Changes whenever a client settles a message in any way. */
   readonly settled: number;
+  /** The deliveries that came back, by cause. */
+  readonly returns?: Readonly<Record<string, number>> | undefined;
+  readonly isQuorum?: boolean;
   /** The likeliest culprit first. */
   readonly clients: readonly NamedClient[];
   readonly holders?: readonly Holder[];
@@ -61,7 +67,7 @@ export class Backlog {
   #served: Reading;
   /** The start of the present half of the period. */
   #half: Reading;
-  #loop: Streak | undefined;
+  #loop: (Streak & { readonly cause: ReturnCause | undefined }) | undefined;
   #growth: (Streak & { readonly settledPerSecond: number }) | undefined;
   /** By {@link Holder.key}: since when that delivery has been its consumer's oldest. */
   #oldestSince: ReadonlyMap<string, number> = new Map();
@@ -141,7 +147,7 @@ export class Backlog {
       perSecond: perSecond(count),
     });
     const isLoop = failures >= MIN_LOOP_FAILURES && failures >= MIN_LOOP_RATIO * rise("delivered");
-    this.#loop = isLoop ? extend(this.#loop, failures) : undefined;
+    this.#loop = isLoop ? { ...extend(this.#loop, failures), cause: mainCause(start.returns, now.returns) } : undefined;
     const [gain, settled] = [depthOf(now) - depthOf(start), Math.max(0, rise("settled"))];
     const isGrowing = now.consumers + settled > 0 && gain >= Math.max(MIN_GAIN, MIN_GAIN_RATIO * settled);
     this.#growth = isGrowing ? { ...extend(this.#growth, gain), settledPerSecond: perSecond(settled) } : undefined;
@@ -153,10 +159,17 @@ export class Backlog {
     const lasted = (since: number): string => toDuration(now.at - since);
     const named = describeClients(this.#lastClients);
     if (loop !== undefined && loop.halves >= 2) {
-      return this.#report(
+      const { cause } = loop;
+      const found = this.#report(
         "redelivery-loop",
-        `has redelivered messages to ${named} for ${lasted(loop.since)}, now ${toRate(loop.perSecond)}`,
+        `has redelivered messages to ${named} for ${lasted(loop.since)}, now ${toRate(loop.perSecond)}.${explainCause(cause)}`,
       );
+      return {
+        ...found,
+        text: `The ${found.text}`,
+        remedy: loopRemedy(this.#labels, cause, now.isQuorum === true),
+        returned_by: cause,
+      };
     }
     const hung = this.#hungAmong(now);
     if (hung[0] !== undefined) {

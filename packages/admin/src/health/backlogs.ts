@@ -1,6 +1,7 @@
-/** Reads the queues of the virtual hosts that this gateway leads, for their {@link Backlog}s. The leader of `/` also has Service Bus. */
+/** Reads the queues of the virtual hosts that this gateway leads, for their {@link Backlog}s and {@link Losses}. The leader of `/` also has Service Bus. */
 import type { EntityUse, QueueReport, RunningBroker } from "@amqp/broker";
 import {
+  addCounts,
   type ConnectionReport,
   type Inspector,
   type QueueSize,
@@ -9,6 +10,7 @@ import {
 } from "@amqp/broker/internal";
 import { Backlog, type Reading } from "./backlog.ts";
 import { toClient } from "./clients.ts";
+import { Losses } from "./losses.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 
 export const ENTITY_USES_TOPIC = "entity-uses";
@@ -25,6 +27,8 @@ export class Backlogs {
   readonly #periodMs: number;
   /** By virtual host, and then by labels. */
   readonly #followed: Map<string, ReadonlyMap<string, Backlog>> = new Map();
+  /** By virtual host. */
+  readonly #losses: Map<string, Losses> = new Map();
   /** Of the backlogs that grow. */
   readonly #growths: WeakMap<Backlog, Pick<Trouble, "stream" | "growth">> = new WeakMap();
 
@@ -37,11 +41,18 @@ export class Backlogs {
       .flatMap((queues) => [...queues.values()].filter((each) => each.trouble !== undefined))
       .sort((one, other) => other.depth - one.depth)
       .flatMap((each) => (each.trouble === undefined ? [] : { ...each.trouble, ...this.#growths.get(each) }));
-    return [...Map.groupBy(longestFirst, ({ kind }) => kind)].flatMap(([kind, all]) => {
+    const losses = [...this.#losses.values()].flatMap(({ troubles }) => troubles);
+    return [...Map.groupBy([...longestFirst, ...losses], ({ kind }) => kind)].flatMap(([kind, all]) => {
       const more = all.length - MAX_NAMED_QUEUES;
       return more <= 0
         ? all
-        : [...all.slice(0, MAX_NAMED_QUEUES), trouble(kind, `${more} shorter queues have this trouble too`)];
+        : [
+            ...all.slice(0, MAX_NAMED_QUEUES),
+            trouble(
+              kind,
+              `This warning applies to ${more} more ${all[0]?.labels.exchange === undefined ? "queues" : "exchanges"}.`,
+            ),
+          ];
     });
   }
 
@@ -59,13 +70,20 @@ export class Backlogs {
       let gathering: Promise<readonly ConnectionReport[]> | undefined;
       const connections = (): Promise<readonly ConnectionReport[]> =>
         (gathering ??= inspector.connections().then(({ items }) => items));
+      const queues = inspector.queues({ allowUncounted: true, isSample: true });
+      const losses = this.#losses.get(vhost) ?? new Losses(vhost, this.#periodMs);
+      this.#losses.set(vhost, losses);
       const parts = await Promise.all([
-        ofQueues(vhost, stream, inspector, connections).catch(() => []),
+        queues.then(({ items }) => ofQueues(vhost, stream, inspector, items, connections)).catch(() => []),
         vhost === "/" ? ofEntities(broker, inspector, connections).catch(() => []) : [],
       ]);
       await this.#record(vhost, parts.flat());
+      await queues.then(({ items }) => losses.read(inspector, items)).catch(() => undefined);
     }
-    for (const vhost of unled) this.#followed.delete(vhost);
+    for (const vhost of unled) {
+      this.#followed.delete(vhost);
+      this.#losses.delete(vhost);
+    }
   }
 
   async #record(vhost: string, all: readonly Read[]): Promise<void> {
@@ -96,12 +114,11 @@ async function ofQueues(
   vhost: string,
   stream: string | undefined,
   inspector: Inspector,
+  all: readonly QueueReport[],
   readConnections: () => Promise<readonly ConnectionReport[]>,
 ): Promise<readonly Read[]> {
   // A stream queue keeps its messages whether they are read or not.
-  const queues = (await inspector.queues({ allowUncounted: true, isSample: true })).items.filter(
-    ({ type }) => type !== "stream",
-  );
+  const queues = all.filter(({ type }) => type !== "stream");
   const isConsumed = queues.some(({ consumers, unacked }) => consumers + unacked > 0);
   const [consumers, connections, held] = isConsumed
     ? await Promise.all([inspector.consumers().then(({ items }) => items), readConnections(), inspector.held?.()])
@@ -144,6 +161,8 @@ async function ofQueues(
       clients,
       holders,
       isParking: isParking(queue),
+      returns: counters.returns,
+      isQuorum: queue.type === "quorum",
     };
     const weigh: Weigh = async () => {
       sizes ??= inspector.sizes?.(queues);
@@ -205,6 +224,7 @@ async function ofEntities(
       redelivered: sum("redelivered"),
       acknowledged: sum("completed"),
       settled: sum("settled"),
+      returns: uses.map(({ returns }) => returns).reduce(addCounts, undefined),
     };
     const holders = uses
       .flatMap((use) => use.holders ?? [])

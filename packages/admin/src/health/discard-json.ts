@@ -7,6 +7,7 @@ const REASONS: Readonly<Record<DiscardReason, string>> = {
   unroutable: "No queue or subscription matched the message.",
   expired: "The message expired.",
   maxlen: "The queue had reached its length limit.",
+  queue_full: "The queue was full and refused the message. Only a publisher with confirms is told.",
   rejected: "A consumer rejected the message.",
   delivery_limit: "The message reached its delivery limit.",
   purged: "The queue was purged.",

@@ -1,4 +1,5 @@
 /** The kinds of trouble that `status`, `check`, the metrics, the alerts and the page all report, with their remedies. */
+import type { ReturnCause } from "@amqp/broker";
 
 export const STORAGE_REMEDY =
   "raise the limit, free disk space, or consume the queues with the most bytes, which need not be the longest or oldest";
@@ -48,7 +49,7 @@ const KINDS = {
   "redelivery-loop": [
     "warning",
     "Redelivery loop",
-    "read that client's log for the message that fails; let the client dead-letter it, or set a delivery limit",
+    "Find the looping message with `amqp-gateway queue peek QUEUE --looping`, and move or discard it.",
   ],
   "publishers-blocked": [
     "warning",
@@ -70,6 +71,16 @@ const KINDS = {
   "storage-low": ["warning", "Storage almost full", STORAGE_REMEDY],
   "due-message-late": ["warning", "Delayed message overdue", "drain the full queue, or free storage"],
   "dead-letters-growing": ["warning", "New dead letters", "read their reasons, fix the consumer, and move them back"],
+  "dead-letters-lost": [
+    "warning",
+    "Dead letters are being lost",
+    "Declare the dead-letter exchange, and bind a queue to it.",
+  ],
+  "messages-unroutable": [
+    "warning",
+    "Messages reach no queue",
+    "Correct the publisher's routing key, or bind a queue for it.",
+  ],
   "shovel-failed": ["warning", "Shovel failed", "correct the shovel, or bring back the broker that it connects to"],
   "logins-refused": [
     "warning",
@@ -114,6 +125,8 @@ export interface Trouble {
   readonly labels: Readonly<Record<string, string>>;
   readonly text: string;
   readonly remedy: string;
+  /** How most deliveries of a redelivery loop came back. */
+  readonly returned_by?: ReturnCause | undefined;
   /** The connection of the first client that the text names, if it is still open. `peer` is its address and port. */
   readonly connection?: { readonly vhost: string; readonly peer: string } | undefined;
   /** The labels of the queues, entities and NATS consumers that a remedy for the storage names. */

@@ -19,6 +19,8 @@ export const LOCAL_USER = "guest";
 
 /** Of quorum queues since RabbitMQ 4.0. */
 const DEFAULT_DELIVERY_LIMIT = 20;
+/** The versions in which every requeue counts towards a delivery limit. */
+const COUNTS_EVERY_RETURN = /^(3|4\.[012])\./;
 
 /** Why the queue's messages are not moved; undefined if they are. */
 export function whyItStays({
@@ -124,6 +126,7 @@ export function findingsIn(
     const limit = deliveryLimitOf(queue, overview.rabbitmq_version);
     if (reason !== undefined) add("stays", `${name}: ${reason}`);
     else if (queue.consumers) add("stays", `${name}: ${consumersRemedy(queue.consumers)}`);
+    findings.push(...findingsOfNacks(name, limit, overview.rabbitmq_version));
     if (reason !== undefined) continue;
     if (Number.isFinite(limit))
       add(
@@ -146,6 +149,12 @@ export function findingsIn(
     "replies and events for exclusive or auto-delete queues and for direct reply-to: switch RPC servers together with their callers, and such subscribers together with their publishers",
   );
   return findings;
+}
+
+function findingsOfNacks(name: string, limit: number, version: string = ""): readonly Finding[] {
+  if (!Number.isFinite(limit) || !COUNTS_EVERY_RETURN.test(version)) return [];
+  const text = `${name}: basic.nack no longer counts towards its delivery limit of ${limit}, as in RabbitMQ 4.3, so a message can loop forever; let its consumers use basic.reject`;
+  return [{ kind: "changes", text }];
 }
 
 export function rightsRemedy(user: string | undefined): string {

@@ -5,6 +5,7 @@ import type { DeathReason, MessageFormat, Properties } from "./message.ts";
 export type DiscardReason =
   | DeathReason
   | "unroutable"
+  | "queue_full"
   | "purged"
   | "deleted"
   | "removed"

@@ -51,7 +51,7 @@ export interface Client {
   /** Aborts {@link signal}: the connection is lost, or the time for its orderly close is over. */
   leave?(): void;
   /** Records a refusal that the client has received, for monitoring. */
-  refused(refusal: Pick<Refusal, "code" | "text"> & { readonly name: string }): void;
+  refused(refusal: Refusal | (Pick<Refusal, "code" | "text"> & { readonly name: string })): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
   /** Counts a publish to the exchange of that route, for monitoring. */

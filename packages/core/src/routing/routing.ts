@@ -360,7 +360,7 @@ export class Routing {
       const message = { subject: route.subject, properties: publish.properties, format: publish.format };
       for (const { name, policy } of full)
         if (policy?.overflow !== "reject-publish-dlx" || policy.deadLetter === undefined)
-          this.#options.discards?.record({ kind: "queue", name, reason: "maxlen", message });
+          this.#options.discards?.record({ kind: "queue", name, reason: "queue_full", message });
     }
     const names = full.map(({ name }) => name);
     publish.accepted?.(NONE, names);

@@ -16,7 +16,8 @@ const count = v.nullable(number);
 const rate = v.object({ rate: number });
 const stats = v.record(text, v.union([number, rate]));
 export type MessageStats = Readonly<v.InferOutput<typeof stats>>;
-const DISCARDS = {
+const OUTCOMES = {
+  returns: v.optional(about(v.record(text, number), "The deliveries that came back, by cause.")),
   discards: v.optional(about(v.record(text, number), "The messages that were discarded for good, by reason.")),
   dead_lettered: v.optional(about(v.record(text, number), "The messages that became dead letters, by reason.")),
 };
@@ -131,7 +132,7 @@ export const Queue = v.object({
   messages_unacknowledged: number,
   consumers: number,
   owner_gateway: v.nullable(text),
-  ...DISCARDS,
+  ...OUTCOMES,
   message_stats: v.optional(stats),
   message_bytes: v.optional(about(number, "Absent until the queue is measured.")),
 });
@@ -336,7 +337,7 @@ export const Entity = v.object({
   ),
   message_stats: v.optional(stats),
   receivers: v.optional(number),
-  ...DISCARDS,
+  ...OUTCOMES,
   properties: texts,
   rules: listOf(Rule),
 });

@@ -13,6 +13,7 @@ import type {
   TrafficCounts,
 } from "@amqp/broker";
 import { processResources } from "@amqp/broker/internal";
+import { ofDiscards } from "./discard-metrics.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
 /** What the names of the gateway's own metrics begin with. */
@@ -88,7 +89,7 @@ export function toText(reports: readonly Report[], { own, isReady, prefixes, ver
   ];
   return aggregate([
     ...reports.map((report) => [
-      ...prefixes.flatMap((prefix) => toMetrics(report, prefix)),
+      ...prefixes.flatMap((prefix) => [...toMetrics(report, prefix), ...ofDiscards(report, prefix)]),
       ...renamed(report.process),
     ]),
     [

@@ -1,6 +1,13 @@
 /** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
 
-import type { BrokerStatistics, EntityStatus, RunningBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker";
+import type {
+  BrokerStatistics,
+  DiscardTotal,
+  EntityStatus,
+  RunningBroker,
+  StreamStatus,
+  VirtualHostStatus,
+} from "@amqp/broker";
 import type { QueueSize } from "@amqp/broker/internal";
 import { within } from "@amqp/jetstream/util";
 import type { Registry } from "prom-client";
@@ -40,6 +47,8 @@ export interface Report {
   readonly virtualHosts: readonly VirtualHostCounts[];
   /** The Service Bus entities, likewise; only for the detail `queues`. */
   readonly entities: readonly (EntityStatus & { readonly bytes?: number | undefined })[];
+  /** The discards that this process has counted for each object; only for the detail `queues`. */
+  readonly discards?: readonly (DiscardTotal & { readonly vhost: string; readonly name: string })[];
   /** The bytes that the message stream can still take; absent if no limit is known. */
   readonly freeBytes?: number | undefined;
   /** The part of `freeBytes` that publishers cannot use. */
@@ -129,7 +138,10 @@ async function read(broker: RunningBroker, detail: Detail, health: HealthWatch):
       toCounts(status, await ifInTime(inspectors.get(status.vhost)?.sizes?.(status.queues)), detail),
     ),
   );
-  return { troubles, streams, virtualHosts, entities, ...storage, process: ofProcess };
+  const discards = (detail === "queues" ? [...inspectors] : []).flatMap(([vhost, inspector]) =>
+    (inspector.ownDiscardCounts?.() ?? []).map((count) => ({ ...count, vhost })),
+  );
+  return { troubles, streams, discards, virtualHosts, entities, ...storage, process: ofProcess };
 }
 
 async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined> {

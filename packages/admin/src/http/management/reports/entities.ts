@@ -1,6 +1,7 @@
 /** The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all gateways. */
 import type { EntityUse, RunningBroker } from "@amqp/broker";
 import {
+  addCounts,
   type DiscardCount,
   discardsByReason,
   type ExploredEntity,
@@ -68,6 +69,10 @@ export async function describeEntities(
     dead_lettered: discardsByReason(uses.discards.get(entity.path)).deadLettered,
     ...(entity.kind !== "topic" && {
       receivers: uses.byPath.get(entity.path)?.flatMap(({ receivers }) => receivers).length ?? 0,
+      returns: uses.byPath
+        .get(entity.path)
+        ?.map(({ returns }) => returns)
+        .reduce(addCounts, undefined),
       message_stats: history.stats(entity.path),
     }),
   }));

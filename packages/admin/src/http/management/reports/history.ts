@@ -31,7 +31,7 @@ const NAMES = ["publish", "deliver_get", "ack", "redeliver", "discard", "dead_le
 export const KEPT_MS = 3_600_000;
 /** Shorter intervals would make the rates jump. */
 const MIN_INTERVAL_MS = 4_000;
-/** A busy queue takes under 4 KiB. */
+/** A busy queue takes about 4 KiB. */
 const SHAPE: TimelineShape = { levels: 2, columns: 2 + NAMES.length, exactRows: 60, stepMs: 60_000, keptMs: KEPT_MS };
 
 export class QueueHistory {

@@ -201,6 +201,7 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     messages_unacknowledged: unacked,
     consumers,
     message_stats: history.stats(name),
+    returns: queue.counters?.returns,
     discards: queue.counters?.discards,
     dead_lettered: queue.counters?.deadLettered,
     policy: queue.applied?.policy ?? null,
