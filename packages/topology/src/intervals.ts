@@ -28,6 +28,7 @@ interface Known {
 
 /** How many subjects a queue caches before the cache is cleared, so that keys that never repeat use bounded memory. */
 const MAX_CACHED_SUBJECTS = 1024;
+const STORED_FULL_WILDCARD = /\.>(\.|$)/;
 
 /**
  * A queue with more bindings gets whole exchanges, and its owner discards the other messages. JetStream compares each filter of a
@@ -175,9 +176,22 @@ export class Intervals {
     this.#filters = undefined;
   }
 
+  /**
+   * A NATS client can publish on a subject that has the token `>`. NATS's searches find such a message only with a filter
+   * whose own `>` covers that token, so no other binding holds it.
+   */
+  #matching(subject: string): Set<Indexed> {
+    const at = subject.search(STORED_FULL_WILDCARD);
+    if (at < 0) return this.#index.collect(subject, new Set<Indexed>());
+    const prefix = subject.slice(0, at);
+    const matchingLonger = this.#index.collect(`${prefix}.>.>`, new Set<Indexed>());
+    const matching = this.#index.collect(`${prefix}.>`, new Set<Indexed>());
+    return new Set([...matching].filter((span) => matchingLonger.has(span)));
+  }
+
   #lookUp(subject: string): Known {
     if (this.#cache.size >= MAX_CACHED_SUBJECTS) this.#cache.clear();
-    const found = this.#index.collect(subject, new Set<Indexed>());
+    const found = this.#matching(subject);
     let undecidedAbove = Number.POSITIVE_INFINITY;
     for (const { until, closing } of found) if (closing) undecidedAbove = Math.min(undecidedAbove, until);
     // The implicit binding is derived, never stored (HIP §2); its start is in the queue's record.

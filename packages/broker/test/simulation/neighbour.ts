@@ -78,6 +78,14 @@ export const NEIGHBOUR_SCENARIOS: Record<string, () => Promise<void>> = {
   "wildcard-planned: a stored wildcard does not become the filter of a purge": besideWildcard,
   "wildcard-purged: only the message on a subject with a wildcard is removed": besideWildcard,
 
+  "wildcard-listed: a queue gets only the messages that NATS can find for it after a restart": async () => {
+    const { site, client } = await prepare();
+    await client.bind("work", "a.*");
+    await client.bind("unread", "a.#");
+    new Neighbour(site).publish(`${PREFIX}.a.>`);
+    deepStrictEqual([await client.count("work"), await client.count("unread")], [0, 1]);
+  },
+
   "head-deleted: a queue continues after the deletion of messages that it has listed": async () => {
     const { site, client, handle, remaining } = await prepare();
     await client.publish("", "unread");

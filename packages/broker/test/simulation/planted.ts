@@ -8,6 +8,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   ...PLANTED_IN_OWNER,
   "wildcard-planned": [WILDCARDS_UNNOTICED],
   "wildcard-purged": [WILDCARDS_UNNOTICED, ["retention/purge-guard.ts", "each.first < below", "false"]],
+  "wildcard-listed": [["src/intervals.ts", "subject.search(STORED_FULL_WILDCARD)", "-1"]],
   "head-deleted": [["reader/bodies.ts", "sequence > this.#passedUpTo", "true"]],
   "mirror-lacks": [["api/leaf.ts", "await confirmAbsence(read)", '"{}"']],
   "mirror-skips": [["api/direct.ts", "sender !== stream", "false"]],
