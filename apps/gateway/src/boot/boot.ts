@@ -327,6 +327,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     loopbackUsers: config.loopbackUsers,
     maxReplicatedQueues: config.maxReplicatedQueues,
     replicatesClassicQueues: config.replicatesClassicQueues,
+    checkpointsQuorumQueues: config.checkpointsQuorumQueues,
     keepsClassicConsumers: config.keepsClassicConsumers,
     plainPublishes: config.plainPublishes === true,
     natsTimeout,

@@ -119,6 +119,8 @@ export interface Config {
   readonly replicatesClassicQueues?: boolean;
   /** See `BrokerOptions.keepsClassicConsumers`. */
   readonly keepsClassicConsumers?: boolean;
+  /** See `BrokerOptions.checkpointsQuorumQueues`. */
+  readonly checkpointsQuorumQueues?: boolean;
   /** See `BrokerOptions.plainPublishes`. */
   readonly plainPublishes?: boolean;
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
@@ -237,11 +239,12 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
 
 function readProfile(
   given: Gathered,
-): Pick<Config, "profile" | "names" | "replicatesClassicQueues" | "keepsClassicConsumers"> {
+): Pick<Config, "profile" | "names" | "replicatesClassicQueues" | "keepsClassicConsumers" | "checkpointsQuorumQueues"> {
   const [profile, names] = [read(given, "profile"), read(given, "names")];
   const classicQueues = read(given, "classicQueues");
-  if ((classicQueues ?? "replicated") !== "replicated" && !profileHas(given, "durable-checkpoints"))
-    throw bad(required(given, "classicQueues"), "needs AMQP_PROFILE=rabbitmq", { instead: "set that, or unset this" });
+  for (const setting of ["classicQueues", "quorumQueues"] as const)
+    if ((read(given, setting) ?? "replicated") !== "replicated" && !profileHas(given, "durable-checkpoints"))
+      throw bad(required(given, setting), "needs AMQP_PROFILE=rabbitmq", { instead: "set that, or unset this" });
   const replication = classicQueues === "replicated" && { replicatesClassicQueues: true };
   if (profile === "hip")
     return isChosen(given.profile) || hasStrictNames(given) ? { profile, names } : { names, ...replication };
@@ -252,5 +255,6 @@ function readProfile(
     names: "escaped",
     ...replication,
     ...(classicQueues === "consumers" && { keepsClassicConsumers: true }),
+    ...(read(given, "quorumQueues") === "checkpoints" && { checkpointsQuorumQueues: true }),
   };
 }

@@ -25,8 +25,13 @@ export async function lackOfReplicatedRoom(
 ): Promise<string | undefined> {
   if (types.length === 0) return undefined;
   const { items } = await inspector.gateways();
-  const { replicatedQueues: usage, usesCheckpoints } = items.find(({ leads }) => leads) ?? items[0] ?? {};
-  const added = types.filter((type) => type !== "classic" || usesCheckpoints !== true).length;
+  const {
+    replicatedQueues: usage,
+    usesCheckpoints,
+    quorumUsesCheckpoints,
+  } = items.find(({ leads }) => leads) ?? items[0] ?? {};
+  const exempt = [usesCheckpoints && "classic", quorumUsesCheckpoints && "quorum"];
+  const added = types.filter((type) => !exempt.includes(type)).length;
   if (usage?.limit === undefined || added === 0 || usage.count + added <= usage.limit) return undefined;
   return `the broker has ${usage.count} replicated queues and Service Bus entities, and ${added} more would exceed its limit of ${usage.limit}: delete some, or raise AMQP_MAX_REPLICATED_QUEUES`;
 }

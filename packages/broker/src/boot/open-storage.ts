@@ -137,6 +137,7 @@ export async function openStorage(
     headerScan: new HeaderScan(jetstream),
     sorter: new Sorter(jetstream, log),
     renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
+    checkpointsQuorumQueues: options.checkpointsQuorumQueues,
     keepsClassicConsumers: options.keepsClassicConsumers,
     replicatesClassicQueues: options.replicatesClassicQueues,
     visits,

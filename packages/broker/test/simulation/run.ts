@@ -54,6 +54,7 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
       ...site.settings,
       replicatesClassicQueues: random.chance(0.3),
       keepsClassicConsumers: random.chance(0.4),
+      checkpointsQuorumQueues: random.chance(0.5),
     };
     for (const gateway of [...site.gateways]) await gateway.stop().then(() => site.start());
   },
@@ -103,6 +104,7 @@ export async function randomRun() {
     tenants: random.chance(0.3) ? ["shop"] : [],
     replicatesClassicQueues: random.chance(0.1),
     keepsClassicConsumers: random.chance(0.2),
+    checkpointsQuorumQueues: random.chance(0.5),
     isBehindLeaf: random.chance(0.3),
   });
   note(`${JSON.stringify(site.settings)} ${drawLimits(random.pick([0.3, 0.9])).join(" ")}`);

@@ -20,7 +20,10 @@ import { at, freeze, sleep, time } from "./time.ts";
 export const EXCHANGE = "amq.topic";
 
 export interface Settings
-  extends Pick<VirtualHostOptions, "profile" | "replicatesClassicQueues" | "keepsClassicConsumers" | "flaggedUpTo"> {
+  extends Pick<
+    VirtualHostOptions,
+    "profile" | "replicatesClassicQueues" | "keepsClassicConsumers" | "checkpointsQuorumQueues" | "flaggedUpTo"
+  > {
   readonly isBehindLeaf?: boolean;
   readonly servers?: number;
   readonly tenants?: readonly string[];

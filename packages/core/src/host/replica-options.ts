@@ -59,6 +59,8 @@ export interface ReplicaOptions {
   readonly replicatesClassicQueues?: boolean | undefined;
   /** See `BrokerOptions.keepsClassicConsumers`. */
   readonly keepsClassicConsumers?: boolean | undefined;
+  /** See `BrokerOptions.checkpointsQuorumQueues`. */
+  readonly checkpointsQuorumQueues?: boolean | undefined;
   /** Set for a tenant: see `Replicas.gatewayLeases`. */
   readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
   /** Shared by the virtual hosts of a gateway; by default, by all of this process. */

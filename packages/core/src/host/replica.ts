@@ -144,7 +144,8 @@ export class Replica {
     const leaseNames = serves(profile, "live-policies") ? PROFILE_NAMES : names;
     const checkpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
     const reader = checkpoints && options.keepsClassicConsumers !== true;
-    const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader });
+    const quorumReader = serves(profile, "durable-checkpoints") && options.checkpointsQuorumQueues === true;
+    const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader, quorumReader });
     try {
       const starting =
         !visits &&

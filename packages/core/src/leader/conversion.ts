@@ -1,5 +1,6 @@
 /**
  * Converts classic queues between a replicated consumer, a consumer in memory with checkpoints, and the reader, while they are in use.
+ * Quorum queues convert in the same way, but never have a consumer in memory.
  *
  *   replicated ⇄ converting (it has an epoch, and its owner writes checkpoints) ⇄ in memory, or reader
  *
@@ -35,7 +36,7 @@ export class Conversion {
     this.#singleCopies = singleCopies;
     this.#restorer = restorer;
     this.#repair = repair;
-    this.#status = new TaskStatus(leaderTask(context, "conversion", "converting a classic queue failed"));
+    this.#status = new TaskStatus(leaderTask(context, "conversion", "converting a queue failed"));
   }
 
   start(): void {
@@ -46,31 +47,37 @@ export class Conversion {
     const { topology, election, replicas, log } = this.#context;
     if (!election.isLeader || replicas.isVisiting) return true;
     const wanted = [false, true].map((durable) => this.#wanted({ type: "classic", durable, exclusive: null }));
-    const due = [...topology.queues()].filter((queue) => isDue(queue, wanted[Number(queue.durable)]));
+    const forQuorum = this.#wanted({ type: "quorum", durable: true, exclusive: null });
+    const due = [...topology.queues()].filter((queue) =>
+      isDue(queue, queue.type === "quorum" ? forQuorum : wanted[Number(queue.durable)]),
+    );
     if (due.length === 0) return true;
     if (
-      !replicas.wantReader &&
+      replicas.wantReader("classic") !== true &&
       due.some((queue) => this.#singleCopies.takes(queue)) &&
       !(await this.#singleCopies.mayWatch())
     )
       return false;
-    let converted = 0;
+    const converted: Queue[] = [];
     await forEachConcurrently(due, CONCURRENCY, async (queue) => {
       if (this.#context.lifetime.hasEnded || !election.isLeader) return;
       try {
-        await (replicas.wantReader ? this.#toReader(queue) : this.#toConsumer(queue));
-        converted++;
+        await (this.#wanted(queue) === "reader" ? this.#toReader(queue) : this.#toConsumer(queue));
+        converted.push(queue);
       } catch (error) {
         if (!this.#context.lifetime.hasEnded && topology.queue(queue.name)?.id === queue.id) this.#status.failed(error);
       }
     });
-    if (converted > 0) log.info({ queues: converted }, "converted the consumers of classic queues");
-    if (converted === due.length) this.#status.succeeded();
-    return converted === due.length;
+    for (const [type, queues] of Map.groupBy(converted, (queue) => queue.type))
+      log.info({ queues: queues.length }, `converted the consumers of ${type} queues`);
+    if (converted.length === due.length) this.#status.succeeded();
+    return converted.length === due.length;
   }
 
   #wanted(queue: QueueKind): Storage | undefined {
-    if (this.#context.replicas.wantReader) return "reader";
+    const wantsReader = this.#context.replicas.wantReader(queue.type);
+    if (wantsReader === undefined) return undefined;
+    if (wantsReader) return "reader";
     const wantsCheckpoints = this.#singleCopies.wantsCheckpoints(queue);
     return wantsCheckpoints === undefined ? undefined : wantsCheckpoints ? "memory" : "replicated";
   }
@@ -82,7 +89,7 @@ export class Conversion {
     await this.#step(queue, async (present) => {
       if (usesReader(present)) return;
       await this.#soundState(present);
-      if (!context.replicas.wantReader || present.epoch === undefined) throw new Error("the queue has changed");
+      if (this.#wanted(present) !== "reader" || present.epoch === undefined) throw new Error("the queue has changed");
       await changeQueue(context, present, ({ epoch }) => ({ reader: epoch, server: undefined, isConverting: true }));
     });
     // By then the owner has left the consumer in order.
@@ -172,7 +179,8 @@ export class Conversion {
 
 function isDue(queue: Queue, wanted: Storage | undefined): boolean {
   const { state, type, exclusive, epoch, isConverting } = queue;
-  if (state !== "ready" || type !== "classic" || exclusive !== null) return false;
+  if (state !== "ready" || type === "stream" || exclusive !== null) return false;
+  if (type === "quorum" && wanted === undefined) return false;
   if (usesReader(queue)) return isConverting === true || wanted !== "reader";
   return wanted !== undefined && (isConverting === true || wanted !== (epoch === undefined ? "replicated" : "memory"));
 }

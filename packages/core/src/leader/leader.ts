@@ -152,7 +152,9 @@ export class Leader {
 
   /** See {@link Trim.keepAfterRollback}. */
   rolledBack(): void {
-    if (this.#context.replicas.wantReader) this.#trim?.keepAfterRollback();
+    const { replicas } = this.#context;
+    if (replicas.wantReader("classic") === true || replicas.wantReader("quorum") === true)
+      this.#trim?.keepAfterRollback();
   }
 
   /** The update may be a former leader's, which has taken newer filters from the consumer. */

@@ -63,7 +63,7 @@ export class QueueLifecycle {
   }
 
   #takesReader({ type }: Pick<QueueSpec, "type">): boolean {
-    return type === "classic" && this.#context.replicas.wantReader;
+    return this.#context.replicas.wantReader(type) === true;
   }
 
   /**

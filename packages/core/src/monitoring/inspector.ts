@@ -487,8 +487,9 @@ export class ReplicaInspector implements Inspector {
       startedAt: this.#startedAt,
       leads: this.#context.election.isLeader,
       streamHeldBy: this.streamHeldBy(),
+      quorumUsesCheckpoints: this.#context.replicas.wantReader("quorum") === true,
       usesCheckpoints:
-        this.#context.replicas.wantReader ||
+        this.#context.replicas.wantReader("classic") === true ||
         (this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsSingleCopies),
       replicatedQueues: this.#context.replicatedQueues?.usage,
       memory: process.memoryUsage.rss(),

@@ -153,6 +153,8 @@ export interface GatewayReport {
   readonly streamHeldBy?: string | undefined;
   /** Whether new durable classic queues get checkpoints, and so do not count among the {@link replicatedQueues}. */
   readonly usesCheckpoints?: boolean;
+  /** The same for new quorum queues. */
+  readonly quorumUsesCheckpoints?: boolean;
   /** The queues and Service Bus entities of the whole deployment that cost a Raft group, if they are replicated or limited. */
   readonly replicatedQueues?: { readonly count: number; readonly limit: number | undefined } | undefined;
   /** The process's memory use, in bytes. */

@@ -43,6 +43,8 @@ export const QUEUE_PROTOCOL = 2;
 export interface Wishes {
   readonly checkpoints: boolean;
   readonly reader: boolean;
+  /** Whether quorum queues use the reader too. Releases that cannot convert them leave this out. */
+  readonly quorumReader?: boolean;
 }
 
 /**

@@ -3,7 +3,7 @@
  */
 
 import { settledOr, sleep } from "@amqp/jetstream/util";
-import type { Owner, ReplicaRecord, Topology } from "@amqp/topology";
+import type { Owner, Queue, ReplicaRecord, Topology } from "@amqp/topology";
 import type { Log } from "../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { CallStamps } from "./late-calls.ts";
@@ -96,13 +96,18 @@ export class Replicas {
 
   /** Whether all gateways want checkpoints for durable classic queues; undefined while one is of a release without them. */
   get wantCheckpoints(): boolean | undefined {
-    const wishes = this.#wishes("checkpoints");
-    return wishes.includes(undefined) ? undefined : wishes.every((wish) => wish === true);
+    return this.#allWant("checkpoints");
   }
 
-  /** Whether all gateways want classic queues without consumers. */
-  get wantReader(): boolean {
-    return this.#wishes("reader").every((wish) => wish === true);
+  /** Whether all gateways want queues of that type without consumers; undefined while such queues must stay as they are. */
+  wantReader(type: Queue["type"]): boolean | undefined {
+    if (type === "quorum") return this.#allWant("quorumReader");
+    return type === "classic" && this.#allWant("reader") === true;
+  }
+
+  #allWant(field: string): boolean | undefined {
+    const wishes = this.#wishes(field);
+    return wishes.includes(undefined) ? undefined : wishes.every((wish) => wish === true);
   }
 
   #wishes(field: string): readonly unknown[] {

@@ -59,6 +59,15 @@ export const RARE_SETTINGS = group("Rare", {
     about:
       "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there), consumers (checkpoints, and a consumer in NATS's memory) or replicated (as quorum queues do)",
   },
+  quorumQueues: {
+    env: "AMQP_QUORUM_QUEUES",
+    flag: "--quorum-queues",
+    value: "KIND",
+    fallback: "replicated",
+    type: choice("replicated", "checkpoints"),
+    about:
+      "how quorum queues record acknowledgements: replicated (a replicated JetStream consumer for each queue) or checkpoints (faster with many queues, but a crash repeats more messages; needs the RabbitMQ profile)",
+  },
   plainPublishes: {
     env: "AMQP_PLAIN_PUBLISHES",
     flag: "--plain-publishes",
