@@ -16,6 +16,7 @@ class Delivered extends Delivery implements PulledMessage {
   readonly properties: Properties;
   readonly format: MessageFormat;
   readonly routed: Routed | undefined;
+  override readonly omittedBytes: number | undefined;
 
   constructor(
     frame: Frame,
@@ -29,7 +30,17 @@ class Delivered extends Delivery implements PulledMessage {
     this.properties = properties;
     this.format = format;
     this.routed = routed;
+    this.omittedBytes = this.body.length === 0 ? readOmittedBytes(frame.head) : undefined;
   }
+}
+
+/** NATS appends this header when it leaves a payload out. */
+const PAYLOAD_SIZE = /\r\nNats-Msg-Size: (\d{1,9})\r\n\r\n$/;
+
+function readOmittedBytes(head: Buffer | undefined): number | undefined {
+  const payloadBytes = Number(PAYLOAD_SIZE.exec(head?.toString("latin1") ?? "")?.[1]);
+  if (head === undefined || Number.isNaN(payloadBytes)) return undefined;
+  return payloadBytes - spilledBytes(head, payloadBytes);
 }
 
 const MAX_CACHED_BLOCK_BYTES = 256;
@@ -136,12 +147,18 @@ export function toPayload(
   return isSpilled(properties, routed) ? [properties, ...body] : body;
 }
 
+/** Returns the length of the properties that start the payload, or 0. */
+function spilledBytes(head: Buffer, payloadBytes: number): number {
+  const at = payloadBytes < HEADER_LIMIT / 2 ? -1 : head.indexOf(SPILLED, 0, "latin1");
+  if (at < 0) return 0;
+  const length = Number.parseInt(head.toString("latin1", at + SPILLED.length), 10);
+  return length >= NO_PROPERTIES.length && length <= payloadBytes ? length : 0;
+}
+
 /** Undefined if the payload is only the body. */
 function readSpilled(head: Buffer, payload: Uint8Array): Pick<PulledMessage, "properties" | "body"> | undefined {
-  const at = payload.length < HEADER_LIMIT / 2 ? -1 : head.indexOf(SPILLED, 0, "latin1");
-  if (at < 0) return undefined;
-  const length = Number.parseInt(head.toString("latin1", at + SPILLED.length), 10);
-  if (!(length >= NO_PROPERTIES.length && length <= payload.length)) return undefined;
+  const length = spilledBytes(head, payload.length);
+  if (length === 0) return undefined;
   // Copied, because the memory of a large body is freed when it is acknowledged.
   return { properties: Buffer.from(payload.subarray(0, length)), body: payload.subarray(length) };
 }

@@ -254,8 +254,13 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     this.#pulls.forget(this.stream, queue);
   }
 
-  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor> {
-    return this.#pulls.openCursor(this.stream, filters, above, isReplaced);
+  openCursor(
+    filters: readonly string[],
+    above: number,
+    isReplaced?: boolean,
+    withBodies?: boolean,
+  ): Promise<StreamCursor> {
+    return this.#pulls.openCursor(this.stream, filters, above, isReplaced, withBodies);
   }
 
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {

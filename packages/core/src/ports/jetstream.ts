@@ -243,7 +243,12 @@ export type StreamCursor = Cursor<PulledMessage>;
 
 export interface StreamCursors {
   /** Reads the messages that match the filters (an antichain) above sequence `above`. `isReplaced`: a `Reader` uses it. */
-  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor>;
+  openCursor(
+    filters: readonly string[],
+    above: number,
+    isReplaced?: boolean,
+    withBodies?: boolean,
+  ): Promise<StreamCursor>;
 }
 
 export interface QueueAcks {

@@ -6,6 +6,7 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { SMALL_BODY_BYTES } from "./body-balance.ts";
 import type { Feed } from "./feed.ts";
 import { toPulled } from "./recent.ts";
 import { emptyUpTo, isCheapToSearch } from "./seek.ts";
@@ -113,8 +114,11 @@ export class Bodies {
     const spacing = ((sample.at(-1) as number) - above) / sample.length;
     const stream = sorter.facts.latest;
     const own = owner.topology.filters(owner.name);
-    const isFiltered = spacing > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
-    if (spacing > MAX_SPACING && (!isFiltered || sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE)) return undefined;
+    // A cursor without a filter transfers the messages in between, so a large one counts as several.
+    const transferred = 1 + (spacing - 1) * Math.max(1, Math.floor(sorter.facts.averageBytes / SMALL_BODY_BYTES));
+    const isFiltered = transferred > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
+    if (transferred > MAX_SPACING && !isFiltered) return undefined;
+    if (spacing > MAX_SPACING && sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE) return undefined;
     sorter.backlogCursors++;
     this.#silentTicks = 0;
     return new Reader<PulledMessage>(
@@ -140,7 +144,10 @@ export class Bodies {
     this.#passedUpTo = message.sequence;
     this.#keep(message);
     const next = sequences.next(message.sequence);
-    const isOver = next === undefined || (!isFiltered && next - message.sequence > SAMPLE_MESSAGES * MAX_SPACING);
+    const isOver =
+      next === undefined ||
+      this.#sorter.find(next, "peek") !== undefined ||
+      (!isFiltered && this.#sorter.readCost(next - message.sequence) > SAMPLE_MESSAGES * MAX_SPACING);
     if (isOver || this.#bytes > MAX_LOADED_BYTES) this.close();
     owner.grew();
   }

@@ -36,6 +36,8 @@ export class Feed {
   readonly sequences: Sequences = new Sequences();
   /** Counts the messages that were ever listed. */
   added: number = 0;
+  /** Whether the owner has consumers or other demand, so that it is going to take what is listed. */
+  isConsumed: boolean = false;
   /** The following fields belong to the sorter. */
   lane: Lane<Feed> | undefined;
   filters: readonly string[] = [];

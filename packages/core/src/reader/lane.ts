@@ -2,11 +2,13 @@
  * One cursor, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody.
  *
  * The cursor has no filter, unless the lane is busy and most messages are for other gateways. A filter is dropped as soon as it could hide
- * a message from a feed, or keeps the position from reaching the stream's end.
+ * a message from a feed, or keeps the position from reaching the stream's end. While the lane mostly lists large messages, it reads only their headers.
  */
+
 import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
+import { BodyBalance } from "./body-balance.ts";
 import { RecentMessages, toPulled } from "./recent.ts";
 
 /** How far a lane reads ahead. A larger window saves round trips and takes more memory. */
@@ -31,6 +33,7 @@ export class Lane<Member> {
   readonly feeds: Set<Member> = new Set();
   readonly wanting: Set<Member> = new Set();
   readonly recent: RecentMessages;
+  readonly bodies: BodyBalance = new BodyBalance();
   readonly reader: Reader<PulledMessage>;
   /** Its feeds have been offered every message up to this sequence. */
   position: number;
@@ -49,14 +52,14 @@ export class Lane<Member> {
   #wasted = 0;
   #positionAtTick: number | undefined;
 
-  /** `sort` returns whether a feed has listed the message. */
+  /** `sort` offers a message to the feeds, and records its use in {@link bodies}. It returns whether a feed has listed it. */
   constructor(jetstream: JetStream, above: number, sort: (message: PulledMessage) => boolean, log: Log) {
     this.position = above;
     this.reviewedAt = above;
     this.recent = new RecentMessages(above);
     this.reader = new Reader<PulledMessage>(
       {
-        openCursor: (position) => jetstream.openCursor(this.#filters ?? [">"], position, true),
+        openCursor: (position) => jetstream.openCursor(this.#filters ?? [">"], position, true, this.bodies.readsBodies),
         nextAbove: (position) => jetstream.nextAbove(">", position),
         read: (sequence) => jetstream.readMessage(sequence).then((message) => message && toPulled(message)),
       },
@@ -64,15 +67,17 @@ export class Lane<Member> {
       {
         room: () => (this.wanting.size > 0 ? WINDOW_BYTES : 0),
         message: (message) => {
+          const { readsBodies } = this.bodies;
           // A feed that has missed only checkpoints can join at once, as thousands do after a gateway's crash.
-          if (!isCheckpointSubject(message.subject)) this.recent.add(message);
-          const work = workOf(1, message.body.length);
+          if (!isCheckpointSubject(message.subject)) this.recent.add(message, readsBodies);
+          const work = workOf(1, message.omittedBytes ?? message.body.length);
           this.work += work;
           this.#latest = message;
           if (this.#filters !== undefined) this.#filteredUpTo = message.sequence;
           if (sort(message)) this.#useful += work;
           else this.#wasted += work;
           this.position = message.sequence;
+          if (readsBodies !== this.bodies.readsBodies) this.#replaceCursor();
         },
       },
       log,
@@ -82,6 +87,11 @@ export class Lane<Member> {
   /** The number of messages that were behind the latest one when NATS sent it. */
   get lag(): number | undefined {
     return this.#latest?.pending;
+  }
+
+  /** Whether the lane has read the whole stream, and gets each new message at once. */
+  get followsEnd(): boolean {
+    return this.lag === 0 && this.#filters === undefined && this.reader.isListening;
   }
 
   /** The lowest position from which a feed can join. The lane still has every message above it. */
@@ -127,6 +137,10 @@ export class Lane<Member> {
   #setFilters(filters: readonly string[] | undefined): void {
     if (filters === this.#filters) return;
     this.#filters = filters;
+    this.#replaceCursor();
+  }
+
+  #replaceCursor(): void {
     this.reader.leave();
     this.reader.resume();
   }

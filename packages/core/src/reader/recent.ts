@@ -9,8 +9,8 @@ const MAX_BYTES: number = 32 * 1024 * 1024;
 /** While all lanes of the process together hold more than this, each is limited to `MIN_BYTES`. */
 const MAX_SHARED_BYTES: number = 96 * 1024 * 1024;
 const MIN_BYTES: number = 1024 * 1024;
-/** Marks a large message whose original a queue has taken. Its body may be freed already. */
-const TAKEN = -1;
+/** Marks a message whose body is not here: the lane read only its headers, or a queue took the large original and may have freed it. */
+const NO_BODY = -1;
 
 let sharedBytes = 0;
 
@@ -39,7 +39,7 @@ export class RecentMessages {
     return this.#messages.length === 0;
   }
 
-  add(message: PulledMessage): void {
+  add(message: PulledMessage, hasBody: boolean = true): void {
     const { length } = this.#messages;
     const maxBytes = sharedBytes > MAX_SHARED_BYTES ? MIN_BYTES : MAX_BYTES;
     if (length >= MAX_MESSAGES || this.#bytes > maxBytes) this.#drop(Math.ceil(length / 2));
@@ -48,20 +48,21 @@ export class RecentMessages {
     this.#sizes.push(bytes);
     this.#bytes += bytes;
     sharedBytes += bytes;
-    if (bytes >= MIN_FREED_BYTES) this.#takers.set(message.sequence, 0);
+    if (!hasBody) this.#takers.set(message.sequence, NO_BODY);
+    else if (bytes >= MIN_FREED_BYTES) this.#takers.set(message.sequence, 0);
   }
 
   /** Records that one more queue is going to take the message. */
   expect(sequence: number): void {
-    const takers = this.#takers.get(sequence) ?? TAKEN;
-    if (takers !== TAKEN) this.#takers.set(sequence, takers + 1);
+    const takers = this.#takers.get(sequence) ?? NO_BODY;
+    if (takers !== NO_BODY) this.#takers.set(sequence, takers + 1);
   }
 
   /** Returns the message without taking it. Its body may be freed as soon as the caller yields. */
   peek(sequence: number): PulledMessage | undefined {
     if (sequence <= this.above) return undefined;
     const message = this.#messages[this.#countUpTo(sequence) - 1];
-    return message?.sequence === sequence && this.#takers.get(sequence) !== TAKEN ? message : undefined;
+    return message?.sequence === sequence && this.#takers.get(sequence) !== NO_BODY ? message : undefined;
   }
 
   take(sequence: number): PulledMessage | undefined {
@@ -69,7 +70,7 @@ export class RecentMessages {
     const takers = this.#takers.get(sequence);
     if (message !== undefined && sequence < this.#lowestTaken) this.#lowestTaken = sequence;
     if (message === undefined || takers === undefined) return message;
-    this.#takers.set(sequence, takers > 1 ? takers - 1 : TAKEN);
+    this.#takers.set(sequence, takers > 1 ? takers - 1 : NO_BODY);
     if (takers <= 1) return message;
     return toPulled({ ...message, body: Buffer.from(message.body), properties: Buffer.from(message.properties) });
   }

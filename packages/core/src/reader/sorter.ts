@@ -27,6 +27,8 @@ const SEEK_COST_MESSAGES = 500;
 const MAX_BACKLOG_SEEKS = 2;
 /** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
 const MAX_LANE_FILTERS = 256;
+/** A lane keeps at least this many of its windows in memory. A queue that is further behind has to read the bodies again. */
+const KEPT_WINDOWS = 4;
 const TICK_MS = 1_000;
 /** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
 const MAX_IDLE_TICKS = 20;
@@ -135,6 +137,11 @@ export class Sorter {
     this.#detach(feed);
     this.#unplaced.add(feed);
     this.#changed();
+  }
+
+  /** Estimates the cost of reading so many sequences, in small messages. */
+  readCost(sequences: number): number {
+    return workOf(sequences, sequences * this.facts.averageBytes);
   }
 
   /** Returns a message that one of the lanes still has in memory. See `RecentMessages`. */
@@ -276,17 +283,23 @@ export class Sorter {
   #open(above: number): Lane<Feed> {
     const sort = (message: PulledMessage): boolean => {
       let isListed = false;
+      let isUsed = false;
       for (const feed of this.#matching(message)) {
         if (feed.lane !== lane || !feed.offer(message)) continue;
         lane.recent.expect(message.sequence);
         isListed = true;
+        isUsed ||= feed.isConsumed && feed.sequences.length <= lane.reader.window * KEPT_WINDOWS;
       }
+      if (isUsed) lane.bodies.used();
+      else lane.bodies.unused(message.omittedBytes ?? message.body.length);
       this.#changed();
       return isListed;
     };
     // The new lane can merge only with lanes that leave no message out.
     for (const each of this.#lanes) each.dropFilters();
     const lane: Lane<Feed> = new Lane(this.#jetstream, above, sort, this.#log);
+    // The stored messages count as unused until the queues show otherwise.
+    lane.bodies.unused(this.facts.averageBytes, Math.max(0, this.#distanceToEnd(above)));
     this.#lanes.push(lane);
     return lane;
   }
@@ -348,6 +361,11 @@ export class Sorter {
     return pairs.slice(0, -1).sort((a, b) => distanceOf(a) - distanceOf(b))[0];
   }
 
+  #distanceToEnd(position: number): number {
+    const { firstSequence = 0, lastSequence = 0 } = this.facts.latest ?? {};
+    return Math.max(lastSequence, this.#end) - Math.max(position, firstSequence);
+  }
+
   /** Whether a search for each of `feedCount` feeds costs less than one lane that reads up to the stream's end. */
   #paysToSeek(feed: Feed, feedCount: number): boolean {
     const { maySeek, owner } = feed;
@@ -355,8 +373,7 @@ export class Sorter {
     if (!maySeek || stream === undefined) return false;
     if (feed.hasBacklog && this.#backlogSeeks >= MAX_BACKLOG_SEEKS) return false;
     const position = Math.max(feed.position, this.#lanes.findLast((lane) => isNear(lane, feed))?.position ?? 0);
-    const distance = Math.max(stream.lastSequence, this.#end) - Math.max(position, stream.firstSequence);
-    const readCost = workOf(distance, (distance * stream.bytes) / (stream.messages || 1));
+    const readCost = this.readCost(this.#distanceToEnd(position));
     const otherSeeks = Math.max(this.#seeking.size, feed.hasSought ? 0 : this.#firstSeeks);
     const isCheaperThanReading = seekCost(feedCount + otherSeeks) < readCost;
     return isCheaperThanReading && isCheapToSearch(stream, owner.topology.filters(owner.name));

@@ -17,6 +17,12 @@ export class StreamFacts {
     this.committed = new CommittedReads(jetstream);
   }
 
+  /** The average size of the stored messages. */
+  get averageBytes(): number {
+    const { bytes = 0, messages = 0 } = this.latest ?? {};
+    return bytes / Math.max(1, messages);
+  }
+
   /** All calls of one tick share one request, which is sent after them. */
   read(): Promise<StreamState> {
     this.#next ??= Promise.resolve().then(async () => {

@@ -157,8 +157,13 @@ export class NamespacedJetStream implements JetStream {
     this.#jetstream.forgetQueue(this.#prefix + queue);
   }
 
-  openCursor(filters: readonly string[], above: number, isReplaced?: boolean): Promise<StreamCursor> {
-    return this.#jetstream.openCursor(filters, above, isReplaced);
+  openCursor(
+    filters: readonly string[],
+    above: number,
+    isReplaced?: boolean,
+    withBodies?: boolean,
+  ): Promise<StreamCursor> {
+    return this.#jetstream.openCursor(filters, above, isReplaced, withBodies);
   }
 
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {

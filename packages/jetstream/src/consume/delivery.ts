@@ -22,6 +22,8 @@ export class Delivery {
   readonly time: number;
   readonly subject: string;
   readonly body: Uint8Array;
+  /** The size of the body that a cursor without bodies has left out. On other cursors, its publisher may have made it up. */
+  declare readonly omittedBytes?: number | undefined;
   /** Where its acknowledgement is sent. */
   readonly ackSubject: string;
 

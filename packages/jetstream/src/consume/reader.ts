@@ -67,6 +67,11 @@ export class Reader<Message extends Delivery> {
     this.#log = log;
   }
 
+  /** Whether the cursor has an open request, so that a new message arrives without delay. */
+  get isListening(): boolean {
+    return (this.#reading?.requested ?? 0) > 0;
+  }
+
   /** Requests messages if the sink has room. */
   resume(): void {
     const room = this.#sink.room();
@@ -150,7 +155,7 @@ export class Reader<Message extends Delivery> {
   #pass(message: Message): void {
     // A cursor for a sequence beyond its server's end can start at that end.
     if (message.sequence <= this.position) return;
-    const bytes = message.body.length + MESSAGE_OVERHEAD_BYTES;
+    const bytes = (message.omittedBytes ?? message.body.length) + MESSAGE_OVERHEAD_BYTES;
     this.#averageBytes = this.#averageBytes === 0 ? bytes : (this.#averageBytes * 7 + bytes) / 8;
     this.position = message.sequence;
     this.#sink.message(message);

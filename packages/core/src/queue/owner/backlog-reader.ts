@@ -71,7 +71,7 @@ export class BacklogReader {
 
   async #read(reading: object): Promise<void> {
     const { jetstream, topology } = this.#parts;
-    const cursor = await jetstream.openCursor(topology.filters(this.#storage.level.name), this.#position);
+    const cursor = await jetstream.openCursor(topology.filters(this.#storage.level.name), this.#position, false, false);
     const fetch = new Fetch<PulledMessage>(
       (sink) => cursor.openPull(sink),
       () => undefined,
@@ -96,6 +96,6 @@ export class BacklogReader {
     if (message.sequence <= this.#position) return;
     this.#readTo = message.sequence;
     if (this.#storage.membership.has(message))
-      this.#parts.state.foundInBacklog(this.#storage.level, message.sequence, message.body.length);
+      this.#parts.state.foundInBacklog(this.#storage.level, message.sequence, message.omittedBytes ?? 0);
   }
 }

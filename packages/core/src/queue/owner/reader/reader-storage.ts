@@ -278,9 +278,8 @@ export class ReaderStorage implements LevelStorage, Recovering {
   #updateInterest(): void {
     const { sorter, state } = this.#parts;
     const { sequences, lane } = this.feed;
-    const isInterested = this.#demand > 0 || state.consumers.size > 0;
-
-    sorter.want(this.feed, isInterested && sequences.length < (lane?.reader.window ?? 1));
+    this.feed.isConsumed = this.#demand > 0 || state.consumers.size > 0;
+    sorter.want(this.feed, this.feed.isConsumed && sequences.length < (lane?.reader.window ?? 1));
   }
 
   /** Advances the level to just before the feed's first message, past the messages of other queues. */
@@ -288,11 +287,11 @@ export class ReaderStorage implements LevelStorage, Recovering {
     if (this.level.isSynced && this.isActive) this.level.passed(this.feed.takenUpTo);
   }
 
-  /** Requests a checkpoint if that saves the next owner from reading at least `minSequences`. */
+  /** Requests a checkpoint if that saves the next owner from reading at least `minSequences` of small messages. */
   #moveCheckpoint(minSequences: number): void {
     const { level, feed } = this;
     const start = Math.max(level.position, this.#parts.sorter.facts.latest?.firstSequence ?? 0);
-    if (feed.takenUpTo - start < minSequences || !level.isSynced || !this.isActive) return;
+    if (this.#parts.sorter.readCost(feed.takenUpTo - start) < minSequences || !level.isSynced || !this.isActive) return;
     this.#passOthers();
     level.progress.changes++;
     this.#parts.changed();
