@@ -6,6 +6,7 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { keepOwnBytes } from "../util/own-bytes.ts";
 import { SMALL_BODY_BYTES } from "./body-balance.ts";
 import type { Feed } from "./feed.ts";
 import { toPulled } from "./recent.ts";
@@ -83,6 +84,7 @@ export class Bodies {
   /** Runs once a second, and closes a silent cursor. Returns whether the queue has asked for a message lately. */
   tick(): boolean {
     this.#hasFailed = false;
+    for (const message of this.#loaded.values()) keepOwnBytes(message);
     if (++this.#silentTicks > MAX_IDLE_TICKS) this.close();
     return ++this.#idleTicks <= MAX_IDLE_TICKS;
   }

@@ -216,6 +216,7 @@ export class LocalQueue implements OwnerListener {
     const mayRest = this.claim.owner?.isDormant === true && this.#reservation === undefined;
     if (++this.#ticks % DORMANT_TICKS !== 0 && mayRest) return;
     this.deliveries.resume();
+    this.deliveries.unacked.compact();
     // A credit that shrinks wakes nobody.
     const mayReceive = !this.deliveries.unacked.memory.isExhausted;
     for (const subscription of this.#subscriptions.values())

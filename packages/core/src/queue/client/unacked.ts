@@ -2,6 +2,7 @@
 
 import type { Delivery, MessageFormat, Outcome, Properties } from "../../ports/message.ts";
 import type { HeldReport } from "../../ports/reports.ts";
+import { keepOwnBytes } from "../../util/own-bytes.ts";
 import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
@@ -122,6 +123,7 @@ export class UnackedDeliveries {
   readonly #bySequence: Map<number, UnackedDelivery> = new Map();
   readonly #settled: Map<number, SettleEvent> = new Map();
   readonly #highest: Map<string, number> = new Map();
+  #mayHaveViews: boolean = false;
 
   constructor(acks: RecentAcks) {
     this.#acks = acks;
@@ -154,6 +156,14 @@ export class UnackedDeliveries {
     if (held.memoryBytes === 0) return;
     this.count++;
     this.memory.take(held.memoryBytes);
+    this.#mayHaveViews = true;
+  }
+
+  /** Makes the deliveries take no more memory than they are charged for. */
+  compact(): void {
+    if (!this.#mayHaveViews) return;
+    this.#mayHaveViews = false;
+    for (const held of this.values()) keepOwnBytes(held);
   }
 
   /** The delivery has dropped its content. */

@@ -185,6 +185,7 @@ export class Owner {
   /** Once a second. */
   tick(): void {
     this.#gateways.evictDead();
+    this.state.ledger.compact();
     if (!this.#parts.isActive()) return;
     for (const storage of this.#ordered) storage.tick();
     this.#parts.limits.tick();

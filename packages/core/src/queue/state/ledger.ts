@@ -4,6 +4,7 @@
  */
 import type { Settlement } from "../../ports/jetstream.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
+import { keepOwnBytes } from "../../util/own-bytes.ts";
 import { bytesOf, type Message } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
 import type { Consumer, Entry, Gateway, Level } from "./entities.ts";
@@ -43,6 +44,7 @@ export class Ledger {
   readonly #amended: Set<Entry> = new Set();
   #amendedBytes = 0;
   #cachedBytes = 0;
+  #mayHaveViews: boolean = false;
   #shared: SharedCache = { bytes: 0 };
 
   constructor(consumers: Consumers, acks: RecentAcks, effects: StorageEffects) {
@@ -76,6 +78,14 @@ export class Ledger {
     this.hasEvicted ||= !fits;
     entry.message = fits ? message : undefined;
     if (fits) this.#charge(entry, bytes);
+    this.#mayHaveViews = true;
+  }
+
+  /** Makes the cached messages take no more memory than they are charged for. */
+  compact(): void {
+    if (!this.#mayHaveViews) return;
+    this.#mayHaveViews = false;
+    for (const { message } of this.entries.values()) if (message !== undefined) keepOwnBytes(message);
   }
 
   /** From now on, the cached bytes count there instead. */
