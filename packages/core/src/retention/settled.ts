@@ -46,6 +46,8 @@ export class SettledMessages {
   readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #examined: Map<string, Examined> = new Map();
+  /** By queue: the sequence up to which its messages were listed at least once. */
+  readonly #listedUpTo: Map<string, number> = new Map();
   readonly #status: TaskStatus;
   #running: Promise<void> | undefined;
   #next = Number.POSITIVE_INFINITY;
@@ -106,8 +108,11 @@ export class SettledMessages {
 
   async #removeOf(queues: readonly ConsumerState[], view: RetentionView): Promise<void> {
     const states = view.consumers;
-    for (const name of this.#examined.keys())
-      if (!states.some(({ queue }) => queue === name)) this.#examined.delete(name);
+    for (const name of this.#examined.keys()) {
+      if (states.some(({ queue }) => queue === name)) continue;
+      this.#examined.delete(name);
+      this.#listedUpTo.delete(name);
+    }
     const held = new Map<string, Held>();
     for (const state of queues) {
       this.#recordExamination(state, 0);
@@ -137,7 +142,7 @@ export class SettledMessages {
 
   /** Deletes a queue's settled messages that no consumer needs, and resolves to their number. */
   async #remove(
-    { filters, ackFloor }: ConsumerState,
+    { queue, filters, ackFloor }: ConsumerState,
     held: Held,
     view: RetentionView,
     isNeeded: (message: StoredMessage) => boolean,
@@ -150,13 +155,15 @@ export class SettledMessages {
       const last = messages.at(-1)?.sequence ?? upTo;
       // A message that a client holds was deleted, so it is uncertain which messages are settled.
       const stored = new Set(messages.map(({ sequence }) => sequence));
-      if ([...held.sequences].some((sequence) => sequence > above && sequence <= last && !stored.has(sequence))) break;
+      const heldHere = held.sequences.filter((sequence) => sequence > above && sequence <= last);
+      if (heldHere.some((sequence) => !stored.has(sequence))) break;
       const settled = messages.filter((message) => message.sequence <= upTo && !isNeeded(message));
-      // Other consumers need this batch, and probably the following ones.
-      if (settled.length === 0) break;
-      await view.remove(settled.map(({ sequence }) => sequence));
+      if (settled.length > 0) await view.remove(settled.map(({ sequence }) => sequence));
       removed += settled.length;
-      above = last;
+      const listedUpTo = Math.max(this.#listedUpTo.get(queue) ?? 0, Math.min(last, upTo));
+      this.#listedUpTo.set(queue, listedUpTo);
+      // If other queues need a whole batch, they probably still need the following ones that an earlier run has left.
+      above = settled.length + heldHere.length === 0 ? listedUpTo : last;
       // Sleep half of the time, unless publishers may be waiting for space.
       if (!isNearlyFull(await this.#stream.streamState()))
         await this.#context.lifetime.sleep(performance.now() - began);

@@ -18,6 +18,7 @@ import {
   type RpcHandler,
   RpcTimeout,
 } from "../../replicas/rpc.ts";
+import { decodeHeld, encodeHeld } from "./held.ts";
 
 interface Call {
   readonly question: string;
@@ -216,7 +217,7 @@ export class TrimCalls {
           if (error !== null) return;
           // Only the leader of the consumer's virtual host answers.
           void listener.held?.(message.string()).then(
-            (held) => held && respond(message, JSON.stringify(held)),
+            (held) => held && respond(message, encodeHeld(held, Math.min(connection.maxPayload, MAX_FRAME_BYTES))),
             () => undefined,
           );
         },
@@ -232,7 +233,8 @@ export class TrimCalls {
   /** Undefined if nobody answers. */
   async held(consumer: string): Promise<Held | undefined> {
     try {
-      return (await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT_MS })).json<Held>();
+      const answer = await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT_MS });
+      return decodeHeld(answer.data);
     } catch {
       return undefined;
     }
