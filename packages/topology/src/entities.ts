@@ -111,6 +111,8 @@ export interface QueueRecord {
   readonly applied?: AppliedPolicies<QueuePolicy>;
   /** Ascending, for all priority levels. `policy.ttl` applies to the messages above the last entry. */
   readonly formerTtls?: readonly FormerTtl[] | undefined;
+  /** The queue may have messages with a time to live of their own, so it needs an owner even without consumers. */
+  readonly hasExpiring?: true | undefined;
   /**
    * An auto-delete queue has had a consumer since the replicas started. It is deleted with its last one, even if a leader died
    * in between.

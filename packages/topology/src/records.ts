@@ -83,6 +83,7 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
     ...(raw.isConverting === true ? { isConverting: true as const } : {}),
     ...policy,
     ...toFormerTtls(raw.formerTtls),
+    ...(raw.hasExpiring === true ? { hasExpiring: true as const } : {}),
     ...active,
     ...(raw.isYielding === true ? { isYielding: true } : {}),
     ...toLevel(raw.level),

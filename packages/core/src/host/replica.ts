@@ -4,7 +4,7 @@
  * It creates the parts, passes events to them, stops them in order, and resumes under a new lease after a lapse.
  */
 
-import { Lifetime, settledOr } from "@amqp/jetstream/util";
+import { atMost, Lifetime, settledOr } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, isClosing, type Queue, Topology, type TopologyListener } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import { Leader } from "../leader/leader.ts";
@@ -44,6 +44,7 @@ import { Replicas } from "../replicas/replicas.ts";
 import type { CallStamp, ReplicaRpc } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
 import { PurgeFence } from "../retention/purge-fence.ts";
+import { ExpiringTargets } from "../routing/expiring-targets.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
 import { startSweeps } from "../storage/bucket-sweeps.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
@@ -75,6 +76,8 @@ export function newBudgets(): Budgets {
 }
 
 const PROCESS_BUDGETS: Budgets = newBudgets();
+/** How long a stop waits for the leader to learn of expiring messages. */
+const LAST_REPORT_TIMEOUT_MS = 1_000;
 
 export class Replica {
   readonly context: ReplicaContext;
@@ -100,6 +103,7 @@ export class Replica {
   readonly #routings: Set<Routing> = new Set();
   readonly #deadLetters: DeadLetterPublisher;
   readonly #discards: Discards;
+  readonly #expiring: ExpiringTargets;
   readonly #stalls: AlarmWatch;
 
   readonly #rpc: ReplicaRpc;
@@ -205,6 +209,9 @@ export class Replica {
     const { profile, codec, headerScan = new HeaderScan(jetstream) } = options;
     if (serves(profile, "routed-bindings")) for (const name of HEADERS_EXCHANGES) topology.predeclare(name, "headers");
     this.#discards = new Discards(topology, codec);
+    this.#expiring = new ExpiringTargets(topology, lifetime, log, (queue) =>
+      this.leaderClient.call("expiring", { queue }),
+    );
     this.#routingOptions = this.#toRoutingOptions(options, topology);
     this.routing = new Routing(this.#routingOptions);
     this.#routings.add(this.routing);
@@ -254,6 +261,7 @@ export class Replica {
       discards: this.#discards,
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
       openDelays: () => this.leaderClient.call("openDelays", null),
+      expiring: (queues) => this.#expiring.add(queues),
       permissions: undefined,
       outageTimeoutMs: jetstream.outageTimeoutMs,
       holdsLease: () => this.holdsLease,
@@ -442,6 +450,7 @@ export class Replica {
    */
   async close(): Promise<void> {
     const { replicas, topology, jetstream } = this.context;
+    await atMost(LAST_REPORT_TIMEOUT_MS, this.#expiring.flush());
     await this.#end(async () => {
       // Unacknowledged messages could not be requeued, so this stop is not a clean one.
       if (!jetstream.isConnected || this.context.localQueues.lacksCheckpoints) return;

@@ -8,6 +8,7 @@ import type { Queue } from "@amqp/topology";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { LeaderContext } from "./context.ts";
+import { ExpiringQueues } from "./expiring-queues.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -19,7 +20,7 @@ const MAX_CHECKED_QUEUES = 1_000;
 type Remove = (queue: Queue, isDue: () => boolean) => Promise<void>;
 
 interface Watched {
-  readonly queue: Queue;
+  queue: Queue;
   /** When it was last known to be in use, by the clock `#now`. */
   usedAt: number;
   isBusy: boolean;
@@ -27,6 +28,7 @@ interface Watched {
 }
 
 export class Expiry {
+  readonly messages: ExpiringQueues;
   readonly #context: LeaderContext;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #owners: OwnerRegistry;
@@ -41,6 +43,7 @@ export class Expiry {
     this.#subscriptions = subscriptions;
     this.#owners = owners;
     this.#remove = remove;
+    this.messages = new ExpiringQueues(context, (queue) => subscriptions.has(queue));
   }
 
   /** Called when this replica begins to lead. How long queues have been unused is unknown, so their idle time restarts. */
@@ -57,7 +60,7 @@ export class Expiry {
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
       this.#watched.set(name, { queue, usedAt: this.#now, isBusy: false });
       this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
-    }
+    } else before.queue = queue;
   }
 
   /** A client has declared the queue again, or got a message from it. */

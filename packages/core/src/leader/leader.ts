@@ -355,6 +355,10 @@ function toOperations(
       await dueMessages.open();
       return undefined;
     },
+    expiring: async ({ queue }) => {
+      await expiry.messages.mark(queue);
+      return undefined;
+    },
     used: async ({ queue }) => {
       expiry.used(queue);
       return undefined;

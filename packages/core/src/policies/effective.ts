@@ -143,8 +143,12 @@ export function dropHeadLimit(
 }
 
 /** Whether messages leave such a queue without a consumer. */
-export function needsWatching({ policy, formerTtls = [] }: TtlHistory): boolean {
-  if (formerTtls.some(({ ttl }) => ttl !== undefined)) return true;
+export function needsWatching({
+  policy,
+  formerTtls = [],
+  hasExpiring,
+}: TtlHistory & Pick<Queue, "hasExpiring">): boolean {
+  if (hasExpiring === true || formerTtls.some(({ ttl }) => ttl !== undefined)) return true;
   return (policy?.ttl ?? policy?.deadLetter ?? dropHeadLimit(policy)) !== undefined;
 }
 

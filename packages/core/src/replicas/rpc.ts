@@ -118,6 +118,8 @@ export interface LeaderOperations {
   ): Promise<Refusal | { readonly messages: number }>;
   /** A client has used a queue with `x-expires`, which restarts its idle time. */
   used(question: { readonly queue: string }): Promise<Done>;
+  /** The queue has got a message with a time to live of its own. */
+  expiring(question: { readonly queue: string }): Promise<Done>;
   /** Deletes exclusive queues of a connection that was closed. */
   deleteOwned(question: { readonly asker: Owner; readonly names: readonly string[] }): Promise<Done>;
   /** The replica has a new id, and keeps the queues and subscriptions of the old one. */

@@ -79,6 +79,8 @@ export interface RoutingOptions {
   reserve(queue: Queue, ...request: Parameters<AdmissionSource["reserve"]>): ReturnType<AdmissionSource["reserve"]>;
   /** Dead-letters a message that a full queue has rejected. */
   overflowed(queue: Queue, route: Route, message: Message): Promise<unknown>;
+  /** These queues get a message with a time to live of its own. */
+  expiring(queues: readonly string[]): void;
   /** {@link Routing.hasCapacity} became true. */
   writable(): void;
 }
@@ -212,9 +214,10 @@ export class Routing {
       !serves(this.#options.profile, "gateway-routes-all") &&
       route.hasAlternate !== true &&
       !this.#backlog.has(sink.publisher ?? sink)
-    )
+    ) {
+      if (this.#expires(publish)) this.#options.expiring(this.queuesFor([route]));
       this.#jetstream.publish(route.subject, properties, body, sink, tag, format);
-    else this.#submit([route], publish, false);
+    } else this.#submit([route], publish, false);
   }
 
   /** To every queue that one of the routes reaches. To be called after a sync, so that every confirmed binding is known. */
@@ -421,6 +424,8 @@ export class Routing {
   /** Every message passes here under the RabbitMQ profile, however it was published. Stores nothing, so it can be repeated. */
   #plan(routes: Routes, message: Message, arrival: number): Plan | Wait {
     const origin = routes[0].subject;
+    if (this.#expires(message))
+      this.#options.expiring(this.#graph.reach(routes, message, message.due?.hasWaited).queues);
     if (!this.#needsQueues(routes, message)) return { subjects: [origin] };
     const reach =
       routes[0].dueAt === undefined ? this.#graph.reach(routes, message, message.due?.hasWaited) : UNREACHED;
@@ -490,6 +495,11 @@ export class Routing {
     if (isPermitted !== true) return isPermitted === false ? plain : isPermitted;
     const targets = this.levels.targets(queues, priority);
     return targets instanceof Promise ? targets : (targets?.map((queue) => this.#graph.queueSubject(queue)) ?? plain);
+  }
+
+  /** The time of storage is arbitrary here: it only makes an absolute expiry time count too. */
+  #expires({ properties, format = "amqp-0-9-1" }: Message): boolean {
+    return this.#options.codec.expirationOf(properties, format, 0) !== undefined;
   }
 
   #priorityOf(message: Message): number | undefined {

@@ -108,7 +108,7 @@ export class Limits {
       const reserved = [...this.#reservations.values()].map(({ room }) => room);
       const unreserved = reserved.reduce(minus, { messages: maxLength, bytes: maxBytes });
       const isShared = reserved.length === 0 || isWithin(load, shareOf(unreserved));
-      const ready = isShared ? await this.#size() : unreserved;
+      const ready = isShared ? await this.#size(minus(unreserved, load)) : unreserved;
       const room = minus(unreserved, ready);
       if (isWithin(load, shareOf(room))) return { room: shareOf(room), isAll: false };
       if (reserved.length > 0) await this.#reclaim();
@@ -131,12 +131,13 @@ export class Limits {
       throw new JetStreamUnavailable("another gateway does not release its room under a length limit");
   }
 
-  /** As far as the limits need it. */
-  async #size(): Promise<Size> {
+  /** Measures the queue as far as the limits need it. A size above `allowed` causes a refusal, so it excludes expired heads. */
+  async #size(allowed: Size): Promise<Size> {
     const { state } = this.#parts;
     const end = new StreamEnd(this.#parts);
     if (state.policy?.maxBytes === undefined) return { messages: await this.#reads.count(end), bytes: 0 };
     await this.#measure(end);
+    if (!isWithin(state.size, allowed)) await this.#reads.count(end);
     return state.size;
   }
 

@@ -137,7 +137,7 @@ export class Owner {
       for (const storage of this.#ordered) void storage.pause();
       return;
     }
-    if (record.level === undefined) this.state.policyChanged(record.policy, record.formerTtls);
+    if (record.level === undefined) this.state.policyChanged(record.policy, record.formerTtls, record.hasExpiring);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
     if (!level.progress.holdsFor(record)) {
       this.#storages.get(level)?.resync();

@@ -107,10 +107,10 @@ export class QueueState {
     this.ledger.share({ bytes: 0 });
   }
 
-  policyChanged(policy: QueuePolicy | undefined, formerTtls?: readonly FormerTtl[]): void {
+  policyChanged(policy: QueuePolicy | undefined, formerTtls?: readonly FormerTtl[], hasExpiring?: true): void {
     this.policy = policy;
     this.formerTtls = formerTtls;
-    this.isWatched = needsWatching(this);
+    this.isWatched = needsWatching({ policy, formerTtls, hasExpiring });
   }
 
   /** Brings the level's checkpoint up to date, if NATS may lose its consumer. */
