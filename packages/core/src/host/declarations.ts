@@ -1,13 +1,16 @@
-import { routedKey, SETTINGS_KEY } from "@amqp/topology";
+import { type Queue, routedKey, SETTINGS_KEY } from "@amqp/topology";
 import { type Named, toWord } from "@amqp/translator";
 import { checkKeyLength } from "../leader/bindings.ts";
+import { difference } from "../leader/queues.ts";
+import { queueChurn } from "../monitoring/queue-churn.ts";
 import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
-import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
+import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
 import type { BindingSpec, Client, ExchangeSpec, QueueCounts, QueueSpec } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
+import type { LeaderOperations } from "../replicas/rpc.ts";
 import { type Access, bindingNeeds } from "./access.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
@@ -22,6 +25,8 @@ export class Declarations {
   readonly #declared: (exchange: string) => Promise<void>;
   /** The ignored arguments that were logged. */
   readonly #logged: Set<string> = new Set();
+  /** The records for which the leader has completed a declaration. Any change of a queue replaces its record. */
+  readonly #completed: WeakSet<Queue> = new WeakSet();
 
   /** `declared` is called when a client has declared an exchange, before it is answered. */
   constructor(replica: Replica, access: Access, names: Names, declared: (exchange: string) => Promise<void>) {
@@ -96,21 +101,49 @@ export class Declarations {
     // Recorded first, so that a close that overtakes the answer waits for the queue's deletion.
     if (spec.exclusive) this.#replica.exclusiveQueues.add(client.id, word);
     for (;;) {
-      const declared = await this.#replica.leaderClient.call("declareQueue", question, { signal });
+      const declared = await this.#declare(question, signal);
       if (isRefusal(declared)) return declared;
       this.#logIgnored("queue", spec);
       if (declared.made) return { name, messages: 0, consumers: 0 };
-      const counts = await this.checkQueue(client, name);
+      const counts = await this.#count(client, name, this.#replica.context.jetstream.confirmedUpTo);
       // Somebody may have deleted it since: then it is declared anew.
       if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
     }
   }
 
-  async checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts> {
+  /** Asks the leader, unless the declaration repeats one that it has completed. */
+  async #declare(
+    question: Parameters<LeaderOperations["declareQueue"]>[0],
+    signal: AbortSignal | undefined,
+  ): ReturnType<LeaderOperations["declareQueue"]> {
+    const { context, leaderClient, holdsLease } = this.#replica;
+    const { asker, spec } = question;
+    const known = context.topology.queue(spec.name);
+    // Where the reader is used, a deletion waits until every gateway with a lease knows of it.
+    const isCurrent = known?.state === "ready" && holdsLease && usesReader(known) && this.#completed.has(known);
+    if (
+      isCurrent &&
+      known.policy?.expires === undefined &&
+      difference(asker, spec, known, context.profile) === undefined
+    ) {
+      queueChurn.declared++;
+      return { made: false };
+    }
+    const declared = await leaderClient.call("declareQueue", question, { signal });
+    if (known !== undefined && !isRefusal(declared)) this.#completed.add(known);
+    return declared;
+  }
+
+  checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts> {
+    return this.#count(client, name, undefined);
+  }
+
+  /** `upTo`: see `OwnerOperations.count`. */
+  async #count(client: Client, name: string, upTo: number | undefined): Promise<Refusal | QueueCounts> {
     const { context } = this.#replica;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
-    if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count(client.signal)) };
+    if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count(client.signal, upTo)) };
     const [messages, elsewhere] = await Promise.all([
       context.streamQueues.count(queue),
       context.replicas.subscriptionsElsewhere(queue.name),

@@ -439,7 +439,7 @@ export class Queues {
 }
 
 /** In RabbitMQ's order: exclusive owner, then durable, auto_delete, arguments. */
-function difference(asker: Owner, spec: QueueSpec, present: Queue, profile: Profile): Refusal | undefined {
+export function difference(asker: Owner, spec: QueueSpec, present: Queue, profile: Profile): Refusal | undefined {
   const queue = present.name;
   if (isForeign(asker.connection, present) || spec.exclusive !== (present.exclusive !== null))
     return refuse("queue-locked", { queue });

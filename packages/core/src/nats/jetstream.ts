@@ -304,6 +304,10 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return this.#last;
   }
 
+  get confirmedUpTo(): number | undefined {
+    return this.stream.rollback?.highest;
+  }
+
   /** As of the start. */
   get isReplicated(): boolean {
     return this.#isReplicated;

@@ -299,6 +299,8 @@ export interface StreamReader {
   /** `age`: how old a cached answer may be, milliseconds; 0 by default. */
   streamState(age?: number): Promise<StreamState>;
   lastSequence(): Promise<number>;
+  /** No message that this gateway has confirmed lies above this sequence. Undefined if that is not tracked. */
+  readonly confirmedUpTo?: number | undefined;
   /**
    * Messages of the stream above sequence `above`, or stored since that time, on these filters (an antichain), as its leader
    * has it now.

@@ -100,8 +100,11 @@ export interface OwnerOperations {
   ping(request: null | "store"): Promise<boolean | null>;
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
-  /** Also proves that JetStream has processed the acknowledgements, and waits for their checkpoint. */
-  count(request: null): Promise<Omit<QueueCounts, "name">>;
+  /**
+   * Also proves that JetStream has processed the acknowledgements, and waits for their checkpoint. With `upTo`, an owner that follows
+   * the stream's end proves nothing, and counts what it has read once that includes this sequence.
+   */
+  count(request: { readonly upTo: number } | null): Promise<Omit<QueueCounts, "name">>;
   /** Delivers up to `count` ready messages before its answer. For a get, `consumer` is 0, and the answer counts those left. */
   take(request: { readonly consumer: number; readonly count: number }, id: number): Promise<number>;
   /** Before a purge: the number of ready messages up to that sequence, and the sequences of the other unsettled ones. */

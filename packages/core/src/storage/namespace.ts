@@ -190,6 +190,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.streamState(age);
   }
 
+  get confirmedUpTo(): number | undefined {
+    return this.#jetstream.confirmedUpTo;
+  }
+
   lastSequence(): Promise<number> {
     return this.#jetstream.lastSequence();
   }

@@ -163,10 +163,11 @@ export class LocalQueue implements OwnerListener {
     }
   }
 
-  /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. */
-  async count(signal?: AbortSignal): ReturnType<OwnerOperations["count"]> {
+  /** The ready messages and the consumers on all gateways, once JetStream has processed what was acknowledged here. `upTo`: see `OwnerOperations.count`. */
+  async count(signal?: AbortSignal, upTo?: number): ReturnType<OwnerOperations["count"]> {
     await this.deliveries.written;
-    const counts = await this.#unlessDeleted(this.owner.request("count", null, undefined, signal), {
+    const request = upTo === undefined ? null : { upTo };
+    const counts = await this.#unlessDeleted(this.owner.request("count", request, undefined, signal), {
       messages: 0,
       consumers: 0,
     });

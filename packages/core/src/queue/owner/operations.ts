@@ -31,8 +31,7 @@ export interface OperationParts extends QueueParts {
 export function toOperations(parts: OperationParts, session: Session, gateway: Gateway): OwnerOperations {
   const { state, reads, limits, letters } = parts;
   const isWanted = (): boolean => session.isOpen;
-  const withinLimit = async (): Promise<StreamEnd> => {
-    const end = new StreamEnd(parts);
+  const withinLimit = async (end: StreamEnd = new StreamEnd(parts)): Promise<StreamEnd> => {
     await limits.enforce(end);
     return end;
   };
@@ -69,11 +68,13 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       await letters.sent(DEAD_LETTER_WAIT_MS);
       return null;
     },
-    count: async () => {
+    count: async (request) => {
       await parts.serving();
-      const counting = withinLimit().then((end) => reads.count(end));
+      const levelEnds = parts.storages().map(({ followedEnd }) => followedEnd);
+      const followed = request === null ? undefined : StreamEnd.followed(parts, levelEnds, request.upTo);
+      const counting = withinLimit(followed).then((end) => reads.count(end));
       const sending = counting.then(() => letters.sent(DEAD_LETTER_WAIT_MS));
-      const [messages, isStored] = await Promise.all([counting, stored(), sending]);
+      const [messages, isStored] = await Promise.all([counting, followed !== undefined || stored(), sending]);
       return { messages, consumers: state.consumers.size, ...(!isStored && { hasUnstoredAcks: true }) };
     },
     take: async ({ consumer: id, count }, request) => {

@@ -41,6 +41,8 @@ export interface LevelStorage {
 
   /** `expired`: the first one has expired, and has to arrive before the next attempt. `isQuick`: it may miss the last milliseconds. */
   count(end: StreamEnd, isQuick: boolean): Promise<number | "expired">;
+  /** The stream's end, if the level gets every new message without asking. */
+  readonly followedEnd?: number | undefined;
   /** Undefined unless it is known without a request. */
   knownCount(): number | undefined;
   /** Cheaper than a count, and never a reason to drop a message. */

@@ -12,6 +12,14 @@ export class StreamEnd {
     this.known = known;
   }
 
+  /** The end as far as the reader has followed it, but at least `upTo`. Undefined if a level would have to ask NATS. */
+  static followed(parts: OwnerParts, levelEnds: readonly (number | undefined)[], upTo: number): StreamEnd | undefined {
+    if (!levelEnds.every((each) => each !== undefined)) return undefined;
+    const end = new StreamEnd(parts, Math.max(upTo, ...levelEnds));
+    end.#reading = Promise.resolve(end.known);
+    return end;
+  }
+
   read(): Promise<number> {
     const { jetstream, topology, peers } = this.#parts;
     // The bindings of all confirmed messages are in the cache after a sync, and always if there is no other replica.

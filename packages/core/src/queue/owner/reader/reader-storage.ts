@@ -84,6 +84,10 @@ export class ReaderStorage implements LevelStorage, Recovering {
     return this.level.isSynced && this.feed.sequences.length === 0 && this.#bodies === undefined;
   }
 
+  get followedEnd(): number | undefined {
+    return this.feed.lane?.followsEnd === true ? this.feed.position : undefined;
+  }
+
   resync(): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
