@@ -37,6 +37,8 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "client/unacked.ts": { MAX_REMEMBERED_SETTLEMENTS: [] },
   "client/unstored.ts": { STORE_AFTER_SETTLEMENTS: [1, 5], MAX_SETTLEMENTS: [] },
   "client/memory-budget.ts": { freeBytes: [] },
+  "leader/rebinds.ts": { ROUNDS_PER_EXAMINATION: [1, 2] },
+  "reader/body-balance.ts": { CHANGE_COST_BYTES: [1, 50_000], SECOND_READ_BYTES: [1] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },
   "storage/checkpoints.ts": { MAX_BYTES: [] },

@@ -17,6 +17,7 @@ import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
 import { type LeaderContext, leaderTask, queueLock, retryConflicts } from "./context.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
+import { Rebinds } from "./rebinds.ts";
 import type { Repair } from "./repair.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
 
@@ -30,6 +31,7 @@ export class Cleanup {
   readonly #lifecycle: QueueLifecycle;
   readonly #repair: Repair;
   readonly #closer: IntervalCloser;
+  readonly #rebinds: Rebinds;
   /** Called for an exchange that lost a binding here. */
   readonly #unbound: (exchange: string) => void;
   /** The functions that cancel the scheduled cleanups. */
@@ -51,6 +53,7 @@ export class Cleanup {
     this.#lifecycle = lifecycle;
     this.#repair = repair;
     this.#closer = closing;
+    this.#rebinds = new Rebinds(context);
     this.#unbound = unbound;
   }
 
@@ -97,8 +100,10 @@ export class Cleanup {
     const cancel = this.#context.lifetime.after(delay, () => {
       this.#timers.delete(queue);
       void this.#context.mutex
-        .run(queueLock(queue), async () => {
-          const isDone = await this.#cleanUp(queue);
+        .run(queueLock(queue), () => this.#cleanUp(queue))
+        .then(async (isDone) => {
+          if (isDone) this.#rebinds.forget(queue);
+          else await this.#rebinds.shorten(queue);
           status.succeeded();
           return isDone;
         })
