@@ -145,6 +145,7 @@ export class Actor {
       );
     if (role !== "limited" && role !== "overflowing")
       steps.push(() => client[random.pick(["bind", "bind", "unbind"] as const)](queue, random.pick(KEYS)));
+    if (role === "plain") steps.push(() => client.declare(queue, this.#spec));
     if (role === "purged") steps.push(() => impatiently(client, client.purge(queue)));
     if (role === "renewed")
       steps.push(async () => {

@@ -237,11 +237,13 @@ export class Client {
   }
 
   #toMessage({ exchange, routingKey, priority, id }: recorded.Publish) {
-    const properties = Uint8Array.from(priority ? [0x08, 0, priority] : [0, 0]);
+    const properties = toProperties(priority, this.#site.expiration());
+    const body = Buffer.alloc(Math.max(id.length, this.#site.bodyBytes()), " ");
+    body.write(id);
     return {
       route: this.#host.route(exchange, routingKey) as Route,
       properties,
-      body: [Buffer.from(id)],
+      body: [body],
       format: "amqp-0-9-1",
       mandatory: false,
     } as const;
@@ -343,4 +345,15 @@ export class Client {
   }
 }
 
-const idOf = ({ body }: Delivery) => `${Buffer.from(body)}`;
+export const idOf = ({ body }: Pick<Delivery, "body">) => `${Buffer.from(body.subarray(0, 20))}`.trimEnd();
+
+function toProperties(priority: number | undefined, expiration: number | undefined) {
+  const digits = [...Buffer.from(`${expiration ?? ""}`)];
+  const flags = (priority ? 0x08 : 0) | (digits.length > 0 ? 0x01 : 0);
+  return Uint8Array.from([
+    flags,
+    0,
+    ...(priority ? [priority] : []),
+    ...(digits.length > 0 ? [digits.length, ...digits] : []),
+  ]);
+}

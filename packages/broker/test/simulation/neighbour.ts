@@ -2,6 +2,7 @@
 import { deepStrictEqual } from "node:assert";
 import { toWord } from "@amqp/translator";
 import type { WholeMessage } from "../../../core/src/ports/jetstream.ts";
+import { idOf } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import { EXCHANGE, note, type Site } from "./site.ts";
 import { random, sleep, time } from "./time.ts";
@@ -55,8 +56,8 @@ export class Neighbour {
     const chosen = random.pick([undefined, ...nats.messages.filter(({ subject }) => !/\$(pos|txn)/.test(subject))]);
     const isMeant = (each: WholeMessage) => (isPurge ? each.subject === chosen?.subject : each === chosen);
     for (const { body, sequence } of nats.messages.filter(isMeant)) {
-      note(`the neighbour deletes ${Buffer.from(body)} #${sequence}`);
-      deleted.add(`${Buffer.from(body)}`);
+      note(`the neighbour deletes ${idOf({ body })} #${sequence}`);
+      deleted.add(idOf({ body }));
     }
     nats.remove(isMeant, isPurge);
   }

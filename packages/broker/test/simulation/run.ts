@@ -1,6 +1,7 @@
 // One random run: the seed chooses the site, the limits, the applications and the faults.
 import { check, explain } from "../../../../e2e/random/torture/laws/check.ts";
 import { Actor, ROLES, type Role } from "./actors.ts";
+import { storeBallast } from "./cost-rules.ts";
 import { Neighbour } from "./neighbour.ts";
 import { type Gateway, note, Site, violate } from "./site.ts";
 import { drawLimits } from "./source.ts";
@@ -108,6 +109,10 @@ export async function randomRun() {
     isBehindLeaf: random.chance(0.3),
   });
   note(`${JSON.stringify(site.settings)} ${drawLimits(random.pick([0.3, 0.9])).join(" ")}`);
+  if (random.chance(0.4)) site.bodyBytes = () => random.pick([0, 0, 2_000, 50_000]);
+  // Longer than a run: it makes the queues watch their heads, and nothing may be dropped.
+  if (random.chance(0.2)) site.expiration = () => random.pick([undefined, 1_000_000]);
+  if (random.chance(0.15)) void sleep(random.next() * FAULTS_FOR_MS).then(() => storeBallast(site));
   for (let count = random.integer(1, 3); count > 0; count--) await site.start();
   const offered = ROLES.filter(
     (role) => profile === "rabbitmq" || !["ranked", "limited", "overflowing"].includes(role),

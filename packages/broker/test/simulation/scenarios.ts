@@ -3,6 +3,7 @@ import { deepStrictEqual, ok, rejects } from "node:assert";
 import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
+import { COST_RULES } from "./cost-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { OWNER_RULES } from "./owner-rules.ts";
 import { prepare as prepareSite } from "./prepare.ts";
@@ -202,6 +203,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...READER_RULES,
   ...OWNER_RULES,
   ...NEIGHBOUR_SCENARIOS,
+  ...COST_RULES,
 
   "stop-unheard: a stop that began while NATS was down is no orderly one, although NATS returns before its end":
     async () => {

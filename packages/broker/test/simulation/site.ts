@@ -154,6 +154,10 @@ export class Site {
   gateways: Gateway[] = [];
   /** Of the gateways that start from now on. */
   settings: Settings;
+  /** The size to which the next message's body is padded. */
+  bodyBytes = () => 0;
+  /** The next message's own time to live, in milliseconds. */
+  expiration: () => number | undefined = () => undefined;
   #lastNumber = 0;
 
   constructor(settings: Settings = {}) {

@@ -7,7 +7,7 @@ import type { Log } from "../logger.ts";
 import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { keepOwnBytes } from "../util/own-bytes.ts";
-import { SMALL_BODY_BYTES } from "./body-balance.ts";
+import { BodyBalance, SMALL_BODY_BYTES } from "./body-balance.ts";
 import type { Feed } from "./feed.ts";
 import { toPulled } from "./recent.ts";
 import { emptyUpTo, isCheapToSearch } from "./seek.ts";
@@ -44,6 +44,8 @@ export class Bodies {
   readonly #log: Log;
   readonly #loaded: Map<number, PulledMessage> = new Map();
   readonly #status: TaskStatus;
+  /** Whether a cursor is worth the other queues' messages that it has brought. */
+  readonly #balance: BodyBalance = new BodyBalance();
   #bytes = 0;
   #aheadBytes: number = FIRST_BYTES;
   #latestBytes: number = MAX_BYTES;
@@ -97,6 +99,10 @@ export class Bodies {
     this.#sorter.backlogCursors--;
   }
 
+  get #isWasteful(): boolean {
+    return !this.#balance.readsBodies;
+  }
+
   #load(sequence: number): void {
     if (this.#isReading || this.#hasFailed) return;
     for (const [each, message] of this.#loaded)
@@ -119,7 +125,7 @@ export class Bodies {
     // A cursor without a filter transfers the messages in between, so a large one counts as several.
     const transferred = 1 + (spacing - 1) * Math.max(1, Math.floor(sorter.facts.averageBytes / SMALL_BODY_BYTES));
     const isFiltered = transferred > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
-    if (transferred > MAX_SPACING && !isFiltered) return undefined;
+    if (!isFiltered && (transferred > MAX_SPACING || this.#isWasteful)) return undefined;
     if (spacing > MAX_SPACING && sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE) return undefined;
     sorter.backlogCursors++;
     this.#silentTicks = 0;
@@ -145,11 +151,12 @@ export class Bodies {
     this.#silentTicks = 0;
     this.#passedUpTo = message.sequence;
     this.#keep(message);
+    if (!this.#loaded.has(message.sequence)) this.#balance.unused(message.body.length);
     const next = sequences.next(message.sequence);
     const isOver =
       next === undefined ||
       this.#sorter.find(next, "peek") !== undefined ||
-      (!isFiltered && this.#sorter.readCost(next - message.sequence) > SAMPLE_MESSAGES * MAX_SPACING);
+      (!isFiltered && (this.#isWasteful || next - message.sequence > SAMPLE_MESSAGES * MAX_SPACING));
     if (isOver || this.#bytes > MAX_LOADED_BYTES) this.close();
     owner.grew();
   }
@@ -158,6 +165,7 @@ export class Bodies {
     const { sequence } = message;
     if (this.#feed.sequences.next(sequence - 1) !== sequence || this.#loaded.has(sequence)) return;
     this.#loaded.set(sequence, message);
+    this.#balance.used();
     this.#latestBytes = sizeOf(message);
     this.#bytes += this.#latestBytes;
   }

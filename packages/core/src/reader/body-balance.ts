@@ -1,4 +1,4 @@
-/** Decides whether a lane reads bodies: only while that saves the queues more than the unused bodies cost. */
+/** Decides whether a cursor without a filter should read bodies: only while that saves the queues more than the unused bodies cost. */
 
 /** A body of this size costs no more than the extra work with which NATS leaves it out. */
 export const SMALL_BODY_BYTES = 1_024;

@@ -17,6 +17,7 @@ import type { Consumer, Nats } from "./server.ts";
 
 /** A request that neither ends nor expires by then counts as forgotten. */
 const OVERDUE_MS = 4_000;
+const NO_BODY = new Uint8Array(0);
 const NO_SIDE_STREAMS = {
   queueIds: async () => [],
   ofDelays: () => ({ exists: async () => false }),
@@ -87,6 +88,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
       consumer?.model.settle(sequence, how);
       if (consumer !== undefined) nats.changed(consumer);
     });
+  let confirmedUpTo = 0;
   const store = (all: readonly Publication[]) => {
     const messages = all.map(({ subject, properties, body, format = "amqp-0-9-1", routed }) => ({
       subject,
@@ -96,9 +98,12 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
       routed,
     }));
     const isLate = () => all.some(({ first, subject }) => first && nats.above([subject], 0).length > 0);
-    return publishing
-      .write(() => (isLate() ? "late" : nats.store(messages)), undefined, NATS_TIMEOUT_MS)
-      .catch(() => "unknown" as const);
+    const write = () => {
+      const outcome = isLate() ? "late" : nats.store(messages);
+      if (outcome === "stored") confirmedUpTo = nats.last;
+      return outcome;
+    };
+    return publishing.write(write, undefined, NATS_TIMEOUT_MS).catch(() => "unknown" as const);
   };
   const storeOne = (message: Publication) => store([message]) as Promise<"stored" | "full" | "unknown">;
   const states = () => [...consumers.keys()].flatMap((name) => nats.stateOf(name) ?? []);
@@ -116,6 +121,9 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
   return {
     get isConnected() {
       return link.isUp;
+    },
+    get confirmedUpTo() {
+      return confirmedUpTo;
     },
     isClustered,
     allowsSingleCopies: true,
@@ -161,7 +169,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     firstSince: read((since) => nats.messages.find((each) => each.time >= since)?.sequence),
 
     openPull: (name, sink) => openPull(nats, link, () => consumers.get(name), sink),
-    openCursor: read((filters, startsAbove) => {
+    openCursor: read((filters, startsAbove, _isReplaced, withBodies = true) => {
       const cursor = nats.newConsumer({
         queue: "$cursor",
         filters,
@@ -172,7 +180,22 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
       });
       nats.cursors.add(cursor);
       return {
-        openPull: (sink) => openPull(nats, link, () => (nats.cursors.has(cursor) ? cursor : undefined), sink),
+        openPull: (sink) => {
+          // The model has no byte limit for a request, so what arrives after the pull's end does not count.
+          let isOpen = true;
+          const pull = openPull(nats, link, () => (nats.cursors.has(cursor) ? cursor : undefined), {
+            ended: (missing, why) => sink.ended(missing, why),
+            message: (message) => {
+              if (withBodies && isOpen) nats.readByCursor(message, cursor);
+              sink.message(withBodies ? message : { ...message, body: NO_BODY, omittedBytes: message.body.length });
+            },
+          });
+          const drain = () => {
+            isOpen = false;
+            return pull.drain();
+          };
+          return { ...pull, drain };
+        },
         close: () => void nats.cursors.delete(cursor),
       };
     }),

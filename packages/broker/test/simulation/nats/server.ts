@@ -58,6 +58,8 @@ export class Nats {
   losesDelivery: () => boolean = () => false;
   /** Decides whether the bucket refuses a gateway's value for a key. */
   refusesKey: (key: string, link: Link) => boolean = () => false;
+  /** Hears of each message that a gateway's cursor reads with its body. */
+  readByCursor: (message: WholeMessage, cursor: Consumer) => void = () => undefined;
   /** How long a route holds back a call between gateways. */
   delayOf: (question: string) => number = () => 0;
 
@@ -96,7 +98,7 @@ export class Nats {
 
   get state(): StreamState {
     const { messages, last } = this;
-    const bytes = messages.length * 100;
+    const bytes = messages.reduce((sum, { body }) => sum + body.length + 100, 0);
     return {
       messages: messages.length,
       bytes,
