@@ -99,7 +99,7 @@ it("a list counts the messages of its entities together", async () => {
 });
 
 it.for(["delete", "empty"] as const)("%s needs no purge for each of many subscriptions", async (action) => {
-  const { client, administration, nats, requestsOf } = await open([], [{ Name: "wide", Subscriptions: named(300) }]);
+  const { client, administration, nats, requestsOf } = await open([], [{ Name: "wide", Subscriptions: named(500) }]);
   const neighbour = await openNats(nats.url);
   onTestFinished(() => neighbour.close());
   for (const body of [1, 2]) {

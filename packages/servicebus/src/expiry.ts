@@ -56,8 +56,9 @@ export class Expiry {
     this.#lifetime.every(SWEEP_INTERVAL_MS, async () => {
       const start = performance.now();
       await this.sweep();
-      const afterSweepMs = sweeps.after(performance.now() - start - this.#removingMs) * SWEEP_PAUSE_FACTOR;
-      return Math.min(Math.max(SWEEP_INTERVAL_MS, afterSweepMs), MAX_SWEEP_PAUSE_MS);
+      const sweepMs = performance.now() - start;
+      const afterSweepMs = sweeps.after(sweepMs - this.#removingMs) * SWEEP_PAUSE_FACTOR;
+      return Math.min(Math.max(0, SWEEP_INTERVAL_MS - sweepMs, afterSweepMs), MAX_SWEEP_PAUSE_MS);
     });
   }
 

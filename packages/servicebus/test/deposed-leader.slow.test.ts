@@ -9,6 +9,8 @@ import { isUnanswered } from "../../core/src/ports/jetstream.ts";
 import { bytes, Lines } from "../../core/test/nats/harness.ts";
 import { replacing } from "../src/nats/batches.ts";
 import { Store } from "../src/nats/store.ts";
+import { Deferrals } from "../src/queue/deferrals.ts";
+import { Records } from "../src/queue/records.ts";
 import { SessionReader } from "../src/queue/session-reader.ts";
 
 const ROUNDS = 60;
@@ -100,7 +102,7 @@ it("a session's next holder gets no message that only the deposed leader still h
   for (let round = 0; round < 10; round++)
     expect([await store.isDeleted(last - 1), await store.isDeleted(last)]).toEqual([true, false]);
   for (let round = 0; round < 5; round++) {
-    const reader = new SessionReader(store, [SESSION]);
+    const reader = new SessionReader(store, [SESSION], new Deferrals(store, new Records(store, "amqp-sb.q.r")));
     onTestFinished(() => reader.close());
     await reader.open();
     const first = new Promise((message) => reader.pull({ message, ended: () => undefined }).request(1, true));

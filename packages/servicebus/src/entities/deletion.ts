@@ -13,7 +13,7 @@ import type { EntityRecord, EntityRecords } from "./records.ts";
  */
 const MAX_BLIND_PURGES = 10;
 /** A purge visits every message between its first and its last match. These are the costs of other work, counted in such visits. */
-const DELETION_COST = 150;
+const DELETION_COST = 400;
 const LISTING_COST = 50;
 /** Requests of other entities wait behind at most this many. */
 const CONCURRENT_PURGES = 8;

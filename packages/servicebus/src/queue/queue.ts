@@ -423,6 +423,7 @@ export class Queue implements Target {
     // A record must not outlive its message, nor change under another holder.
     const isStored = (await this.#store.get({ seq: sequence })) !== undefined;
     if (!isStored || this.#checking.get(sequence) !== message || this.#isStale(since)) return record;
+    this.use.countReturn("lock_expired");
     return await this.records.countFailure(sequence, attempts - 1, record);
   }
 
