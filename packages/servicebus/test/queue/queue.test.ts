@@ -213,7 +213,7 @@ it("sends nothing in receive-and-delete mode if the lock ends before the deletio
   await replica.send("kept");
   const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
   const link = { presettled: true, credit: 1, ...calls };
-  const connection = { ready: () => new Promise(() => undefined), traffic: {} };
+  const connection = { ready: () => new Promise(() => undefined), traffic: {}, recordError: vi.fn() };
   const consumer = new Consumer(link as never, replica.queue, undefined as never, connection as never);
   const pulled = await replica.pull();
   replica.queue.lockedUntil = performance.now();
