@@ -21,7 +21,7 @@ const PUBLISHERS = 20;
 /** Messages that are confirmed between two steps of the upgrade. */
 const BETWEEN = 500;
 
-const isConversion = ({ msg }: { msg: string }) => msg.includes("converted the consumers of classic queues");
+const isConversion = ({ msg }: { msg: string }) => msg.includes("converted the consumers of");
 
 it.skipIf(missingHaproxy())("loses no message while two gateways are replaced under load", async () => {
   const nats = await startNats();
@@ -105,47 +105,47 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
   await nats.stop();
 });
 
-it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for(["after a stop", "without a stop"])(
-  "classic queues move to the reader, and back to the release %s",
-  async (way) => {
-    const nats = await startNats();
-    const connection = await nats.connect();
-    const hasConsumer = async () =>
-      !("error" in (await connection.request("$JS.API.CONSUMER.INFO.AMQP.work")).json<object>());
-    const start = (file = BIN, env = {}) =>
-      startGateway({
-        env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", ...env },
-        program: [process.execPath, file],
-      });
-    const open = async ({ port }: Gateway) => channelOf(await login(port, { user: "guest", password: "guest" }));
-    /** Acknowledges the second message, which leaves a gap. */
-    const settleSecond = async (through: Gateway) => {
-      const channel = await open(through);
-      await channel.get("work");
-      await channel.get("work", { noAck: true });
-      await channel.checkQueue("work");
-      await channel.close();
-    };
-    let gateway = await start(process.env.AMQP_UPGRADE_FROM);
-    const replace = async (next: Gateway) => {
-      await gateway.stop();
-      gateway = next;
-    };
-    const channel = await open(gateway);
-    await channel.assertQueue("work");
-    for (const text of "abcde") await publishText(channel, "", "work", text);
-    await settleSecond(gateway);
-    await replace(await start());
-    await until(() => gateway.lines.some(isConversion));
-    expect(await hasConsumer()).toBe(false);
-    await settleSecond(gateway);
-    if (way === "after a stop") await gateway.stop();
-    else {
-      const [{ lines }, seen] = [gateway, gateway.lines.length];
-      await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
-      await until(() => [...lines.slice(seen), ...gateway.lines].some(isConversion));
-    }
-    await replace(await start(process.env.AMQP_UPGRADE_FROM));
-    expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);
-  },
-);
+it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for([
+  ["classic", "after a stop"],
+  ["classic", "without a stop"],
+  ["quorum", "without a stop"],
+])("%s queues move to the reader, and back to the release %s", async ([type, way]) => {
+  const nats = await startNats();
+  const connection = await nats.connect();
+  const hasConsumer = async () =>
+    !("error" in (await connection.request("$JS.API.CONSUMER.INFO.AMQP.work")).json<object>());
+  const start = (file = BIN, env = {}) =>
+    startGateway({
+      env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", ...env },
+      program: [process.execPath, file],
+    });
+  const open = async ({ port }: Gateway) => channelOf(await login(port, { user: "guest", password: "guest" }));
+  /** Acknowledges the second message, which leaves a gap. */
+  const settleSecond = async (through: Gateway) => {
+    const channel = await open(through);
+    await channel.get("work");
+    await channel.get("work", { noAck: true });
+    await channel.checkQueue("work");
+    await channel.close();
+  };
+  let gateway = await start(process.env.AMQP_UPGRADE_FROM);
+  const replace = async (next: Gateway) => {
+    await gateway.stop();
+    gateway = next;
+  };
+  const channel = await open(gateway);
+  await channel.assertQueue("work", { arguments: { "x-queue-type": type } });
+  for (const text of "abcde") await publishText(channel, "", "work", text);
+  await settleSecond(gateway);
+  await replace(await start(BIN, { AMQP_QUORUM_QUEUES: "checkpoints" }));
+  await expect.poll(hasConsumer).toBe(false);
+  await settleSecond(gateway);
+  if (way === "after a stop") await gateway.stop();
+  else {
+    const [{ lines }, seen] = [gateway, gateway.lines.length];
+    await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
+    await until(() => [...lines.slice(seen), ...gateway.lines].some(isConversion));
+  }
+  await replace(await start(process.env.AMQP_UPGRADE_FROM));
+  expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);
+});

@@ -71,7 +71,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const natsServer = await startNatsProcesses(servers, setup, namespace, storage);
   const env = {
     ...namespace.env,
-    ...(setup.profile !== "hip" && { AMQP_PROFILE: setup.profile }),
+    ...(setup.profile !== "hip" && { AMQP_PROFILE: setup.profile, AMQP_QUORUM_QUEUES: setup.quorumQueues }),
     ...(setup.storedUsers && { AMQP_USER: "guest:guest", AMQP_MANAGEMENT_PORT: "0" }),
   };
   const processes = await Processes.start(gateways, natsServer, history.faults, env, program);

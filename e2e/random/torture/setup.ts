@@ -44,6 +44,10 @@ export const DIMENSIONS = {
   storedUsers: [true, true, false],
   /** `rabbitmq` adds routed bindings and message priorities. */
   profile: ["hip", "rabbitmq"],
+  /** Has an effect only with the profile. */
+  quorumQueues: ["replicated", "checkpoints"],
+  /** `small` bodies have up to 1 kB, and one in a hundred has 200 kB. `mixed` ones have 16 B to 256 KiB. */
+  sizes: ["small", "small", "small", "mixed"],
   ...STORAGE_DIMENSIONS,
 } as const;
 

@@ -47,7 +47,8 @@ export async function publisher(world: World, random: Random, name: string, perS
       const named = world.owned.size > 0 && draw.chance(0.3) ? [...world.owned] : QUEUES;
       const routingKey = exchange === "" ? draw.pick(named) : world.routingKey(draw, exchange);
       const mandatory = draw.chance(0.4);
-      const size = draw.chance(0.01) ? LARGE : draw.integer(0, 1_000);
+      const small = draw.chance(0.01) ? LARGE : draw.integer(0, 1_000);
+      const size = world.setup.sizes === "mixed" ? 2 ** draw.integer(4, 18) : small;
       const publish: Publish = {
         ...which,
         exchange,

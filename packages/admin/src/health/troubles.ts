@@ -110,7 +110,7 @@ const KINDS = {
   "replicated-queues": [
     "warning",
     "Too many replicated queues",
-    "delete some that are empty and unused, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
+    "delete some that are empty and unused, set AMQP_QUORUM_QUEUES=checkpoints if they are quorum queues under the RabbitMQ profile, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
   ],
 } as const;
 
