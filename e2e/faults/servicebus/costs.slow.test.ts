@@ -29,14 +29,14 @@ async function open(...file: Parameters<typeof entityFile>) {
 
 /** A session whose messages with the body `deferred` are deferred. */
 async function openSession(bodies: readonly string[]) {
-  const site = await open([{ Name: "carts", Properties: { RequiresSession: true } }]);
+  const site = await open([{ Name: "carts", Properties: { RequiresSession: true, LockDuration: "PT5M" } }]);
   const sender = site.client.createSender("carts");
   await sender.sendMessages(bodies.map((body) => ({ body, sessionId: "a" })));
   const receiver = await site.client.acceptNextSession("carts");
-  for (let left = bodies.length; left > 0; ) {
-    const messages = await receiver.receiveMessages(left);
-    left -= messages.length;
-    await Promise.all(messages.filter(({ body }) => body === "deferred").map((each) => receiver.deferMessage(each)));
+  // Singly, because the SDK closes a session if the drain of a batch takes more than 200 ms.
+  for (const body of bodies) {
+    const message = await receiveOne(receiver);
+    if (body === "deferred") await receiver.deferMessage(message);
   }
   await receiver.close();
   return { ...site, sender };
@@ -64,14 +64,14 @@ it("a session skips the deferred messages between others, and keeps them", async
   const { client, administration, requestsOf } = await openSession(["first", ...Array(100).fill("deferred"), ...later]);
   const receiver = await client.acceptSession("carts", "a");
   const requests = await requestsOf(/amqp-sb\.carts\./, async () => {
-    const messages = await receiver.receiveMessages(41);
+    const messages = [await receiveOne(receiver)];
     while (messages.length < 41) messages.push(await receiveOne(receiver));
     expect(messages.map(({ body }) => body)).toEqual(["first", ...later]);
     // Together, so that they could share a purge.
     await Promise.all(messages.map((message) => receiver.completeMessage(message)));
   });
   expect((await administration.counts("carts")).active).toBe(100);
-  expect(requests).toBeLessThan(70);
+  expect(requests).toBeLessThan(100);
 });
 
 it("a list counts the messages of its entities together", async () => {

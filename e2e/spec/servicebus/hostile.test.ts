@@ -70,7 +70,7 @@ it("an oversized message is refused at once and reported to operators, and its s
   await sender.sendMessages({ body: "x" });
   const text = expect.stringMatching(/^message size 9000\d{3} is larger than the maximum \(8387584/);
   const { refusals } = await new Http(managementUrl(gateway)).get("overview");
-  expect(refusals).toMatchObject([{ name: "message-too-large", text }]);
+  expect(refusals).toMatchObject([{ name: "amqp:link:message-size-exceeded" }, { name: "message-too-large", text }]);
   expect(gateway.lines.filter(({ refusal }) => refusal === "message-too-large")).toHaveLength(1);
 });
 
