@@ -230,12 +230,12 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
       when: "opens one more than there may be",
       from: "socket",
       method: "connection.open",
-      says: /connection limit \(1\) is reached/,
-      env: { AMQP_MAX_CONNECTIONS: "1" },
+      says: /access to vhost 'shop' refused: connection limit \(1\) is reached/,
+      env: { AMQP_MAX_CONNECTIONS: "1", AMQP_VHOSTS: "shop" },
       provoke: async (scene) => {
         await scene.another();
         await tune(scene, {});
-        scene.socket.send(0, "connection.open", { virtualHost: "/" });
+        scene.socket.send(0, "connection.open", { virtualHost: "shop" });
       },
     },
   ],

@@ -480,7 +480,7 @@ function faultText(result: unknown): string {
 
 /** A refusal's text with the name that the client has for its virtual host, of which the refusal knows nothing. */
 export function textIn({ text }: Pick<Refusal, "text">, vhost: string): string {
-  return vhost === "/" ? text : text.replaceAll("in vhost '/'", () => `in vhost '${vhost}'`);
+  return vhost === "/" ? text : text.replace(/(?<=(in|to) vhost ')\/(?=')/g, () => vhost);
 }
 
 /** The reason for closing the connection of a publisher that asked for no outcome. */

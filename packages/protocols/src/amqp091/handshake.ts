@@ -8,7 +8,7 @@
  */
 
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
-import { type Refusal, refuse, serves } from "@amqp/core/ports";
+import { type Refusal, refuse, serves, textIn } from "@amqp/core/ports";
 import { Deadline } from "@amqp/jetstream/util";
 import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
 import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
@@ -195,7 +195,7 @@ export class Handshake {
   #entered(virtualHost: string, isThere: boolean): Refusal | undefined {
     if (!isThere) return this.#connection.login.refusalOf(virtualHost);
     const refusal = this.#connection.login.open();
-    if (refusal !== undefined) return refusal;
+    if (refusal !== undefined) return { ...refusal, text: textIn(refusal, virtualHost || "/") };
     this.end();
     this.#connection.opened(virtualHost);
     return undefined;
