@@ -91,7 +91,7 @@ function options(series: readonly Series[], element: HTMLElement, onPoint: Chart
         stroke: color(name),
         ...(place === 0 && { fill: `${color(name)}18` }),
         width: 2,
-        points: { show: false },
+        points: { show: ({ data: [times] }: uPlot) => times.length === 1 },
         ...(dash === undefined ? {} : { dash }),
       })),
     ],

@@ -99,7 +99,7 @@ export function Channels({ route, vhost }: ListedProps): JSX.Element {
           cell: ({ name, vhost, user_provided_name: given, connection_details: connection }: Channel) => (
             <>
               {given !== undefined && <div>{given}</div>}
-              <ConnectionLink vhost={vhost} name={connection.name} text={name} />
+              <ConnectionLink vhost={vhost} name={connection.name} text={name.replace(/ -> \S+/, "")} />
             </>
           ),
         },

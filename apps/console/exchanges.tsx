@@ -102,7 +102,6 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
           ["Discarded", count(totalOf(data, "drop_unroutable"))],
         ]}
       />{" "}
-      <LiveRates lines={LINES} of={data} />
       <section>
         <h2>Routes</h2>
         <RoutesDrawing
@@ -115,6 +114,7 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
         />
       </section>
       <Routing route={route} vhost={vhost} reached={reached} error={routed.error} />
+      <LiveRates lines={LINES} of={data} />
       {!isDelaying && <Delayed path={path} />}
     </>
   );

@@ -95,7 +95,7 @@ export function LiveRates({
   );
   return (
     <section>
-      <History title="Messages per second" lines={lines} points={points} />
+      <History title="Messages per second since this view was opened" lines={lines} points={points} />
     </section>
   );
 }

@@ -159,7 +159,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
 /** The messages that consumers keep returning. The ordinary list misses them while a consumer holds them. */
 function Looping({ source }: { readonly source: Source }): JSX.Element | null {
   const path = `${source.path}/peek?looping=true&decode=true&count=${PAGE_SIZE}&truncate=${PREVIEW_BYTES}`;
-  const { data = [] } = useLive<readonly Message[]>(path, 5_000);
+  const { data = [] } = useLive<readonly Message[]>(path, 0);
   if (data.length === 0) return null;
   return (
     <section>

@@ -153,6 +153,7 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
   const totals: readonly (readonly [string, number])[] = isTopic
     ? [
         ["Subscriptions", data.subscriptions.length],
+        ["Discarded", discardedOf(data)],
         ["Scheduled", data.scheduled],
       ]
     : [
