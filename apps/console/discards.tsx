@@ -16,6 +16,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ["unroutable", "Unroutable"],
   ["expired", "Expired"],
   ["maxlen", "Length limit"],
+  ["queue_full", "Queue full"],
   ["rejected", "Rejected"],
   ["delivery_limit", "Delivery limit"],
   ["purged", "Purged"],
