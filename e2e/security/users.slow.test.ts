@@ -1,4 +1,4 @@
-// Users on the embedded server as an operator sets them up: the README's commands, the settings, restarts and workers.
+// Users on the embedded server as an operator sets them up: the tutorial's commands, the settings, restarts and workers.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
@@ -38,7 +38,7 @@ function documented(program: string, first: string): string[][] {
     );
 }
 
-it("the README's two commands give a reader that cannot publish or delete over 0-9-1, AMQP 1.0 and HTTP", async () => {
+it("the tutorial's two commands give a reader that cannot publish or delete over 0-9-1, AMQP 1.0 and HTTP", async () => {
   const [serve = [], load = [], ...more] = documented("npm start --", "--user");
   expect(more).toEqual([]);
   const gateway = await startGateway({ args: serve.map((word) => (word === "15672" ? "0" : word)) });

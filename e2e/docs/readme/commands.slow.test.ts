@@ -3,7 +3,7 @@
  * its settings; what would run for minutes, that there is such a program.
  */
 import { spawnSync } from "node:child_process";
-import { chmodSync, copyFileSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
@@ -38,8 +38,8 @@ const PROGRAMS: Readonly<Record<string, string>> = {
 };
 
 const commands = blocks.filter((block) => block.language === "sh" && !isElsewhere(block));
-/** With what they print; `…` stands for lines that are left out. */
-const sessions = blocks.filter(({ language }) => language === "console");
+/** With what they print; `…` stands for lines that are left out. session.slow.test.ts runs the README. */
+const sessions = blocks.filter(({ document, language }) => language === "console" && document !== "README.md");
 
 describe("the commands of the documents", () => {
   const folder = temporaryFolder("docs");
@@ -51,6 +51,7 @@ describe("the commands of the documents", () => {
       chmodSync(join(folder, name), 0o755);
     }
     copyFileSync(entityFile([{ Name: "orders" }]), join(folder, "Config.json"));
+    symlinkSync(join(root, "examples"), join(folder, "examples"));
     gateway = await startGateway({ env: { AMQP_NAMES: "escaped" } });
   });
   afterAll(releaseAll);

@@ -1,4 +1,4 @@
-/** The README's example works as pasted, and its three messages are readable through the route that the page uses. */
+/** The tutorial's example works as pasted, and its three messages are readable through the route that the page uses. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { startTestBroker } from "@amqp/gateway";
@@ -8,7 +8,7 @@ import { PATIENCE } from "../../harness/patience.ts";
 import { blocks } from "./documents.ts";
 
 test("the example sends a message in each protocol", async () => {
-  const { code = "" } = blocks.find(({ document, language }) => document === "README.md" && language === "js") ?? {};
+  const { code = "" } = blocks.find(({ document, language }) => document === "docs/users/first-steps.md" && language === "js") ?? {};
   const broker = await startTestBroker();
   onTestFinished(broker.stop);
   const http = new Http(broker.managementUrl ?? "");

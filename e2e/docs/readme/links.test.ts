@@ -51,7 +51,7 @@ test.each(globSync("{apps,packages}/*/README.md", { cwd: root }))("%s stands alo
 });
 
 test("the README's speeds are rows of the manual's table", () => {
-  const rows = readProse("README.md").match(/^\| .+ \| \d\.\d\d \|$/gmu) ?? [];
+  const rows = /^## Speed$(.+?)^## /msu.exec(readProse("README.md"))?.[1]?.match(/^\|.+/gmu)?.slice(2) ?? [];
   expect(rows).not.toEqual([]);
   const manual = readProse("docs/operators/performance.md").replace(/ +/gu, " ");
   for (const row of rows) expect(manual).toContain(row);

@@ -59,7 +59,7 @@ it("serves the messages of both kinds on a second gateway and after a restart, o
   await client.close();
 });
 
-it("keeps the messages through the README's steps, and accepts no earlier key once there are passwords", async () => {
+it("keeps the messages through the tutorial's steps, and accepts no earlier key once there are passwords", async () => {
   const dataDir = temporaryFolder("features");
   const first = await bootGateway({ dataDir, args: FEATURES });
   await fill(first);
@@ -78,7 +78,7 @@ it("keeps the messages through the README's steps, and accepts no earlier key on
   const { code = "" } = blocks.find((block) => block.code.startsWith("npm start -- backup")) ?? {};
   for (const line of code.replace("# on a cluster, add ", "").split("\n").slice(0, 2)) {
     const words = line
-      .replace("moved", backup)
+      .replace("../moved", backup)
       .replace(/nats:\S+/, urls)
       .split(/ +/)
       .slice(3);
