@@ -75,6 +75,8 @@ export class Bodies {
       this.#loaded.delete(sequence);
       this.#bytes -= sizeOf(loaded);
       this.#aheadBytes = Math.min(MAX_BYTES, this.#aheadBytes + 2 * sizeOf(loaded));
+      // The cursor was silent because it had no room, which is no reason to read its next messages a second time.
+      if (sequence <= this.#passedUpTo) this.#silentTicks = 0;
       this.#reader?.resume();
       return loaded;
     }
@@ -126,12 +128,15 @@ export class Bodies {
     const transferred = 1 + (spacing - 1) * Math.max(1, Math.floor(sorter.facts.averageBytes / SMALL_BODY_BYTES));
     const isFiltered = transferred > DENSE_SPACING && stream !== undefined && isCheapToSearch(stream, own);
     if (!isFiltered && (transferred > MAX_SPACING || this.#isWasteful)) return undefined;
-    if (spacing > MAX_SPACING && sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE) return undefined;
+    // A read by sequence encodes the body as text, so large messages are worth a longer scan.
+    const isSparse = spacing > MAX_SPACING * sorter.readCost(1);
+    if (isSparse && sorter.backlogCursors >= MAX_CURSORS_BESIDE_SPARSE) return undefined;
     sorter.backlogCursors++;
     this.#silentTicks = 0;
     return new Reader<PulledMessage>(
       {
         openCursor: (position) => this.#jetstream.openCursor(isFiltered ? own : [">"], position, true),
+        averageBytes: sorter.facts.averageBytes,
         nextAbove: async (position) => sequences.next(position),
       },
       above,
@@ -175,10 +180,12 @@ export class Bodies {
     const { requests } = this.#sorter;
     const count = Math.min(BATCH_MESSAGES, Math.ceil(SHARED_BYTES / MAX_CURSORS / this.#latestBytes));
     const wanted = sequences.head(count).filter((sequence) => !this.#loaded.has(sequence));
+    // A queue that keeps up must not wait behind the reads of backlogs.
+    const priority = sequences.length < BATCH_MESSAGES ? "high" : "low";
     this.#isReading = true;
     try {
       const messages = await Promise.all(
-        wanted.map((sequence) => requests.run(() => this.#jetstream.readMessage(sequence))),
+        wanted.map((sequence) => requests.run(() => this.#jetstream.readMessage(sequence), priority)),
       );
       for (const message of messages) if (message !== undefined) this.#keep(toPulled(message));
       if (messages[0] === undefined)

@@ -21,6 +21,8 @@ const MAX_SILENCE_MS = 500;
 /** The messages that a {@link Reader} reads. */
 export interface ReaderSource<Message> {
   openCursor(above: number): Promise<Cursor<Message>>;
+  /** The likely size of a message. Without it, one small message at the start can cause a request for many large ones. */
+  readonly averageBytes?: number;
   /** The next sequence, as the stream's leader has it. */
   nextAbove(above: number): Promise<number | undefined>;
   /** With this, the reader goes on one message at a time while NATS gives it no cursor. */
@@ -53,7 +55,7 @@ export class Reader<Message extends Delivery> {
   readonly #sink: ReaderSink<Message>;
   readonly #log: Log;
   readonly #lifetime: Lifetime = new Lifetime();
-  #averageBytes = 0;
+  #averageBytes: number;
   #reading: Reading<Message> | undefined;
   #isOpening: boolean = false;
   /** Counts the calls of {@link leave}, which also give up a cursor that is being opened. */
@@ -63,6 +65,7 @@ export class Reader<Message extends Delivery> {
   constructor(source: ReaderSource<Message>, above: number, sink: ReaderSink<Message>, log: Log) {
     this.#source = source;
     this.position = above;
+    this.#averageBytes = source.averageBytes === undefined ? 0 : source.averageBytes + MESSAGE_OVERHEAD_BYTES;
     this.#sink = sink;
     this.#log = log;
   }

@@ -187,7 +187,11 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
             ended: (missing, why) => sink.ended(missing, why),
             message: (message) => {
               if (withBodies && isOpen) nats.readByCursor(message, cursor);
-              sink.message(withBodies ? message : { ...message, body: NO_BODY, omittedBytes: message.body.length });
+              sink.message(
+                withBodies
+                  ? message
+                  : { ...message, pending: message.pending, body: NO_BODY, omittedBytes: message.body.length },
+              );
             },
           });
           const drain = () => {
