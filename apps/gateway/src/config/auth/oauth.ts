@@ -65,7 +65,7 @@ function readServers(conf: Conf): readonly ResourceServer[] {
   const servers = [...serverKeys].map(([name, keys]) => toServer(name, keys));
   for (const [key, value] of [conf, ...providerKeys.values(), ...serverKeys.values()].flatMap((keys) => [...keys]))
     if (!ALWAYS.test(`${key}=${value.text}`))
-      throw bad(value, "is not supported", { instead: "remove it; docs/operators/security.md lists the keys" });
+      throw bad(value, "is not supported", { instead: "remove it; docs/operators/oauth.md lists the keys" });
   return id === undefined
     ? servers
     : [toServer(id.text, new Map()), ...servers.filter((each) => each.resourceServerId !== id.text)];
