@@ -8,7 +8,8 @@ import { PATIENCE } from "../../harness/patience.ts";
 import { blocks } from "./documents.ts";
 
 test("the example sends a message in each protocol", async () => {
-  const { code = "" } = blocks.find(({ document, language }) => document === "docs/users/first-steps.md" && language === "js") ?? {};
+  const { code = "" } =
+    blocks.find(({ document, language }) => document === "docs/users/first-steps.md" && language === "js") ?? {};
   const broker = await startTestBroker();
   onTestFinished(broker.stop);
   const http = new Http(broker.managementUrl ?? "");
