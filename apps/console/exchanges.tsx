@@ -193,7 +193,6 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
           settings: { content: declaration },
         }}
       >
-        {" "}
         {!data.internal && <Publish vhost={vhost} exchange={name} />}
         {!name.startsWith("amq.") && (
           <Remove

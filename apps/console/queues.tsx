@@ -123,7 +123,6 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
   );
   const queued = (
     <>
-      {" "}
       <Messages
         route={route}
         source={{
@@ -139,7 +138,6 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
   );
   const consumers = (
     <>
-      {" "}
       <Table
         caption="Consumers"
         columns={consumerColumns(vhost)}
@@ -215,7 +213,6 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
           settings: { content: declaration },
         }}
       >
-        {" "}
         <Publish vhost={vhost} exchange="amq.default" queue={name} />
         {data.type !== "stream" && (
           <Action

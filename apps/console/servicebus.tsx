@@ -164,7 +164,6 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
       ];
   const overview = (
     <>
-      {" "}
       <Totals
         totals={[
           ...totals.map(([title, value]) => [title, count(value)] as const),
@@ -201,7 +200,6 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
   );
   const subscriptions = (
     <>
-      {" "}
       <section>
         <div class="tools">
           <h2>Subscriptions</h2>
@@ -249,7 +247,6 @@ export function EntityPage({ route, name }: { readonly route: Route; readonly na
           settings: { content: <Facts title="Properties" facts={readableProperties(data)} /> },
         }}
       >
-        {" "}
         {kind !== "subscription" && <Send name={name} />}
         {isEditable && <EditEntity entity={data} />}
         {isEditable && (
