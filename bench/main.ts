@@ -39,7 +39,7 @@ import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CALM } from "./rows/calm.ts";
 import { CONSUME } from "./rows/consume.ts";
 import { LARGE } from "./rows/large.ts";
-import { MANY_QUEUES, MANY_QUEUES_ON_THREE } from "./rows/many-queues.ts";
+import { MANY_QUEUES, MANY_QUEUES_ON_THREE, MANY_QUORUM_QUEUES } from "./rows/many-queues.ts";
 import { PROFILE, UNUSED_PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
 import { STREAM_QUEUES, WAITING_DELAYS } from "./rows/streams.ts";
@@ -61,6 +61,12 @@ const PARTS: readonly Part[] = [
     title: "The RabbitMQ profile",
     rows: [...PROFILE, ...STREAM_QUEUES, ...MANY_QUEUES],
     ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq" } }),
+    reference: startReference,
+  },
+  {
+    title: "Quorum queues with checkpoints",
+    rows: MANY_QUORUM_QUEUES,
+    ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq", AMQP_QUORUM_QUEUES: "checkpoints" } }),
     reference: startReference,
   },
   {

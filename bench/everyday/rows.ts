@@ -24,7 +24,7 @@ const tableRow = (...cells: readonly unknown[]): string => `| ${cells.join(" | "
 const figure = (value: number, digits: number): string => (Number.isNaN(value) ? "" : value.toFixed(digits));
 
 /** Operations a second; NaN if nothing was measured. */
-async function rateOf(count: number, run: (meter: Meter) => Promise<void> | undefined): Promise<number> {
+export async function rateOf(count: number, run: (meter: Meter) => Promise<void> | undefined): Promise<number> {
   let elapsed = Number.NaN;
   await run(async (work) => {
     const began = performance.now();

@@ -1,4 +1,4 @@
-// Many classic queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on every node.
+// Many queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on every node.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect, type Options } from "amqplib";
@@ -18,6 +18,7 @@ interface Shape {
   readonly window: number;
   readonly isBroadcast?: boolean;
   readonly isExclusive?: boolean;
+  readonly type?: "classic" | "quorum";
 }
 
 /** Times work that consists of so many operations. */
@@ -37,7 +38,7 @@ async function sampleOf({ pids }: Target, operations: number, work: () => Promis
 }
 
 async function measureShape(target: Target, shape: Shape, scale: number): Promise<Sample> {
-  const { window, isBroadcast = false, isExclusive = false } = shape;
+  const { window, isBroadcast = false, isExclusive = false, type = "classic" } = shape;
   const open = () => connect(`amqp://127.0.0.1:${target.port}`, { noDelay: true });
   const [sending, receiving] = [await open(), await open()];
   const [publisher, consumer] = [await sending.createConfirmChannel(), await receiving.createChannel()];
@@ -51,7 +52,7 @@ async function measureShape(target: Target, shape: Shape, scale: number): Promis
     await publisher.assertExchange(exchange, "fanout");
     await consumer.prefetch(50);
     for (const queue of queues) {
-      await consumer.assertQueue(queue, { exclusive: isExclusive });
+      await consumer.assertQueue(queue, { exclusive: isExclusive, arguments: { "x-queue-type": type } });
       if (isBroadcast) await consumer.bindQueue(queue, exchange, "");
       const receive: Parameters<Channel["consume"]>[1] = (message) => {
         if (message !== null && !isExclusive) consumer.ack(message);
@@ -120,6 +121,12 @@ export const MANY_QUEUES: readonly Row[] = [
     isBroadcast: true,
     isExclusive: true,
   }),
+];
+
+/** For a gateway with `AMQP_QUORUM_QUEUES=checkpoints`. */
+export const MANY_QUORUM_QUEUES: readonly Row[] = [
+  shapeRow("1,000 busy quorum queues", 1.7, { messages: 30_000, window: 500, type: "quorum" }),
+  shapeRow("a broadcast to 1,000 quorum queues", 2.5, { messages: 100, window: 1, isBroadcast: true, type: "quorum" }),
 ];
 
 /** `percentile`: the row's rate is the inverse of that delivery time, so that a ratio above 1 is in our favour here too. */
