@@ -1,10 +1,11 @@
 /**
  * `npm run release` builds the standalone tarball of the last commit into release/. It works in a copy, so the clone stays as it is.
  * `--packages` adds the npm packages and a bill of materials. `--publish` also publishes the packages, and can be repeated.
+ * `npm run release -- codec` builds only the tarballs of that package and its dependencies.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { output, root, step } from "./child.mjs";
@@ -21,7 +22,16 @@ const packages = join(destination, "packages");
  * @returns {Promise<number>} the exit code
  */
 export async function release({ env, args }) {
-  const { values } = parseArgs({ args, options: { packages: { type: "boolean" }, publish: { type: "boolean" } } });
+  const { values, positionals: names } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: { packages: { type: "boolean" }, publish: { type: "boolean" } },
+  });
+  const known = packageFolders().map((folder) => basename(fileURLToPath(folder)));
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`unknown package ${unknown}: use ${known.join(", ")}`);
+  if (names.length > 0 && (values.packages || values.publish))
+    throw new Error("--packages and --publish apply to all packages: omit the package names");
   if (values.publish) await checkReleasable(clone, env);
   const copy = mkdtempSync(join(tmpdir(), "amqp-release-"));
   /** @type {(what: string, command: string, ...rest: string[]) => Promise<void>} */
@@ -31,9 +41,16 @@ export async function release({ env, args }) {
   await git("worktree", "add", "--quiet", "--detach", copy, "HEAD");
   try {
     await quietly("installing the build tools", "pnpm", ...BUILT, "install", "--frozen-lockfile", "--prefer-offline");
-    await quietly("building", "pnpm", "exec", "turbo", "run", "build", "--no-update-notifier");
+    const selected = names.map((name) => `--filter=@amqp/${name}`);
+    await quietly("building", "pnpm", "exec", "turbo", "run", "build", ...selected, "--no-update-notifier");
     rmSync(destination, { recursive: true, force: true });
     mkdirSync(destination);
+    if (names.length > 0) {
+      const needed = names.map((name) => `--filter-prod=@amqp/${name}...`);
+      await quietly("packing", "pnpm", ...needed, "exec", "pnpm", "pack", "--pack-destination", destination);
+      for (const name of readdirSync(destination)) console.log(join("release", name));
+      return 0;
+    }
     await output("npm", ["pack", "--pack-destination", destination], { cwd: assemble(copy), env });
     console.log(join("release", ...readdirSync(destination)));
     if (!values.packages && !values.publish) return 0;

@@ -19,16 +19,16 @@ const stampFile = new URL("node_modules/.stamp", home);
  * `engines.node` of every package.
  * @type {[number, number]}
  */
-const least = [22, 15];
+export const MIN_NODE_VERSION = [22, 15];
 /** Conda-forge's latest build of this line, since no updater watches this file; npm's is pinned in tools/toolchain/package.json. */
 const conda = "nodejs=24";
 /** Parts of a Node installation that running it does not need. */
 const UNUSED = ["include", "share", "conda-meta", "lib/node_modules"];
 
 /** @param {string} version */
-function newEnough(version) {
+export function newEnough(version) {
   const [major = 0, minor = 0] = version.split(".").map(Number);
-  return major > least[0] || (major === least[0] && minor >= least[1]);
+  return major > MIN_NODE_VERSION[0] || (major === MIN_NODE_VERSION[0] && minor >= MIN_NODE_VERSION[1]);
 }
 
 /** Whether the pinned pnpm has started this script, and is on PATH for the scripts and for turbo. */
@@ -61,7 +61,7 @@ export async function toolchain({ keepDownloads = true } = {}) {
   const bin = fileURLToPath(new URL("node_modules/.bin", home));
   const pinned = fileURLToPath(new URL("node_modules/.bin/node", home));
   if (!own && !existsSync(pinned)) {
-    const version = `Node ${least.join(".")} or newer is needed, this is ${process.versions.node}`;
+    const version = `Node ${MIN_NODE_VERSION.join(".")} or newer is needed, this is ${process.versions.node}`;
     throw new Error(
       `${version}, and none is pinned for ${process.platform}-${process.arch}: install one and run this again`,
     );

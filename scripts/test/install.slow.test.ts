@@ -132,3 +132,12 @@ test("the one tarball of npm run release", async () => {
   expect(tarballs).toHaveLength(1);
   await expectToInstall(join(repository, "release", ...tarballs));
 });
+
+test("npm run release -- codec gives a tarball that works alone", async () => {
+  await expect(npm(repository, "run", "release", "--", "codek")).rejects.toThrow("unknown package codek");
+  const tarball = (await npm(repository, "--silent", "run", "release", "--", "codec")).trim();
+  const cwd = emptyProject();
+  await npm(cwd, "install", join(repository, tarball));
+  expect(await node(cwd, 'console.log(Object.keys(await import("@amqp/codec")).length > 0)')).toBe("true\n");
+  expect(existsSync(join(cwd, "node_modules/@amqp/codec/dist/index.d.ts"))).toBe(true);
+});

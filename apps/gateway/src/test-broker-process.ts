@@ -1,10 +1,10 @@
 /** The process of `startTestBroker`. It serves until its parent disconnects or dies, and then deletes its data. */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError, thisMachine } from "@amqp/embedded-nats/util";
 import { addressesOf } from "./boot/addresses.ts";
 import { boot, type Gateway } from "./boot/boot.ts";
 import type { Config } from "./config/config.ts";
@@ -55,7 +55,7 @@ function readArguments(): Config {
     AMQP_SYNC: "interval",
     LOG_LEVEL: "warn",
   };
-  const machine = { env, platform: process.platform, home: homedir() };
+  const machine = thisMachine(env);
   const command = parseWithDefaults(process.argv.slice(2), machine, withTestDefaults);
   if (command.kind !== "run")
     throw new BootError(command.kind === "error" ? command.text : `--${command.kind} starts no broker`);

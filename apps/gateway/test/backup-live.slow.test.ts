@@ -114,7 +114,8 @@ it.each([
     return consumers;
   };
   const { streams } = await backUp(source.job);
-  expect(readdirSync(source.job.folder)).toHaveLength(streams.length + 1);
+  expect(readdirSync(source.job.folder)).toHaveLength(streams.length + 2);
+  expect(readFileSync(join(source.job.folder, ".gitignore"), "utf8")).toMatch(/^\*$/m);
   expect(streams.map(({ state, consumers }) => [state.messages, consumers])).toEqual([
     [expect.any(Number), type === "classic" ? [] : ["work"]],
     [expect.any(Number), []],

@@ -2,5 +2,5 @@
 
 export { BootError } from "./util/boot-error.ts";
 export { codeOf } from "./util/error-code.ts";
-export { dataFolder, type Machine } from "./util/folders.ts";
+export { dataFolder, type Machine, thisMachine } from "./util/folders.ts";
 export { makeFolder } from "./util/make-folder.ts";

@@ -60,6 +60,13 @@ function find(options: FindOptions): ReturnType<typeof findNatsServer> {
   return findNatsServer({ cache, fetchers: [], tell: (line) => told.push(line), ...options });
 }
 
+it("keeps a download in the data folder if the cache folder cannot be created", async () => {
+  const options = { env: {}, cache: join(server("file", "2.16.0"), "cache"), dataDir: join(folder, "data") };
+  const { path } = await find({ ...options, fetchers: [gives("release", "2.16.0")] });
+  expect(path).toBe(join(folder, "data/downloads/2.16.0/nats-server"));
+  expect(await find(options)).toMatchObject({ path });
+});
+
 describe("NATS_SERVER_BIN", () => {
   it("is taken before anything else", async () => {
     const path = server("mine", "2.16.0");

@@ -265,7 +265,7 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   const changesUsers = config.auth.kind === "users" && cluster.isPrimary;
   if (nats.kind === "embedded" || changesUsers) await steps.take(() => probePorts(config));
   if (nats.kind === "servers") return nats;
-  const found = await steps.take(() => findNatsServer({ tell: (line) => log.info(line) }));
+  const found = await steps.take(() => findNatsServer({ dataDir: nats.dataDir, tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
   const start = (isClosed: boolean, within: Steps): Promise<ConfigOnNats["nats"]> =>
     startEmbedded({ ...config, nats }, found.path, isClosed, log, within);

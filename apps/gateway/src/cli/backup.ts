@@ -149,7 +149,7 @@ async function withServer<T>(place: Place, isRestore: boolean, use: (place: Plac
   if (dataDir === undefined || (!isRestore && (hasRunningGateway(dataDir) || isLockedElsewhere(dataDir))))
     return await use(place);
   const server = await EmbeddedServer.start({
-    binary: (await findNatsServer({ tell: printError })).path,
+    binary: (await findNatsServer({ dataDir, tell: printError })).path,
     port: 0,
     dataDir,
     // Closes the port, since the data may belong to a gateway with users.

@@ -13,7 +13,7 @@ import { serve } from "./serve.ts";
 /** Resolves to the exit code. */
 export async function serveForDevelopment(config: Config): Promise<number> {
   // The log is quiet, but a download must not look like a hang.
-  if (config.nats.kind === "embedded") await findNatsServer({ tell: printError });
+  if (config.nats.kind === "embedded") await findNatsServer({ dataDir: config.nats.dataDir, tell: printError });
   return await serve(config, (gateway) => printBanner(gateway, config));
 }
 

@@ -1,8 +1,7 @@
 /** The commands of `amqp-gateway`, their options and examples. The other files of this folder implement them. */
-import { homedir } from "node:os";
 import process from "node:process";
 import type { Management } from "@amqp/broker/internal";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import { BootError, type Machine, thisMachine } from "@amqp/embedded-nats/util";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { readLimits } from "../config/broker/limits.ts";
@@ -35,7 +34,7 @@ import { showQueues, showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
 
-const machine: Machine = { env: process.env, platform: process.platform, home: homedir() };
+const machine: Machine = thisMachine();
 
 const ABOUT_SETTINGS = `Each setting is a flag, an environment variable (shown in brackets), and a key of the file that --config names.
 A flag wins over the environment, the environment over the file. Commands that inspect a broker need only the NATS

@@ -1,6 +1,5 @@
 /** Parses a command line into a configuration, for programs that embed a gateway. */
-import { homedir } from "node:os";
-import type { Machine } from "@amqp/embedded-nats/util";
+import { type Machine, thisMachine } from "@amqp/embedded-nats/util";
 import { CommanderError, Command as CommandLine } from "commander";
 import { type ParsedConfig, withDeprecatedKeys } from "../deprecated.ts";
 import { readConfig } from "./config.ts";
@@ -16,10 +15,7 @@ export type Command =
   | { readonly kind: "error"; readonly text: string };
 
 /** Reads the options of `amqp-gateway serve` (`argv` without node, script and command) and the machine's environment. */
-export function parseConfig(
-  argv: readonly string[],
-  machine: Machine = { env: process.env, platform: process.platform, home: homedir() },
-): Command {
+export function parseConfig(argv: readonly string[], machine: Machine = thisMachine()): Command {
   return parseWithDefaults(argv, machine, (given) => given);
 }
 

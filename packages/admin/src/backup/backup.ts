@@ -2,7 +2,7 @@
  * Writes a backup of a deployment. While no gateway runs it takes JetStream's snapshots, which are compressed and have every
  * acknowledgement. Those are consistent only if nothing changes, so a running deployment is copied by `live.ts`.
  */
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
@@ -40,6 +40,7 @@ export async function backUp(job: Job, profile?: Profile): Promise<Manifest> {
       profile: (await patiently(job, () => runningProfile(job))) ?? profile,
       streams,
     };
+    await writeFile(join(folder, ".gitignore"), "# A backup contains messages and password hashes.\n*\n");
     await writeManifest(folder, manifest);
     return manifest;
   } catch (error) {

@@ -5,10 +5,9 @@
  */
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { BootError } from "../util/boot-error.ts";
-import { cacheFolder } from "../util/folders.ts";
+import { cacheFolder, thisMachine } from "../util/folders.ts";
 import { makeFolder } from "../util/make-folder.ts";
 import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
@@ -33,6 +32,8 @@ export interface FindOptions {
   readonly tell?: (line: string) => void;
   /** Where fetched servers are kept. */
   readonly cache?: string;
+  /** The data folder, which keeps fetched servers if the cache cannot be created, as for a user without a home folder. */
+  readonly dataDir?: string;
   /** Ways to fetch one, each into an empty folder; by default the release archive, Homebrew and apt. The first also replaces an outdated download. */
   readonly fetchers?: readonly Fetcher[];
 }
@@ -63,11 +64,11 @@ const REMEDY = "put one on PATH, or set NATS_SERVER_BIN to its path, or set NATS
  */
 export async function findNatsServer(options: FindOptions = {}): Promise<FoundNatsServer> {
   const { env = process.env, tell = () => {}, fetchers = FETCHERS } = options;
-  const cache = options.cache ?? join(cacheFolder({ env, platform: process.platform, home: homedir() }), "nats-server");
   if (env.NATS_SERVER_BIN !== undefined && env.NATS_SERVER_BIN !== "") return fromVariable(env.NATS_SERVER_BIN);
   const tried: string[] = [];
   const installed = await fromPath(env.PATH ?? "", tell, tried);
   if (installed !== undefined) return installed;
+  const cache = usableCache(options.cache ?? join(cacheFolder(thisMachine(env)), "nats-server"), options.dataDir);
   let found = await fromCache(cache, tried);
   // The marker limits a machine without access to the release to one attempt for each tested version.
   const markerOf = ({ version }: FoundNatsServer): string => join(cache, version, `instead-of-${TESTED_VERSION}`);
@@ -77,6 +78,15 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
   if (found && isOutdated(found)) await writeFile(markerOf(found), "").catch(() => undefined);
   return found ?? fail(tried);
+}
+
+function usableCache(cache: string, dataDir: string | undefined): string {
+  try {
+    makeFolder(cache);
+    return cache;
+  } catch {
+    return dataDir === undefined ? cache : join(dataDir, "downloads");
+  }
 }
 
 /** An explicit path has no fallback: using another server would hide the mistake. */
@@ -127,7 +137,8 @@ async function fromFetch(
 ): Promise<FoundNatsServer | undefined> {
   let folder: string | undefined;
   try {
-    makeFolder(cache);
+    // This may create the data folder, which is private.
+    makeFolder(cache, 0o700);
     folder = await mkdtemp(join(cache, "fetching-"));
     const binary = await fetcher.fetch(folder, tell);
     const asked = await askVersion(binary);

@@ -1,7 +1,8 @@
 /**
  * The per-user folders: where the embedded server keeps its messages when AMQP_DATA_DIR names no other place, and where a
- * fetched nats-server is kept. Pure, so that every platform's rule is tested on any.
+ * fetched nats-server is kept. The rules are pure, so that every platform's rule is tested on any.
  */
+import { homedir } from "node:os";
 import { posix, win32 } from "node:path";
 
 /** The inputs of the rules: the environment, `process.platform` and `os.homedir()`. */
@@ -12,6 +13,16 @@ export interface Machine {
 }
 
 const NAME = "amqp-gateway";
+
+/** Describes this machine. A user without `HOME` or an entry in /etc/passwd gets the home folder `/`, as in Docker. */
+export function thisMachine(env: Machine["env"] = process.env): Machine {
+  const { platform } = process;
+  try {
+    return { env, platform, home: homedir() };
+  } catch {
+    return { env, platform, home: "/" };
+  }
+}
 
 /** The folder of the embedded server's messages: XDG's data home, or what macOS and Windows have for it. */
 export function dataFolder({ env, platform, home }: Machine): string {
