@@ -24,7 +24,7 @@ describe("boot fails closed", () => {
       env: { ...natsServer.env, NATS_URL: open.url, AMQP_NATS_ACCOUNTS: accounts },
     });
     expect(code).not.toBe(0);
-    expect(lines.some(({ msg }) => msg.includes("takes any login"))).toBe(true);
+    expect(lines.some(({ msg }) => msg.includes("accepts any login"))).toBe(true);
     await open.stop();
   });
 

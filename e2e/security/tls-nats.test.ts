@@ -45,12 +45,12 @@ describe.skipIf(reason !== undefined)("a NATS server with TLS", () => {
     const url = await serve();
     await serves({ NATS_URL: url, NATS_CA: authority.ca });
     await serves({ NATS_URL: url.replace("tls://", "nats://"), NATS_CA: authority.ca });
-    expect(await refusal({ NATS_URL: url })).toMatch(/shows a certificate that is not trusted .*NATS_CA/);
+    expect(await refusal({ NATS_URL: url })).toMatch(/presents a certificate that is not trusted .*NATS_CA/);
     expect(await refusal({ NATS_URL: url.replace("tls://", "nats://") })).toMatch(/not trusted .*NATS_CA/);
     const elsewhere = new Authority("another authority");
     expect(await refusal({ NATS_URL: url, NATS_CA: elsewhere.ca })).toMatch(/not trusted .*NATS_CA/);
     expect(await refusal({ NATS_URL: url.replace("localhost", "127.0.0.2"), NATS_CA: authority.ca })).toMatch(
-      /a certificate of another name|cannot be reached/,
+      /a certificate for another hostname|cannot be reached/,
     );
   });
 
@@ -59,7 +59,7 @@ describe.skipIf(reason !== undefined)("a NATS server with TLS", () => {
     const env = { NATS_URL: url, NATS_CA: authority.ca };
     await serves({ ...env, NATS_CERT: own.cert, NATS_KEY: own.key });
     expect(await refusal(env)).toMatch(/NATS_CERT and NATS_KEY/);
-    expect(await refusal({ ...env, NATS_CERT: own.cert, NATS_KEY: server.key })).toMatch(/does not fit/);
+    expect(await refusal({ ...env, NATS_CERT: own.cert, NATS_KEY: server.key })).toMatch(/does not match/);
     const junk = join(authority.folder, "junk.pem");
     writeFileSync(junk, "junk");
     expect(await refusal({ ...env, NATS_CA: junk })).toMatch(/of NATS_CA holds no certificate/);
@@ -76,6 +76,6 @@ describe.skipIf(reason !== undefined)("a NATS server with TLS", () => {
   it("is never left for one without: a server that offers no TLS gets no login", async () => {
     natsServer = await startNats({ conf: "authorization { user: ada, password: hunter2 }" });
     const env = { NATS_URL: `tls://127.0.0.1:${natsServer.port}`, NATS_USER: "ada", NATS_PASSWORD: "hunter2" };
-    expect(await refusal(env)).toMatch(/offers no TLS, which was asked for/);
+    expect(await refusal(env)).toMatch(/does not offer TLS, which the settings require/);
   });
 });

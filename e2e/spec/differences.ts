@@ -25,8 +25,8 @@ export const DIFFERENCES = {
   },
   "recover-async": { rabbitmq: "requeues", here: "540 on the channel, naming basic.recover", clause: "HIP §4" },
   "global-prefetch": {
-    rabbitmq: "since 4.3 basic.qos with global=true counts for each consumer, unless the operator permits global_qos",
-    here: "it counts for the channel",
+    rabbitmq: "since 4.3 basic.qos with global=true applies to each consumer, unless the operator permits global_qos",
+    here: "it applies to the whole channel",
     clause: "HIP §3",
   },
   "prefetch-size": { rabbitmq: "540 on the connection", here: "540 on the channel", clause: "HIP §4" },
@@ -63,10 +63,10 @@ export const DIFFERENCES = {
   "control-characters": {
     rabbitmq: "accepted in names",
     here: "406 on the channel",
-    clause: "HIP §2: NATS separates its own lines by them",
+    clause: "HIP §2: the NATS protocol uses them as delimiters",
   },
   "predeclared-exchanges": {
-    rabbitmq: "amq.headers and amq.match exist, beside amq.direct, amq.fanout and amq.topic",
+    rabbitmq: "amq.headers and amq.match exist, in addition to amq.direct, amq.fanout and amq.topic",
     here: "540 on the channel where they are used",
     clause: "HIP §2, §4",
   },
@@ -95,7 +95,7 @@ export const DIFFERENCES = {
   "large-properties": {
     rabbitmq: "accepts properties up to the size of a frame",
     here: "311 on the channel above 48,750 octets, or 131,052 under the RabbitMQ profile",
-    clause: "HIP §2.2: they ride in a NATS header, and NATS takes 64 KiB of headers",
+    clause: "HIP §2.2: properties are stored in a NATS header, and NATS allows 64 KiB of headers",
   },
   "syntax-errors": {
     rabbitmq: "501 for arguments that cannot be decoded; closes the socket for unknown methods and field types",

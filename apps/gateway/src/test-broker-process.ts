@@ -18,7 +18,8 @@ const stopped = once(stopping.signal, "abort");
 for (const event of ["disconnect", "SIGINT", "SIGTERM"]) process.on(event, () => stopping.abort());
 if (!process.connected) stopping.abort();
 process.on("uncaughtException", (error) => {
-  if (!stopping.signal.aborted) createErrorLog("fatal").fatal({ err: error }, "a bug: the test broker stops");
+  if (!stopping.signal.aborted)
+    createErrorLog("fatal").fatal({ err: error }, "internal error: stopping the test broker");
   stopping.abort();
 });
 

@@ -118,10 +118,10 @@ describe("a bad value is an error that names it", () => {
     [[], { NATS_URL: "http://bus:4222" }, "NATS_URL"],
     [[], { NATS_URL: "nats://ada:100%@a" }, "%25"],
     [[], { NATS_URL: " , " }, "NATS_URL"],
-    [[], { NATS_CREDS: "a.creds" }, "NATS_CREDS is for a NATS server that runs elsewhere"],
+    [[], { NATS_CREDS: "a.creds" }, "NATS_CREDS applies only to an external NATS server"],
     [[], { NATS_URL: "nats://a", NATS_PASSWORD: "hunter2" }, "NATS_USER"],
     [["--vhosts", "*,a"], {}, "separated by commas, or * alone"],
-    [[], { ...JWT, AMQP_VHOSTS: "*" }, "AMQP_VHOSTS is for AMQP_AUTH=none"],
+    [[], { ...JWT, AMQP_VHOSTS: "*" }, "AMQP_VHOSTS applies only to AMQP_AUTH=none"],
     [[], { AMQP_MANAGEMENT_HOST: "::1" }, "AMQP_MANAGEMENT_HOST is for the management API, which is off: set AMQP_M"],
     [[], { AMQP_SERVICEBUS_KEYS: "keys.json" }, "set AMQP_SERVICEBUS_CONFIG too"],
     [

@@ -45,8 +45,8 @@ describe("who may connect", () => {
     });
     expect(error([], { ...nats, NATS_URL: "" })).toMatch(/^NATS_URL is missing/);
     expect(error([], { ...nats, AMQP_NATS_ACCOUNTS: "" })).toMatch(/^AMQP_NATS_ACCOUNTS is missing/);
-    expect(error([], { ...nats, AMQP_AUTH: "jwt" })).toMatch(/^AMQP_NATS_ACCOUNTS is for AMQP_AUTH=nats/);
-    expect(error([], { ...nats, NATS_USER: "u", NATS_PASSWORD: "hidden" })).toMatch(/^NATS_USER is one login/);
+    expect(error([], { ...nats, AMQP_AUTH: "jwt" })).toMatch(/^AMQP_NATS_ACCOUNTS applies only to AMQP_AUTH=nats/);
+    expect(error([], { ...nats, NATS_USER: "u", NATS_PASSWORD: "hidden" })).toMatch(/^NATS_USER sets a single login/);
   });
 
   it("keys come a safe way only, and no algorithm of a shared secret is taken", () => {
@@ -83,7 +83,7 @@ describe("TLS", () => {
     [{ ...pair, AMQP_TLS_PORT: "5672" }, /is also the TLS port/],
     [{ NATS_URL: "a", NATS_CERT: "/c" }, /^NATS_CERT is set without its counterpart/],
     [{ NATS_URL: "a", NATS_KEY: "/k" }, /^NATS_KEY is set without its counterpart/],
-    [{ NATS_CA: "/a" }, /^NATS_CA is for a NATS server that runs elsewhere/],
+    [{ NATS_CA: "/a" }, /^NATS_CA applies only to an external NATS server/],
   ])("by halves is a mistake: %j", (env, line) => {
     expect(error([], env)).toMatch(line);
   });

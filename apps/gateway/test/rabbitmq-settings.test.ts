@@ -153,9 +153,9 @@ it.each<[string, string, Env?]>([
   ["listeners.ssl.default = 5671", "needs a certificate"],
   [`listeners.tcp.default = 10.0.0.1:1\n${TLS.replace("5671", "10.0.0.2:2")}`, "differs from the address"],
   [`${TLS}ssl_options.verify = verify_peer`, "needs a CA"],
-  [`${TLS}ssl_options.versions.1 = tlsv1.1`, "leaves no version"],
+  [`${TLS}ssl_options.versions.1 = tlsv1.1`, "disables every TLS version"],
   [`${CLIENTS}ssl_options.crl_check = true`, "restricts access"],
-  [`${HTTPS}management.ssl.ciphers.1 = ECDH-RSA-NONE`, "leaves no version"],
+  [`${HTTPS}management.ssl.ciphers.1 = ECDH-RSA-NONE`, "disables every TLS version"],
   ["auth_backends.1 = oauth2", "is incomplete"],
   ["auth_backends.1.authn = internal\nauth_backends.1.authz = ldap", "restricts access"],
   ["auth_mechanisms.1 = EXTERNAL", "asks for client certificates"],
@@ -173,7 +173,7 @@ it.each<[string, string, Env?]>([
   [`${ISSUER}auth_backends.1.authz = oauth2`, "restricts access"],
   [`${ISSUER}auth_backends.3.authn = oauth2\nauth_backends.3.authz = internal`, "restricts access"],
   [`${ISSUER}auth_backends.2.authn = oauth2\nauth_backends.2.authz = internal`, "remove auth_backends.2"],
-  ["", "none is accepted", { AMQP_OAUTH_STORED_RIGHTS: "1" }],
+  ["", "OAuth 2 is not configured", { AMQP_OAUTH_STORED_RIGHTS: "1" }],
   [`${ISSUER}auth_oauth2.default_oauth_provider = absent`, "names no provider"],
   [`${ISSUER}auth_oauth2.algorithms.1 = HS256`, "a shared secret"],
   ["loopback_users.guest = true", "restricts access", { AMQP_ALLOW_ANONYMOUS: "1" }],
@@ -332,8 +332,8 @@ it.each<[string, object, string?]>([
 });
 
 it.each<[string, RegExp]>([
-  ["{ssl_options, [{verify_fun, {fun m:f/3, []}}]}", /verify_fun in .*end TLS in a proxy/],
-  ["{ssl_options, [{partial_chain, fun m:f/1}]}", /partial_chain in .*end TLS in a proxy/],
+  ["{ssl_options, [{verify_fun, {fun m:f/3, []}}]}", /verify_fun in .*terminate TLS in a proxy/],
+  ["{ssl_options, [{partial_chain, fun m:f/1}]}", /partial_chain in .*terminate TLS in a proxy/],
   ["{ssl_options, [{eccs, [secp384r1]}]}", /eccs in .*cannot be enforced/],
   ["{ssl_options, [{crl_check, true}]}", /crl_check in .*revocation lists/],
   ["{ssl_options, [{ciphers, [{rsa, aes_256_cbc, sha}]}]}", /ciphers in .*cannot be enforced/],

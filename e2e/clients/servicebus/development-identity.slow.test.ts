@@ -73,7 +73,7 @@ it("issues tokens only for the secret and for Service Bus, and accepts them afte
 });
 
 it.each([
-  [{ AMQP_HOST: "0.0.0.0", AMQP_ALLOW_ANONYMOUS: "1" }, "is for this machine alone"],
+  [{ AMQP_HOST: "0.0.0.0", AMQP_ALLOW_ANONYMOUS: "1" }, "works only on a loopback address"],
   [{ AMQP_TRUSTED_PROXIES: "127.0.0.1" }, "cannot be combined with AMQP_TRUSTED_PROXIES"],
   [{ AMQP_JWT_JWKS: "keys.json" }, "cannot be combined with AMQP_JWT_JWKS"],
 ])("is refused with %o", async (env, text) => {

@@ -76,7 +76,9 @@ describe.runIf(!isReference)("our gateway over a nats-server of its user's", () 
     expect(code).toBe(1);
     const fatal = lines.filter(({ level }) => level === "fatal");
     expect(fatal).toHaveLength(1);
-    expect(fatal[0]?.msg).toMatch(/replica mute holds the topology leader's lease, and does not answer: see the log/);
+    expect(fatal[0]?.msg).toMatch(
+      /gateway mute holds the topology leader's lease, and does not answer: check the topology leader's log/,
+    );
     expect(fatal[0]?.err).toBeUndefined();
     expect(lines.filter(({ level, msg }) => level === "warn" && msg.includes("connection lost"))).toEqual([]);
     await end();

@@ -65,7 +65,7 @@ async function prepare(role: string, url: string, names = Object.keys(COMMANDS))
 }
 
 const untilLapsed = ({ lines }: BootedGateway) =>
-  until(() => lines.some(({ msg }) => msg.startsWith("the replica lease lapsed")));
+  until(() => lines.some(({ msg }) => msg.startsWith("the gateway's lease lapsed")));
 
 /** Runs the commands, ends the outage after that time, and resolves to the failures. */
 async function runDuring(tap: NatsTap, outageMs: number, commands: readonly Prepared[]): Promise<string[]> {

@@ -185,7 +185,7 @@ it("a passive declare does not vouch for acknowledgements of messages that anoth
   for (const { queue } of clients) await expect.poll(() => count(other.channel, queue)).toBe(20);
   clients[0]?.ack();
   proxy.stall([]);
-  await expect.poll(() => away.lines.map(({ msg }) => msg)).toContain("this replica has a lease again");
+  await expect.poll(() => away.lines.map(({ msg }) => msg)).toContain("this gateway has a lease again");
   clients[1]?.ack();
   for (const { queue, channel, closed } of clients) {
     await expect(count(channel, queue)).rejects.toThrow();

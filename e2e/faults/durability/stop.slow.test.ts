@@ -12,7 +12,7 @@ it("waits for a server that closes 2,000 queues", async () => {
   for (let n = 0; n < 2_000; n++) await channel.assertQueue(`queue-${n}`);
   expect(await gateway.kill("SIGTERM")).toMatchObject({ code: 0 });
   const log = gateway.lines.map(({ msg }) => msg);
-  expect(log.filter((text) => /Server Exiting|killing|went wrong/.test(text))).toEqual(["Server Exiting.."]);
+  expect(log.filter((text) => /Server Exiting|killing|shutdown failed/.test(text))).toEqual(["Server Exiting.."]);
 });
 
 it("kills a server that hangs, and says so", async () => {

@@ -43,7 +43,7 @@ it.for([
   await publish(channel, "", "q", "after");
   await until(() => texts.includes("after"));
   expect(texts).toEqual(["stall", "after"]);
-  expect(gateway.lines.map(({ msg }) => msg)).toContain("the replica lease lapsed; taking a new one");
+  expect(gateway.lines.map(({ msg }) => msg)).toContain("the gateway's lease lapsed; acquiring a new one");
 });
 
 it("a no-ack consumer that closes during the stall gets its delivery before close-ok", async () => {

@@ -66,7 +66,7 @@ it("names a purge of the bucket, and keeps the messages of the lost queues", asy
     booted.lines.some(({ level, msg }) => level === "warn" && msg.includes("the bucket amqp was purged")),
   );
   await booted.stop();
-  expect(logOf(await gateway(env))).toContain("the trim pauses");
+  expect(logOf(await gateway(env))).toContain("the removal of consumed messages is paused");
   const { state } = await neighbour.manager.streams.info("AMQP", { subjects_filter: "amqp._.work" });
   expect(state.subjects).toEqual({ "amqp._.work": 10 });
 });

@@ -48,7 +48,7 @@ it("a gateway whose clients may use other names does not start", async () => {
   const env = { NATS_URL: fleet.nats.url, AMQP_NAMES: "escaped" };
   const { code, lines } = await failToStart({ env });
   expect(code).toBe(1);
-  expect(lines.at(-1)?.msg).toMatch(/AMQP_NAMES is escaped here and strict on the gateways that run/);
+  expect(lines.at(-1)?.msg).toMatch(/AMQP_NAMES is escaped here and strict on the running gateways/);
 });
 
 describe("what one replica declares", () => {

@@ -19,7 +19,7 @@ it("a gateway that is stopped is worth no warning to the one that leads", async 
   const other = await startGateway({ args: ["--vhosts", "acme"], env: { NATS_URL: leader.natsUrl } });
   await other.stop();
   // One for each virtual host.
-  const gone = () => leader.lines.filter(({ msg }) => msg.startsWith("a replica is gone"));
+  const gone = () => leader.lines.filter(({ msg }) => msg.startsWith("a gateway is gone"));
   await expect.poll(() => gone().length).toBe(2);
   const complaints = leader.lines.filter(({ level }) => level === "warn" || level === "error");
   expect(complaints.filter(({ msg }) => !/^nats-server .* Upgrade to/.test(msg))).toEqual([]);

@@ -32,7 +32,7 @@ describe("definitions of RabbitMQ", () => {
   it("are refused as a whole, with every problem, and nothing is changed", async () => {
     const { code, err } = await run("definitions", "import", exported("unsupported"));
     expect(code).toBe(1);
-    expect(err).toContain("nothing was imported, for these 8:");
+    expect(err).toContain("nothing was imported, because of 8 problems:");
     for (const problem of [
       "exchange by-header: exchange type 'headers'",
       "queue payments: policy limits: argument 'x-max-length' is not implemented",
@@ -48,12 +48,12 @@ describe("definitions of RabbitMQ", () => {
   });
 
   it("are imported with their policies, and clients declare as before", async () => {
-    expect(await done("definitions", "import", exported("3.13"), "--dry-run")).toContain("17 would be made");
-    expect(await done("definitions", "import", exported("3.13"))).toContain("17 made");
+    expect(await done("definitions", "import", exported("3.13"), "--dry-run")).toContain("Would create 17;");
+    expect(await done("definitions", "import", exported("3.13"))).toContain("Created 17;");
     // A later version writes the type of every queue, and exchanges of its own.
     const later = await done("definitions", "import", exported("4.2"));
-    expect(later).toContain("0 made, 17 are there already");
-    expect(later).toContain("left out: exchanges that only RabbitMQ makes (1)");
+    expect(later).toContain("Created 0; 17 already existed.");
+    expect(later).toContain("left out: RabbitMQ's internal exchanges (1)");
     const topology = JSON.parse(await done("topology", "--json"));
     const invoices = topology.queues.find(({ name }: { readonly name: string }) => name === "invoices.eu");
     expect(invoices).toMatchObject({
@@ -75,7 +75,7 @@ describe("definitions of RabbitMQ", () => {
     // What was exported here can be imported here: it is there already.
     const file = `${temporaryFolder("definitions")}/definitions.json`;
     await done("definitions", "export", file);
-    expect(await done("definitions", "import", file)).toContain("0 made, 17 are there already");
+    expect(await done("definitions", "import", file)).toContain("Created 0; 17 already existed.");
     const changed = JSON.parse(readFileSync(file, "utf8"));
     changed.policies = [];
     writeFileSync(file, JSON.stringify(changed));
@@ -90,8 +90,8 @@ describe("definitions of RabbitMQ", () => {
     const bindings = queues.map(({ name }) => ({ vhost: "/", source: "amq.topic", destination: name }));
     writeFileSync(file, JSON.stringify({ queues, bindings }));
     const said = await done("definitions", "import", file);
-    expect(said).toContain("left out: queues that the server named, which clients declare anew (1)");
-    expect(said).toContain("2 made");
+    expect(said).toContain("left out: server-named queues, which clients declare again (1)");
+    expect(said).toContain("Created 2;");
   });
 });
 
@@ -116,7 +116,7 @@ describe("messages", () => {
     });
     await done("publish", "", "jobs", "--body", "second");
     const unroutable = await run("publish", "work", "a.old", "--body", "x");
-    expect(unroutable).toMatchObject({ code: 1, err: expect.stringContaining("no queue takes a message") });
+    expect(unroutable).toMatchObject({ code: 1, err: expect.stringContaining("to no queue") });
     // Looking takes nothing and marks nothing.
     for (let time = 0; time < 2; time += 1) {
       const lines = (await done("queue", "peek", "jobs", "--json")).trim().split("\n");
@@ -132,7 +132,9 @@ describe("messages", () => {
     expect(await done("queue", "delete", "jobs")).toBe("deleted jobs with 0 messages\n");
     expect(await run("queue", "peek", "jobs")).toMatchObject({
       code: 1,
-      err: expect.stringContaining("no queue 'jobs' in vhost '/': amqp-gateway topology lists what there is"),
+      err: expect.stringContaining(
+        "no queue 'jobs' in vhost '/': amqp-gateway topology lists the queues and exchanges",
+      ),
     });
     expect(await done("queue", "delete", "jobs")).toBe("there is no queue jobs in vhost /\n");
   });
@@ -160,7 +162,7 @@ describe("a visitor", () => {
     const out = await done("check");
     expect(out).toMatch(/^ok +NATS +nats-server/m);
     expect(out).toMatch(/^ok +permissions /m);
-    expect(out).toMatch(new RegExp(`^ok +gateways +1 runs: .*process ${gateway.pid}, leads`, "m"));
+    expect(out).toMatch(new RegExp(`^ok +gateways +1 running: .*process ${gateway.pid}, topology leader`, "m"));
     const nobody = await start(["check"], { NATS_URL: "nats://127.0.0.1:1" }).end;
     expect(nobody).toMatchObject({ code: 1, out: expect.stringMatching(/^failed +NATS .*cannot be reached/) });
   });

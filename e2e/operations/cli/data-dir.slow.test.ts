@@ -38,7 +38,7 @@ it("does not trust the port in the files of a killed server, or of a copy", asyn
 });
 
 it.for(["queue purge orders", "consume orders --count 1"])("%s refuses to choose between two brokers", (line) =>
-  expectRefusal([...line.split(" "), "--data-dir", "other"], "two brokers", { NATS_URL: gateway.natsUrl }),
+  expectRefusal([...line.split(" "), "--data-dir", "other"], "two different brokers", { NATS_URL: gateway.natsUrl }),
 );
 
 it.for([

@@ -103,7 +103,7 @@ it("warns of entities that had keys and of names that it cannot serve, and forge
     return logOf(gateway);
   };
   const withoutKeys = await logOfStart();
-  expect(withoutKeys).toContain("entities are not served: they had keys");
+  expect(withoutKeys).toContain("entities are not served: they were protected by keys");
   expect(withoutKeys).not.toMatch(/serving Azure|cannot use the name/);
   await logOfStart("--profile=hip", "--servicebus=0");
   const turnedOff = await logOfStart();

@@ -92,7 +92,7 @@ it("refuses definitions whose policies take for ever to match", async () => {
 });
 
 it.each([
-  [{ queues: [{ name: "twice" }, { name: "twice", durable: false }] }, "queues[1]: twice is there twice"],
+  [{ queues: [{ name: "twice" }, { name: "twice", durable: false }] }, "queues[1]: twice is defined twice"],
   [{ queues: [{ name: "twice" }, { name: "other", vhost: "nowhere" }] }, "or add it to AMQP_VHOSTS"],
 ])("imports nothing of definitions that cannot all be made: %j", async (definitions, reason) => {
   const answer = await http.ask("POST", "definitions", definitions);

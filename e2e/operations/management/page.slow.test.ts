@@ -34,7 +34,7 @@ const VIEWS = [
   ["connections", "connections/%2F", "AMQP 0-9-1"],
   ["channels", "channels/%2F", "Consumer prefetch"],
   ["storage", "storage", "KV_amqp"],
-  ["check", "check", "may do what a gateway needs"],
+  ["check", "check", "has all permissions that a gateway needs"],
 ] as const;
 
 describe.skipIf(withoutBrowser !== undefined)("the page", () => {

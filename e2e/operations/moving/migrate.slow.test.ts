@@ -173,7 +173,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await federate("^orders$", "exchanges");
     expect(await run("--own-upstreams=new").end).toMatchObject({
       code: 0,
-      out: expect.stringContaining("queue last in vhost move: it is fed on both brokers"),
+      out: expect.stringContaining("queue last in vhost move: it receives messages on both brokers"),
     });
     await rabbit.ask("DELETE", "policies/move/back");
 

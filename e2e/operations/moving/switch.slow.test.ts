@@ -26,7 +26,7 @@ it("opens existing data, and can be turned off only when no gateway and no recor
   const on = await start(rabbitmq, "shop");
   expect(await drain(on.channel, "old")).toEqual(["kept"]);
   await on.channel.assertQueue("a.limited", { maxLength: 5 });
-  expect(await refusal(hip)).toContain("AMQP_PROFILE is hip here and rabbitmq on the gateways that run");
+  expect(await refusal(hip)).toContain("AMQP_PROFILE is hip here and rabbitmq on the running gateways");
   await on.gateway.stop();
   expect(await refusal({ ...hip, AMQP_VHOSTS: "" })).toContain("queue 'a.limited' in vhost 'shop' needs AMQP_PROFILE");
 

@@ -86,7 +86,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
       const page = at(await container.reach(15672));
       expect((await probe.http(page, "GET /api/queues", `Basic ${btoa("guest:other")}`)).text).toContain("orders");
       // The commands find the same data folder.
-      expect(await container.exec("amqp-gateway", "check")).toMatch(/^ok +gateways +1 runs/m);
+      expect(await container.exec("amqp-gateway", "check")).toMatch(/^ok +gateways +1 running/m);
     });
 
     it("runs a start script of RabbitMQ's, as user 1000, with its tools and the health check", async () => {

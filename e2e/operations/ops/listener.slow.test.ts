@@ -196,7 +196,7 @@ describe("the ops listener", () => {
     expect(await ask(port, "/readyz")).toEqual({ status: 200, text: "ready\n" });
     const worker = gateway.lines.find(({ msg }) => msg === "worker 2 serves");
     process.kill(Number(worker?.pid), "SIGSTOP");
-    const missing = { status: 503, text: "worker 2 does not answer: it may be starting again\n" };
+    const missing = { status: 503, text: "worker 2 does not answer: it may be restarting\n" };
     expect(await ask(port, "/readyz")).toEqual(missing);
     process.kill(Number(worker?.pid), "SIGCONT");
     await expect.poll(() => ask(port, "/readyz")).toEqual({ status: 200, text: "ready\n" });

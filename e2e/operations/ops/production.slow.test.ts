@@ -98,7 +98,7 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
     expect(open).toMatch(new RegExp(`^warning .*${risk}`, "m"));
   const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always", AMQP_PROFILE: "rabbitmq" });
   expect(synced).toMatch(/^warning .*without TLS.*set AMQP_TLS_CERT/m);
-  expect(synced).not.toContain("only copy");
+  expect(synced).not.toContain("there is only one replica");
   expect(synced).toMatch(/^warning +message size .*set max_payload/m);
 
   const exposed = { ...careless, AMQP_USER: "admin:change-me", AMQP_MANAGEMENT_PORT: "0" };

@@ -152,7 +152,7 @@ export async function deleteAll(
     await deleteExchange(world, peer, exchange);
   peer.destroy();
   // As an operator would, ends the pause that follows a rollback.
-  if (processes.logs().some(({ text }) => text.includes("the trim pauses")))
+  if (processes.logs().some(({ text }) => text.includes("the removal of consumed messages is paused")))
     for (let number = 0; number < live; number++) await processes.restart(number);
   for (let looks = 0; looks < 60; looks++) {
     if (world.history.storageFailure?.mayLoseTopology === true) await deleteReported(world, natsClient, processes);

@@ -119,7 +119,9 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
     await Promise.race([work(...gateways, "after"), ...gateways.map(({ exited }) => exited)]);
   } finally {
     const lines = gateways.flatMap((gateway) => gateway.lines);
-    expect(lines.filter(({ msg }) => /a bug|cannot serve|reader closed/.test(msg)).slice(0, 2)).toEqual([]);
+    expect(
+      lines.filter(({ msg }) => /a bug|internal error: stopping|cannot serve|reader closed/.test(msg)).slice(0, 2),
+    ).toEqual([]);
   }
   expect(gateways[0].lines.some(({ msg }) => msg.includes("could not be handled"))).toBe(true);
   for (const gateway of gateways) expect(await gateway.kill("SIGTERM")).toMatchObject({ code: 0 });

@@ -98,7 +98,7 @@ describe("the second port of Service Bus", () => {
   it("is the emulator's if that is free, and does not prevent the start if it is taken", async () => {
     const env = { AMQP_SERVICEBUS_CONFIG: entityFile([]) };
     const [one, other] = [await bootGateway({ env }), await bootGateway({ env })];
-    const taken = /^port 5300 on .* is taken: Azure Service Bus is served on the other ports alone$/;
+    const taken = /^port 5300 on .* is taken: Azure Service Bus is served only on the other ports$/;
     // Another program of this machine may have it, for as long as it likes.
     if (/on port 5300 too$/.test(line(one))) {
       expect(line(other)).toMatch(taken);

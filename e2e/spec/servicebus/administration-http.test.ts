@@ -122,7 +122,7 @@ describe("queues", () => {
     });
     await expect(latest.updateQueue({ ...queue, maxMessageSizeInKilobytes: 102_401 })).rejects.toMatchObject({
       statusCode: 400,
-      message: expect.stringContaining("MaxMessageSizeInKilobytes is at most 102400"),
+      message: expect.stringContaining("MaxMessageSizeInKilobytes must be at most 102400"),
     });
     await latest.deleteQueue("vast");
   });
@@ -246,7 +246,7 @@ describe("errors", () => {
       await expect(client.createQueue("bad", { lockDuration: "PT6M" })).rejects.toMatchObject({
         code: "ServiceError",
         statusCode: 400,
-        message: expect.stringContaining("LockDuration is at least PT1S and at most PT5M"),
+        message: expect.stringContaining("LockDuration must be at least PT1S and at most PT5M"),
       });
     }
   });

@@ -112,11 +112,11 @@ describe("an entity", () => {
       failure(administration.create(kind, path, properties));
     expect(await create("q?")).toMatch(/^invalid: "q\?" is not a valid entity name/);
     expect(await create("q", { LockDuration: "PT6M" })).toBe(
-      "invalid: q: LockDuration is at least PT1S and at most PT5M",
+      "invalid: q: LockDuration must be at least PT1S and at most PT5M",
     );
-    expect(await create("q", { MaxMessageSizeInKilobytes: "1.5" })).toContain("is a whole number from 1");
+    expect(await create("q", { MaxMessageSizeInKilobytes: "1.5" })).toContain("must be a positive whole number");
     expect(await create("q", { DuplicateDetectionHistoryTimeWindow: "P8D" })).toContain("at most P7D");
-    expect(await create("q", { MaxSizeInMegabytes: "-5" })).toContain("is a whole number from 1");
+    expect(await create("q", { MaxSizeInMegabytes: "-5" })).toContain("must be a positive whole number");
     expect(await create("q", { ForwardTo: "nowhere" })).toBe(
       "invalid: q forwards to nowhere, which is not a queue or topic",
     );

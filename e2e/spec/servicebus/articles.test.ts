@@ -126,7 +126,7 @@ describe("a dead letter", () => {
     const letter = await receiveOne(dead);
     expect(letter.enqueuedTimeUtc).toEqual(message.enqueuedTimeUtc);
     expect(Object.keys(letter._rawAmqpMessage.messageAnnotations ?? {}).join()).not.toContain("gateway");
-    await expect(dead.deadLetterMessage(letter)).rejects.toThrow("has none of its own");
+    await expect(dead.deadLetterMessage(letter)).rejects.toThrow("cannot be dead-lettered again");
     await expect(client.createSender(`${name}/$DeadLetterQueue`).sendMessages({ body: 1 })).rejects.toThrow(
       "nobody can send",
     );

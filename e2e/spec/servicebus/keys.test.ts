@@ -57,6 +57,6 @@ describe("a gateway does not start", () => {
   it("with an invalid entity in the file", async () => {
     const file = entityFile([{ Name: "orders", Properties: { AutoDeleteOnIdle: "PT1M" } }]);
     const line = await refusalToBoot({ env: { AMQP_SERVICEBUS_CONFIG: file } });
-    expect(line).toContain("orders: AutoDeleteOnIdle is at least PT5M");
+    expect(line).toContain("orders: AutoDeleteOnIdle must be at least PT5M");
   });
 });

@@ -203,7 +203,9 @@ describe("a topic", () => {
     await natsClient.stream.publish("amqp-sb.later.m.due", Buffer.alloc(8 * 1024 * 1024 - 10));
     await natsClient.close();
     const tries = (): readonly number[] =>
-      lines.filter(({ msg }) => msg === "a message that is due is sent on later").map(({ time }) => Number(time));
+      lines
+        .filter(({ msg }) => msg === "a due message could not be enqueued, and will be retried")
+        .map(({ time }) => Number(time));
     await until(() => tries().length === 3);
     const [first = 0, second = 0, third = 0] = tries();
     expect(second - first).toBeGreaterThanOrEqual(1_000);

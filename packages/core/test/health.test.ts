@@ -61,7 +61,7 @@ describe("a presence that cannot be kept", () => {
     health.leaseLost();
     await pass(TIMEOUT * 2);
     health.leaseHeld();
-    expect(told).toEqual(["closing: this replica cannot renew its lease in JetStream; connect again", "serving"]);
+    expect(told).toEqual(["closing: this gateway cannot renew its lease in JetStream; connect again", "serving"]);
   });
 
   test("counts from the trouble's beginning: a NATS server that is back first starts no new time", async () => {
@@ -70,7 +70,7 @@ describe("a presence that cannot be kept", () => {
     await pass(TIMEOUT * 0.6);
     health.reconnected(false);
     await pass(TIMEOUT * 0.8);
-    expect(told.at(-1)).toMatch("this replica cannot renew its lease");
+    expect(told.at(-1)).toMatch("this gateway cannot renew its lease");
   });
 });
 

@@ -11,7 +11,7 @@ afterAll(() => server.stop());
 
 it.for(["", "a.b", "a b", "a\tb", "a*", ">"])("refuses the stream name %j", async (name) => {
   const requests = clientRequests(await server.connect());
-  expect(() => new StreamRequests(requests, name)).toThrow(/is no valid name of a stream/);
+  expect(() => new StreamRequests(requests, name)).toThrow(/is not a valid stream name/);
 });
 
 it("refuses reads and writes on a closed connection", async () => {

@@ -460,7 +460,7 @@ export class Administration implements ServiceBusAdministration {
     const most = Math.max(PREMIUM_MESSAGE_KILOBYTES, toKilobytes(this.#shared.store.maxMessageSize));
     const { maxMessageSize } = readOptions(record);
     if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
-    throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes is at most ${most}`);
+    throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes must be at most ${most}`);
   }
 
   /** Another replica may have made the entities to which it forwards a moment ago. */
@@ -554,5 +554,5 @@ function missing(path: string): AdministrationError {
 }
 
 function busy(path: string): AdministrationError {
-  return new AdministrationError("conflict", `others are changing '${path}' at the moment: try again`);
+  return new AdministrationError("conflict", `'${path}' is being changed by another client: try again`);
 }

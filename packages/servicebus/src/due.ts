@@ -178,7 +178,7 @@ export class DueMessages implements DeliverySink {
   }
 
   #failed({ subject, ackSubject, attempts }: Waiting, error: unknown): undefined {
-    this.#log.warn({ err: error, subject }, "a message that is due is sent on later");
+    this.#log.warn({ err: error, subject }, "a due message could not be enqueued, and will be retried");
     this.#status.failed(error);
     this.#store.consumers.nak(ackSubject, backoffMs(REDELIVERY_BACKOFF, attempts));
   }

@@ -220,7 +220,7 @@ export class TopicExchanges implements Subscriber {
         const remedy = isGranted
           ? "delete it, and declare it as topic or fanout"
           : "to allow that, list it in AMQP_SERVICEBUS_EXCHANGES";
-        const text = `topic '${exchange}' gets nothing from the exchange of its name: ${remedy}`;
+        const text = `topic '${exchange}' receives no messages from the exchange of the same name: ${remedy}`;
         if (!this.#reported.has(exchange)) log.warn({ exchange }, text);
         this.#reported.add(exchange);
         continue;
@@ -255,7 +255,7 @@ export class TopicExchanges implements Subscriber {
 
   #hasFailed(refusal: Refusal | undefined): boolean {
     if (refusal === undefined) return false;
-    const text = `topics get nothing from exchanges of their names: delete the queue '${QUEUE}' if it is another program's`;
+    const text = `topics receive no messages from exchanges of the same name: delete the queue '${QUEUE}' if it is another program's`;
     this.#options.log.warn({ reason: refusal.text }, text);
     return true;
   }

@@ -82,7 +82,7 @@ export interface ServiceBusOptions extends StoreOptions {
 /** A JSON Web Token: no shared access signature reads so. */
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 const NO_IDENTITIES =
-  "tokens of Microsoft Entra are not taken here: connect with a key, or set AMQP_JWT_JWKS, AMQP_JWT_ISSUER and AMQP_JWT_AUDIENCE";
+  "Microsoft Entra tokens are not accepted: connect with a key, or set AMQP_JWT_JWKS, AMQP_JWT_ISSUER and AMQP_JWT_AUDIENCE";
 const NO_KEYS =
   "clients must log in, so the Service Bus emulator's well-known key is refused: set AMQP_SERVICEBUS_KEYS, or AMQP_SERVICEBUS_EMULATOR_KEY=always";
 const LOCAL_KEY = "only the gateway's machine may use the emulator's key: set AMQP_SERVICEBUS_EMULATOR_KEY=remote";

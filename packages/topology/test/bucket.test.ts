@@ -278,7 +278,7 @@ describe("the bucket on JetStream", () => {
     const anew = await openBucket(connection, { name });
     for (const key of ["a", "b", "c"]) await anew.create(key, octets("1"));
     await until(() => lost.length === 1);
-    expect(lost[0]?.message).toContain("made anew");
+    expect(lost[0]?.message).toContain("recreated");
   });
 
   it("adapts an existing bucket without expiry, and keeps its contents", async () => {

@@ -239,7 +239,7 @@ async function openWithAccountLogins(chosen: ConfigOnNats, { log, tracer }: Told
     // Read each time: it may have been corrected.
     const login = (await readAccounts(accountsFile)).get(account);
     if (login === undefined)
-      throw new BootError(`${accountsFile.path} does not name it any more`, "start again without it");
+      throw new BootError(`${accountsFile.path} no longer lists this account`, "start again without it");
     const connections = await connectNats({ ...nats, login }, log, natsTimeout);
     // Checked after the first connect, which shows that the server answers.
     checked ??= checkLogins(nats);

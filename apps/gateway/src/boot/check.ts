@@ -29,9 +29,9 @@ export async function noteRisks({ warnings, serviceBus, tls, management }: Confi
 }
 
 export function noteHealth({ gateways, troubles }: Health, note: Note): void {
-  const list = gateways.map(({ host, pid, leads }) => `${host} (process ${pid}${leads ? ", leads" : ""})`);
-  if (list.length === 0) note("warning", "gateways", "none runs");
-  else note("ok", "gateways", `${list.length} ${list.length === 1 ? "runs" : "run"}: ${list.join(", ")}`);
+  const list = gateways.map(({ host, pid, leads }) => `${host} (process ${pid}${leads ? ", topology leader" : ""})`);
+  if (list.length === 0) note("warning", "gateways", "none running");
+  else note("ok", "gateways", `${list.length} running: ${list.join(", ")}`);
   const queues = replicatedQueuesOf(gateways);
   if (queues?.isHigh === false) note("ok", "replicated queues", queues.text);
   noteTroubles(

@@ -80,7 +80,7 @@ async function adoptServiceBus(
   const hasLogins =
     config.auth.kind !== "none" || (!config.ignoresStoredUsers && (await holdsUsers(api, config.bucket)));
   if (stored.serviceBus === "protected" && !hasLogins)
-    return decline("they had keys or logins, so set AMQP_SERVICEBUS=1 with AMQP_SERVICEBUS_KEYS");
+    return decline("they were protected by keys or logins, so set AMQP_SERVICEBUS=1 with AMQP_SERVICEBUS_KEYS");
   return {
     webSocket: config.webSocket ?? { origins: [] },
     serviceBus: {

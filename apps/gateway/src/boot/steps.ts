@@ -98,7 +98,7 @@ export class Steps {
           }),
         ]);
       } catch (error) {
-        this.#log.error({ err: error }, "stopping went wrong");
+        this.#log.error({ err: error }, "the shutdown failed");
       } finally {
         late.abort();
       }

@@ -33,7 +33,7 @@ async function run(log: Logger): Promise<number> {
     stopping.signal.addEventListener("abort", () => resolve(0));
     for (const event of ["uncaughtException", "unhandledRejection"] as const) {
       process.on(event, (error: unknown) => {
-        log.fatal({ err: error }, "a bug: stopping");
+        log.fatal({ err: error }, "internal error: stopping");
         resolve(1);
       });
     }

@@ -96,7 +96,7 @@ async function gather(workers: readonly WorkerSupervisor[], detail: Detail): Ret
   await Promise.all(
     workers.map(async (worker) => {
       const report = await worker.report(detail);
-      if (report === undefined) problems.push(`worker ${worker.name} does not answer: it may be starting again`);
+      if (report === undefined) problems.push(`worker ${worker.name} does not answer: it may be restarting`);
       else reports.push(report);
     }),
   );
@@ -211,10 +211,10 @@ class WorkerSupervisor {
           resolve(undefined);
         } else resolve(new BootError(message.text));
       });
-      void exited.then((how) => resolve(new BootError(`worker ${this.name} ${how} before it served`)));
+      void exited.then((how) => resolve(new BootError(`worker ${this.name} ${how} during its start`)));
     });
     // A send to a worker that has just died fails. Its exit is reported separately.
-    worker.on("error", (error) => this.#log.debug({ err: error, worker: this.name }, "a worker was not reached"));
+    worker.on("error", (error) => this.#log.debug({ err: error, worker: this.name }, "a worker could not be reached"));
     this.#log.debug({ worker: this.name, pid: worker.process.pid }, `worker ${this.name} starts`);
     return { exited, serving };
   }

@@ -89,11 +89,11 @@ export async function importDefinitions(
     for (const note of plan.notes) print(`note: ${note}`, "dim");
     if (plan.problems.length > 0) throw refused(plan.problems);
     const fresh = all.filter(({ state }) => state === "new").length;
-    const present = `${all.length - fresh} are there already`;
-    if (isDry) print(`${fresh} would be made, ${present}; nothing was changed`);
+    const present = `${all.length - fresh} already existed`;
+    if (isDry) print(`Would create ${fresh}; ${present}. Nothing was changed.`);
     else {
       await declare(plan, fresh);
-      print(`${fresh} made, ${present}`);
+      print(`Created ${fresh}; ${present}.`);
     }
   });
 }
@@ -107,7 +107,7 @@ async function withPlan<T>(
 ): Promise<T> {
   return await withVirtualHosts(broker, async (manage) => {
     const planning = (): Promise<Plan> => planImport(definitions, manage, true, broker.users, limits);
-    return await use(await withProgress("comparing with what is there", planning));
+    return await use(await withProgress("comparing with the broker's definitions", planning));
   });
 }
 
@@ -116,7 +116,7 @@ async function declare(plan: Plan, total: number): Promise<void> {
   const refusals = await withProgress("importing", (told) => runImport(plan, (done) => told(`${done} of ${total}`)));
   if (refusals.length > 0) {
     const what = `the import stopped midway: ${refusals.join("; ")}`;
-    throw new BootError(what, "import the file again: what is there already is left as it is");
+    throw new BootError(what, "import the file again: existing items stay unchanged");
   }
 }
 
@@ -128,7 +128,7 @@ function printStep({ name, details, state }: Step): void {
 function refused(problems: readonly string[]): BootError {
   const list = problems.map((problem) => `\n  ${problem}`).join("");
   return new Refused(
-    `nothing was imported, for ${problems.length === 1 ? "this" : `these ${problems.length}`}:${list}`,
+    `nothing was imported, because of ${problems.length} ${problems.length === 1 ? "problem" : "problems"}:${list}`,
   );
 }
 

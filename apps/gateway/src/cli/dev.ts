@@ -42,8 +42,9 @@ function describeServiceBus({ hasUsers }: Gateway, config: Config, connectionStr
   if (serviceBus.keysFile)
     return connectionString.replace(EMULATOR_KEY, "SharedAccessKeyName=NAME;SharedAccessKey=KEY");
   if (serviceBus.emulatorKey === "always") return connectionString;
-  if (auth.kind !== "none" || hasUsers) return "with logins, it needs --servicebus-keys";
-  if (isImage && serviceBus.emulatorKey === undefined) return "outside, it needs --servicebus-emulator-key remote";
+  if (auth.kind !== "none" || hasUsers) return "needs --servicebus-keys, because logins are required";
+  if (isImage && serviceBus.emulatorKey === undefined)
+    return "clients outside the container need --servicebus-emulator-key remote";
   return connectionString;
 }
 

@@ -27,7 +27,11 @@ export function addDiscards(line: Command, machine: Machine, examples: (...lines
         KINDS.filter((other) => other !== kind),
       ),
     );
-  addPlace(command.option("-n, --count <count>", "how many discards", toCount, 20).option("--json", "print JSON"))
+  addPlace(
+    command
+      .option("-n, --count <count>", "maximum number of discards to list", toCount, 20)
+      .option("--json", "print JSON"),
+  )
     .description("list the latest discarded messages, or search their ids and routing keys for a text")
     .addHelpText("after", examples("amqp-gateway discards A-1042", "amqp-gateway discards --reason unroutable"))
     .action((search: string | undefined, options: Options) =>

@@ -49,7 +49,7 @@ export function addEntities(group: Command, machine: Machine, examples: (...line
   add(
     group
       .command("send <entity>")
-      .option("--body <text>", "the message; without it standard input is read")
+      .option("--body <text>", "message body; default: standard input")
       .option("--properties <json>", ABOUT_PROPERTIES),
     "send a message to a queue or topic, and wait until it is stored",
     `send events --body 'order 1' --properties '{"subject":"paid","headers":{"amount":120}}'`,

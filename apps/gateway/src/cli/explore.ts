@@ -55,12 +55,12 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
     });
   add(
     addSelection(group.command("peek <queue>"))
-      .option("-n, --count <count>", "how many messages", toCount, 10)
+      .option("-n, --count <count>", "maximum number of messages", toCount, 10)
       .option("--offset <count>", "skip this many messages", (text) => (text === "0" ? 0 : toCount(text)))
-      .option("--json", "print a line of JSON for each"),
+      .option("--json", "print one line of JSON for each message"),
     (explorer, options, queue) => stoppable((signal) => peek(explorer, options, queue, signal)),
   )
-    .description("show or search the ready messages, and leave them where they are")
+    .description("show or search the ready messages without removing them")
     .addHelpText(
       "after",
       examples(
@@ -82,7 +82,7 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
     ),
     (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal)),
   )
-    .description("send dead letters back to the queues where they died, or move any messages elsewhere")
+    .description("send dead letters back to their original queues, or move any messages elsewhere")
     .addHelpText(
       "after",
       examples(
@@ -94,18 +94,18 @@ export function addExploring(group: Command, machine: Machine, examples: (...lin
   add(
     group
       .command("discard <queue>")
-      .requiredOption("--sequence <numbers>", "the messages, as queue peek shows them", toSequences)
+      .requiredOption("--sequence <numbers>", "sequence numbers of the messages, from queue peek", toSequences)
       .option("--looping", LOOPING_HELP)
       .option("--json", "print the result as JSON"),
     (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal, { kind: "discard" })),
   )
-    .description("delete single messages")
+    .description("delete individual messages")
     .addHelpText("after", examples("amqp-gateway queue discard invoices --looping --sequence 42"));
   add(
     addTarget(
       group
         .command("repair <queue>")
-        .requiredOption("--sequence <number>", "the message, as queue peek shows it", toSequences)
+        .requiredOption("--sequence <number>", "sequence number of the message, from queue peek", toSequences)
         .option("--body <text>", "the new body")
         .addOption(new Option("--body-file <file>", "a file with the new body; - is standard input").conflicts("body"))
         .option("--properties <json>", "the properties and headers to change; null removes one", toProperties),

@@ -87,10 +87,7 @@ export async function publishLines(management: Management, exchange?: string, ro
 async function store(management: Management, message: MessageToPublish): Promise<void> {
   if (granted(await management.publish(message)).routed) return;
   const key = JSON.stringify(message.routingKey);
-  throw new BootError(
-    `no queue takes a message with the key ${key} of this exchange`,
-    `bind a queue, or see ${PROGRAM} topology`,
-  );
+  throw new BootError(`the exchange routes the key ${key} to no queue`, `bind a queue, or see ${PROGRAM} topology`);
 }
 
 function toHeader(text: string): readonly [string, string] {
@@ -119,7 +116,7 @@ export async function trace(
       };
       const remedy = "permit this login to subscribe to amqp.>";
       const failed = ({ message }: Error): void =>
-        reject(new BootError(`NATS does not show the messages (${message})`, remedy));
+        reject(new BootError(`NATS refused the subscription for the trace (${message})`, remedy));
       management
         .watch(exchange, key, { received, failed })
         .then((opened) => {
@@ -154,9 +151,7 @@ export function formatFacts(facts: readonly string[], properties: MessagePropert
     ([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`,
   );
   const decoded = toReadable(body, MAX_DECODED_BYTES);
-  const plain = isUtf8(body)
-    ? Buffer.from(body).toString()
-    : `${body.length} bytes that are no text: --json shows them`;
+  const plain = isUtf8(body) ? Buffer.from(body).toString() : `${body.length} bytes of binary data: --json shows them`;
   const text = decoded?.text ?? plain;
   if (decoded !== undefined) named.push(`(decoded from ${decoded.from})`);
   return `${render(escapeLine([...facts, ...named].join("  ")), "dim")}\n${render(text)}\n`;

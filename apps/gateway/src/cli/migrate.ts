@@ -14,7 +14,7 @@ const NATS_TIMEOUT_MS = 100_000;
 export function addMigrate(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
   const command = line
     .command("migrate")
-    .description("report what of a running RabbitMQ would not work here; with --run, move its definitions and messages")
+    .description("check a running RabbitMQ for incompatibilities; with --run, move its definitions and messages")
     .argument("[url]", `RabbitMQ's management URL with an administrator's login (${URL_VARIABLE})`)
     .option("--run", "import the definitions, and move messages until stopped")
     .option("--until-empty", "stop when the queues are empty; exit code 1 if a message is left")
@@ -28,7 +28,7 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
     .option("--shovels", "also import shovels that connect to other brokers")
     .option(
       "--own-upstreams <name,...>",
-      "federation upstreams that name this broker, if they are not connected yet",
+      "federation upstreams that point to this broker, if they are not connected yet",
       (text) => text.split(","),
     )
     .option("--amqp-url <uri>", "RabbitMQ's AMQP address, if it differs from the one that it reports")
@@ -63,7 +63,7 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
       const mover = await withProgress("preparing", (tell) =>
         migration.prepare((done, total) => tell(`${done} of ${total}`)),
       );
-      if (mover === undefined) return json ? undefined : print("nothing was changed; --run moves it");
+      if (mover === undefined) return json ? undefined : print("nothing was changed; add --run to migrate");
       printError(
         options.untilEmpty ? "moving messages" : "moving messages until Ctrl-C; run the same command to resume",
       );

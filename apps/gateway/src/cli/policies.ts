@@ -36,7 +36,7 @@ export function addPolicies(line: Command, machine: Machine, examples: (line: st
   const set = add("set <name> <pattern>", "create or replace a policy", `set short '^jobs' '{"message-ttl":60000}'`)
     .argument("<definition>", "a JSON object", toDefinition)
     .option("--apply-to <what>", "all, exchanges, queues, classic_queues or quorum_queues", "all")
-    .option("--priority <number>", "of several matching policies the highest applies", Number, 0);
+    .option("--priority <number>", "if several policies match, the one with the highest priority applies", Number, 0);
   addPlace(set).action((name: string, pattern: string, definition: JsonObject) => {
     const { applyTo, priority } = set.opts<{ applyTo: string; priority: number }>();
     const put = { name, pattern, definition, priority, "apply-to": applyTo };
@@ -57,7 +57,10 @@ export function addPolicies(line: Command, machine: Machine, examples: (line: st
 async function change(management: Management, settings: SettingsChange): Promise<void> {
   const { items, missing } = await management.inspector.gateways();
   if (management.settings === undefined && items.length + missing.length === 0)
-    throw new BootError("no gateway runs", "start one with AMQP_PROFILE=rabbitmq: it makes the changes to policies");
+    throw new BootError(
+      "no gateway runs",
+      "start one with AMQP_PROFILE=rabbitmq, because only a running gateway can change policies",
+    );
   granted(await management.changeSettings(settings));
 }
 

@@ -37,7 +37,7 @@ import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
 const machine: Machine = thisMachine();
 
 const ABOUT_SETTINGS = `Each setting is a flag, an environment variable (shown in brackets), and a key of the file that --config names.
-A flag wins over the environment, the environment over the file. Commands that inspect a broker need only the NATS
+Flags override the environment, which overrides the file. Commands that inspect a broker need only the NATS
 settings. Without them, they use the embedded nats-server of the gateway on this machine.`;
 
 const ABOUT_CONSUME = `
@@ -122,7 +122,7 @@ function addServe(line: Command): Command {
 function addStatus(line: Command): void {
   addPlace(line.command("status").option("--json", "print JSON"))
     .description(
-      "list the running broker's troubles with their remedies; exit code 1 for a warning, 2 if one is critical",
+      "list the running broker's health warnings with their remedies; exit code 1 for a warning, 2 if one is critical",
     )
     .addHelpText("after", examples("amqp-gateway status", "amqp-gateway status --json | jq '.troubles[].kind'"))
     .action(async ({ json }: Json, command: Command) => {
@@ -178,7 +178,7 @@ function addDefinitions(line: Command): void {
     );
   const importing = group.command("import <file>").option("--dry-run", "show what would change, and change nothing");
   addPlace(addSettings(importing, ["maxNamespaceQueues", "maxNamespaceBindings"]))
-    .description("create the missing items of the file; nothing changes if any item is refused")
+    .description("create the definitions that do not exist yet; nothing changes if any of them is refused")
     .addHelpText(
       "after",
       examples(
@@ -234,7 +234,7 @@ function addMessages(line: Command): void {
   addPlace(
     line
       .command("publish [exchange] [key]")
-      .option("--body <text>", "the message; without it standard input is read")
+      .option("--body <text>", "message body; default: standard input")
       .option("--header <name=value>", "a header; may be repeated", (header: string, all: readonly string[] = []) => [
         ...all,
         header,
@@ -244,11 +244,13 @@ function addMessages(line: Command): void {
       .addOption(
         new Option(
           "--json",
-          "publish each line that consume --json wrote; exchange and key default to the line's",
+          "publish each line that consume --json wrote; exchange and key default to those in the line",
         ).conflicts(["body", "header", "contentType", "transient"]),
       ),
   )
-    .description('publish a message and wait until it is stored; "" is the default exchange, whose key is a queue')
+    .description(
+      'publish a message and wait until it is stored; "" is the default exchange, which routes by queue name',
+    )
     .addHelpText(
       "after",
       examples(
@@ -306,7 +308,7 @@ function addServiceBus(line: Command): void {
     .command("export [file]")
     .description("write the entities of a namespace as Config.json, to standard output without a file")
     .addOption(
-      new Option("--connection <string>", "connection string of the namespace; its key needs the right Manage")
+      new Option("--connection <string>", "connection string of the namespace; its key needs the Manage right")
         .env("SERVICEBUS_CONNECTION")
         .makeOptionMandatory(),
     )

@@ -39,7 +39,7 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
     }
     for (const event of ["uncaughtException", "unhandledRejection"] as const) {
       process.on(event, (error: unknown) => {
-        log.fatal({ err: error }, "a bug: stopping");
+        log.fatal({ err: error }, "internal error: stopping");
         stopping.abort();
         resolve(1);
       });
@@ -51,7 +51,7 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
   } catch (error) {
     if (stopping.signal.aborted) return asked;
     if (error instanceof BootError) log.fatal(error.message);
-    else log.fatal({ err: error }, "a bug: the gateway does not start");
+    else log.fatal({ err: error }, "internal error: the gateway cannot start");
     return 1;
   }
   // Testcontainers waits for these words, so the image logs them at every level.
@@ -67,7 +67,7 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
   });
   const code = await Promise.race([asked, lost]);
   const giveUp = (): void => {
-    log.fatal(`the stop takes longer than ${STOP_TIMEOUT_MS} ms: giving up`);
+    log.fatal(`the shutdown took longer than ${STOP_TIMEOUT_MS} ms: exiting now`);
     process.exit(1);
   };
   // The embedded server takes longer with many queues. Each step of the stop still has its own timeout.

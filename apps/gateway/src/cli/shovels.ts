@@ -77,12 +77,11 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
     },
   );
 
-  addPlace(add("restart <name>", "connect a shovel again", "restart archive")).action(
-    (name: string, _, command: Command) =>
-      onRoot(command, async (root, vhost) => {
-        const set = { ...existing(root, vhost, name), restartedAt: Date.now() };
-        granted(await root.changeSettings({ part: "parameters", set }));
-      }),
+  addPlace(add("restart <name>", "restart a shovel", "restart archive")).action((name: string, _, command: Command) =>
+    onRoot(command, async (root, vhost) => {
+      const set = { ...existing(root, vhost, name), restartedAt: Date.now() };
+      granted(await root.changeSettings({ part: "parameters", set }));
+    }),
   );
 
   addPlace(add("delete <name>", "delete a shovel", "delete archive")).action((name: string, _, command: Command) =>

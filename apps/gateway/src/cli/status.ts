@@ -48,7 +48,7 @@ async function read(place: Place): Promise<Health> {
 
 function printHealth({ gateways, streams, troubles }: Health): void {
   const line = (title: string, text: string): string => `${title.padEnd(10)}${escapeLine(text)}`;
-  if (troubles.length === 0) print(line("ok", "no trouble was found"), "green");
+  if (troubles.length === 0) print(line("ok", "no health warnings"), "green");
   for (const { severity, kind, text, remedy } of troubles) {
     print(line(severity, `${kind}: ${text}`), severity === "critical" ? "red" : "yellow");
     print(line("", `remedy: ${remedy}`));

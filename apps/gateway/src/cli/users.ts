@@ -46,7 +46,7 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
 
   const list = add("list", "print the users and their permissions", "list").option(
     "--json",
-    "print JSON, as into a pipe or a file",
+    "print JSON, the default in a pipe",
   );
   addPlace(list).action(({ json }: { json?: true }) =>
     withUsers(list, async (users) => printUsers(await users.list(), json ?? !process.stdout.isTTY)),

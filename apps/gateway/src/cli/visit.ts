@@ -104,7 +104,7 @@ function locate(command: Command, machine: Machine): Place {
     if (command.name() === "restore")
       throw new BootError("a restore has one target", "omit --data-dir to restore into NATS_URL, or unset NATS_URL");
     if (isChange(command))
-      throw new BootError("--data-dir and NATS_URL name two brokers", "omit --data-dir, or unset NATS_URL");
+      throw new BootError("--data-dir and NATS_URL name two different brokers", "omit --data-dir, or unset NATS_URL");
     warn("--data-dir has no effect, because NATS_URL is set");
   }
   // An explicit login selects its own account.
@@ -161,7 +161,8 @@ export async function withNats<T>(place: Place, use: (connections: NatsConnectio
 }
 
 function noGatewayOn(dataDir: string, cause?: unknown): BootError {
-  const remedy = "start one, name the --data-dir (AMQP_DATA_DIR) that it has, or set NATS_URL to the broker's servers";
+  const remedy =
+    "start one, pass the running gateway's --data-dir (AMQP_DATA_DIR), or set NATS_URL to the broker's servers";
   return new BootError(`no gateway with an embedded nats-server runs on ${dataDir}`, remedy, { cause });
 }
 
@@ -202,7 +203,7 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
       return await untilInterrupted(use(broker), timeoutMs);
     } catch (error) {
       if (error instanceof Error && error.name === "NoLeader") {
-        const remedy = "start a gateway: it makes the changes to exchanges, queues and bindings";
+        const remedy = "start a gateway, because only a running gateway can change exchanges, queues and bindings";
         throw new BootError(`no gateway answers (${error.message})`, remedy, { cause: error });
       }
       throw error;
@@ -284,7 +285,7 @@ export async function manage<T>(
     const name = place.accounts === undefined ? vhost : "/";
     const management = await broker.manage(name);
     if (management === undefined) {
-      throw new BootError(`there can be no vhost ${vhost}`, "use / or 1 to 63 characters A-Z a-z 0-9 _ -");
+      throw new BootError(`${vhost} is not a valid vhost name`, "use / or 1 to 63 characters A-Z a-z 0-9 _ -");
     }
     try {
       if (mustExist && name !== "/" && !(await exists(management))) {
@@ -372,12 +373,12 @@ async function suggestion({ name, text }: Refusal, management: Management): Prom
     there.map((each) => each.name),
   );
   return alike === undefined
-    ? "amqp-gateway topology lists what there is, --vhost names another virtual host, and amqp-gateway servicebus list has the entities for --servicebus"
+    ? "amqp-gateway topology lists the queues and exchanges, --vhost names another virtual host, and amqp-gateway servicebus list has the entities for --servicebus"
     : `did you mean ${alike}?`;
 }
 
 /** Says that a number is incomplete. */
 export function warnOfMissing(missing: readonly string[]): void {
   if (missing.length === 0) return;
-  warn(`${missing.length} gateways did not answer: what only they know is missing`);
+  warn(`${missing.length} gateways did not answer: the result may be incomplete`);
 }

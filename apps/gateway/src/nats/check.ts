@@ -61,15 +61,15 @@ function checkServer({ info }: NatsConnection, { nats, hasSideStreams: hasProfil
   const isLocal = nats.servers.every((server) => /\/\/(127\.|localhost|\[::1\])/.test(server));
   if (!isSecure && !isLocal)
     note("warning", "TLS", "the connection to NATS is not encrypted: see docs/operators/tls.md");
-  const limit = `at most ${size(octets)} with its properties (max_payload of NATS)`;
+  const limit = `at most ${size(octets)} including properties (max_payload of NATS)`;
   if (hasProfile === true && octets <= RABBITMQ_MAX_BODY_BYTES)
-    note("warning", "message size", `${limit}, where RabbitMQ takes 16 MiB: set max_payload to 17MB`);
+    note("warning", "message size", `${limit}, while RabbitMQ accepts 16 MiB: set max_payload to 17MB`);
   else note("ok", "message size", limit);
   if (compareVersions(version, ARCHIVE_VERSION) < 0)
     note(
       "warning",
       "backups",
-      `one that is taken while gateways run can be restored only to nats-server ${ARCHIVE_VERSION} or newer`,
+      `a backup taken while gateways run can be restored only to nats-server ${ARCHIVE_VERSION} or newer`,
     );
 }
 
@@ -114,7 +114,7 @@ async function checkPermissions(
     await connection.flush();
     subscription.unsubscribe();
   }
-  if (denied.length === 0) note("ok", "permissions", "this login may do what a gateway needs");
+  if (denied.length === 0) note("ok", "permissions", "this login has all permissions that a gateway needs");
   else
     note("failed", "permissions", `this login may not ${denied.join(", ")}: grant it (docs/operators/deployment.md)`);
 }
@@ -167,7 +167,11 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
   // The embedded server's gateway syncs by itself.
   if (isSingleCopy && checked.storeDir === undefined && checked.isSynced !== true) {
     const remedy = "use three servers with AMQP_STREAM_REPLICAS=3, or sync_interval: always with AMQP_SYNC=always";
-    note("warning", "durability", `a power cut can lose confirmed messages of the only copy: ${remedy}`);
+    note(
+      "warning",
+      "durability",
+      `a power cut can lose confirmed messages, because there is only one replica: ${remedy}`,
+    );
   }
   return reports.slice(0, 2).every(({ exists }) => exists);
 }

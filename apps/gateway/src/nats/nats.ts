@@ -139,7 +139,7 @@ export async function checkLogins(address: NatsAddress): Promise<void> {
   if (connection === undefined) return;
   await connection.close();
   throw new BootError(
-    `the NATS server at ${address.servers.join(", ")} takes any login`,
+    `the NATS server at ${address.servers.join(", ")} accepts any login`,
     "give it accounts and users (docs/operators/nats-accounts.md), or set AMQP_AUTH to another mode",
   );
 }
@@ -223,7 +223,7 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
   }
   if (is(AuthorizationError)) {
     const remedy =
-      "set NATS_CREDS, NATS_USER and NATS_PASSWORD, NATS_TOKEN, NATS_NKEY or AMQP_NATS_ACCOUNTS to one it knows";
+      "set NATS_CREDS, NATS_USER and NATS_PASSWORD, NATS_TOKEN, NATS_NKEY or AMQP_NATS_ACCOUNTS to a valid login";
     return new BootError(`the NATS server at ${where} refuses this login`, remedy, because);
   }
   const tls = explainTls(causes);
@@ -245,19 +245,21 @@ export function explain(error: unknown, servers: readonly string[], step?: strin
     const limit = limitIn(api.message);
     return new BootError(
       `the NATS server at ${where} refuses${during} (${api.message})`,
-      limit === undefined ? "see nats-server's limits for it" : `a limit of NATS is reached: ${limit}`,
+      limit === undefined
+        ? "check the JetStream limits of the server and the account"
+        : `a limit of NATS is reached: ${limit}`,
       because,
     );
   }
   if (is(TimeoutError) && step !== undefined) {
-    const remedy = "see whether this login may use $JS.API.> and _INBOX.>, and whether the cluster has a leader";
+    const remedy = "check whether this login may use $JS.API.> and _INBOX.>, and whether the cluster has a leader";
     return new BootError(`the NATS server at ${where} does not answer${during}`, remedy, because);
   }
   if (step !== undefined && !(is(RequestError) ?? is(TimeoutError))) return error;
   const last = causes.at(-1)?.message || "no answer";
   // With TLS 1.3, a server disconnects a client that has no certificate without giving a reason.
   const secure = servers.some((server) => server.startsWith("tls:"));
-  const certificate = secure ? "set NATS_CERT and NATS_KEY where it asks for a client certificate, " : "";
+  const certificate = secure ? "set NATS_CERT and NATS_KEY if it asks for a client certificate, " : "";
   // The client reports a connection above an account's limit as a timeout.
   const limit = is(TimeoutError) ? "allow two connections for each gateway process (max_connections), " : "";
   const remedy = `start it, correct NATS_URL, ${certificate}${limit}or unset NATS_URL to run the embedded one`;

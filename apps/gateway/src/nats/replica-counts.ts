@@ -25,7 +25,7 @@ export async function findDifferingReplicas(stream: StreamRequests): Promise<Rea
     await sleep(pauseMs);
     counts.clear();
     for (let asked = 0; counts.size < config.num_replicas; asked++) {
-      if (asked === MAX_COUNTS) throw new Error("NATS puts no consumer on one of the servers");
+      if (asked === MAX_COUNTS) throw new Error("NATS places no consumers on one of the servers");
       const { server, messages } = await stream.consumers.countOnOneServer();
       if (server !== undefined) counts.set(server, messages);
     }

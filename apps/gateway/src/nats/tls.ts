@@ -22,7 +22,7 @@ export async function busTls(tls: NatsTls | undefined): Promise<{ tls?: TlsOptio
     const { cert, key } = identity;
     const [certificate, privateKey] = [await readNamedFile(cert), await readNamedFile(key)];
     if (attempt(() => new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey))) !== true) {
-      const what = `the key in ${key.path} (${key.from}) does not fit the certificate in ${cert.path} (${cert.from})`;
+      const what = `the key in ${key.path} (${key.from}) does not match the certificate in ${cert.path} (${cert.from})`;
       throw new BootError(what, "name two PEM files that were issued together, the key without a passphrase");
     }
   }
@@ -41,21 +41,21 @@ export function explainTls(causes: readonly Error[]): { readonly what: string; r
     const code = "code" in cause ? String(cause.code) : "";
     if (cause.message.includes("does not support 'tls'")) {
       return {
-        what: "offers no TLS, which was asked for",
-        remedy: "turn it on there, or write nats:// and unset NATS_CA",
+        what: "does not offer TLS, which the settings require",
+        remedy: "enable TLS on the server, or write nats:// and unset NATS_CA",
       };
     }
     if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-      const what = `shows a certificate of another name (${cause.message})`;
-      return { what, remedy: "write in NATS_URL the name that it has" };
+      const what = `presents a certificate for another hostname (${cause.message})`;
+      return { what, remedy: "use the certificate's hostname in NATS_URL" };
     }
     if (/^CERT_|SELF_SIGNED|UNABLE_TO_(VERIFY|GET)/.test(code)) {
-      const what = `shows a certificate that is not trusted (${cause.message})`;
-      return { what, remedy: "name its authority in NATS_CA, or renew it" };
+      const what = `presents a certificate that is not trusted (${cause.message})`;
+      return { what, remedy: "set NATS_CA to the certificate's CA, or renew the certificate" };
     }
     if (/ALERT_(CERTIFICATE|BAD_CERTIFICATE|UNKNOWN_CA)|BAD_CERTIFICATE/.test(code)) {
-      const what = `does not take the gateway's certificate (${code})`;
-      return { what, remedy: "set NATS_CERT and NATS_KEY to one that its authority signed" };
+      const what = `rejects the gateway's certificate (${code})`;
+      return { what, remedy: "set NATS_CERT and NATS_KEY to a certificate from a CA that the server trusts" };
     }
   }
   return undefined;

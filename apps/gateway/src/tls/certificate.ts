@@ -96,7 +96,7 @@ export class CertificateWatch {
     const watch = new CertificateWatch(files, log, serve);
     served.set(files, certificate);
     watch.#seen = await fingerprint(files);
-    logCertificate(log, certificate, "the certificate is read");
+    logCertificate(log, certificate, "loaded the certificate");
     if (files.trustProvider) watch.#warnOf(await listingOf(files.trustProvider));
     return watch;
   }

@@ -5,9 +5,9 @@ import { managementUrl } from "../../../harness/http.ts";
 import { type Fault, now } from "../history.ts";
 import type { NatsProcesses } from "./nats.ts";
 
-const LAPSED = "the replica lease lapsed";
+const LAPSED = "the gateway's lease lapsed";
 /** Until then it may lapse again, and say no more of it. */
-const REGAINED = "this replica has a lease again";
+const REGAINED = "this gateway has a lease again";
 /** Of the logs, where a gateway does not come to serve. */
 const LAST_LINES = 60;
 

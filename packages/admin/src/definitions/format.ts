@@ -137,9 +137,9 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
       type !== "queue" || (isNamedByClient({ name }) && !(source === "" && key === name)),
   );
   const made = definitions.exchanges.length - exchanges.length;
-  if (made > 0) others.set("exchanges that only RabbitMQ makes", made);
+  if (made > 0) others.set("RabbitMQ's internal exchanges", made);
   const generated = definitions.queues.length - queues.length;
-  if (generated > 0) others.set("queues that the server named, which clients declare anew", generated);
+  if (generated > 0) others.set("server-named queues, which clients declare again", generated);
   return { ...definitions, exchanges, queues, bindings, others };
 }
 
@@ -176,7 +176,7 @@ function contradictions(part: string, items: readonly { readonly vhost: string; 
     const other = first.get(key);
     if (other === undefined) first.set(key, item);
     if (other === undefined || isDeepStrictEqual(other, item)) return [];
-    return [`${part}[${at}]: ${item.name} is there twice, with different properties: remove one`];
+    return [`${part}[${at}]: ${item.name} is defined twice, with different properties: remove one`];
   });
 }
 

@@ -69,7 +69,7 @@ export async function planImport(
     const management = vhost === "/" ? root : await manage(vhost);
     if (management === undefined) {
       problems.push(
-        `vhost ${vhost}: the gateways have none of that name: import it under another one, or add it to AMQP_VHOSTS (1 to 63 characters A-Z a-z 0-9 _ -)`,
+        `vhost ${vhost}: the gateways do not serve it: import it under another name, or add it to AMQP_VHOSTS (1 to 63 characters A-Z a-z 0-9 _ -)`,
       );
       continue;
     }
@@ -305,8 +305,9 @@ function notesOn(definitions: Definitions, vhosts: readonly string[], isLive: bo
     if (name !== "/" && !vhosts.includes(name)) notes.push(`left out: the empty vhost ${name}`);
   }
   if (policies.length > 0)
-    notes.push("policies apply to the queues and exchanges of this file: those that are declared later need arguments");
+    notes.push("policies apply only to the queues and exchanges in this file: those declared later need arguments");
   const named = vhosts.filter((vhost) => vhost !== "/");
-  if (named.length > 0) notes.push(`clients reach vhosts that the gateways name: AMQP_VHOSTS=${named.join(",")}`);
+  if (named.length > 0)
+    notes.push(`to let clients use these vhosts, start the gateways with AMQP_VHOSTS=${named.join(",")}`);
   return notes;
 }

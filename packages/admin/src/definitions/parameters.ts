@@ -40,7 +40,7 @@ export function planParameters(
       else notes.push(`left out: ${name}, because its password is masked: write the real one, or export with secrets`);
     } else if (component === "federation-upstream" && isUsed(parameter, definitions))
       steps.push(refusedStep(name, NO_FEDERATION));
-    else if (component !== "vhost-limits") notes.push(`left out: ${name}, which nothing here uses`);
+    else if (component !== "vhost-limits") notes.push(`left out: ${name}, which the gateway does not use`);
   }
   for (const { name, value = null } of definitions.global_parameters) {
     if (OWN_GLOBALS.includes(name)) continue;

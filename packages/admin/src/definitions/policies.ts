@@ -46,14 +46,16 @@ export class Policies {
     const patterns = policies.map(({ pattern }) => ({ source: pattern, flags: /\\[pP]\{/.test(pattern) ? "u" : "" }));
     const matched = await matchNames(patterns, [...new Set(names)]);
     if (matched === undefined) {
-      problems.push("the patterns of the policies take too long: write them simpler");
+      problems.push("the policy patterns take too long to match: simplify them");
       return new Policies([]);
     }
     return new Policies(
       policies.flatMap((policy, place) => {
         const matches = matched[place];
         if (matches !== undefined) return [{ ...policy, matches }];
-        problems.push(`policy ${policy.name}: its pattern ${policy.pattern} cannot be read: write it in another way`);
+        problems.push(
+          `policy ${policy.name}: its pattern ${policy.pattern} is not a supported regular expression: rewrite it`,
+        );
         return [];
       }),
     );

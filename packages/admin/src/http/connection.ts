@@ -240,7 +240,7 @@ export class HttpConnection implements ProtocolConnection {
 
   #expect(milliseconds: number): void {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.drop("no request came in time"), milliseconds);
+    this.#timer = setTimeout(() => this.drop("timed out waiting for a request"), milliseconds);
   }
 
   #end(): void {

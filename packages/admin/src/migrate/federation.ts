@@ -54,7 +54,7 @@ export function withFederation(
         else
           reasons.set(
             labelOf({ vhost, name }),
-            `it is fed on both brokers, because the policy ${policy.name} federates its exchange, so handled messages would come again: ` +
+            `it receives messages on both brokers, because the policy ${policy.name} federates its exchange, so handled messages would come again: ` +
               "pause its publishers, purge the copy that nobody reads, and federate the queue instead",
           );
       }

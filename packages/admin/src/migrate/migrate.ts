@@ -271,7 +271,7 @@ export class Migration {
         if (!signal.aborted) mover.follow(queues.filter((queue) => mover.has(queue) || added.includes(queue)));
       } catch (error) {
         const { message } = error as Error;
-        if (message !== warned && !signal.aborted) this.#listener.warn(`new queues are not followed: ${message}`);
+        if (message !== warned && !signal.aborted) this.#listener.warn(`cannot check for new queues: ${message}`);
         warned = message;
       }
     }

@@ -182,7 +182,9 @@ export class Monitor {
     const closed = this.#server.closedPorts.map((port) => `port ${port} is closed until clients can be served again`);
     const streams = this.#monitored.streams.filter(({ isTenant }) => !isTenant);
     const hasLapsed = streams.some(({ virtualHost }) => virtualHost.isConnected && !virtualHost.holdsLease);
-    const lapsed = hasLapsed ? ["this replica's lease has lapsed: it was cut off, or had no CPU time"] : [];
+    const lapsed = hasLapsed
+      ? ["this gateway's lease has lapsed: it was disconnected from NATS, or had no CPU time"]
+      : [];
     const now = performance.now();
     if (this.#checked === undefined || now - this.#checked.at > CHECK_CACHE_MS)
       this.#checked = { at: now, problems: this.#checkNats(streams) };

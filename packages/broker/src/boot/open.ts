@@ -384,6 +384,6 @@ export async function withBootError<T>(opening: Promise<T>): Promise<T> {
 /** JetStream answered a moment ago, when the stream was opened: it has become unavailable, or is too slow for the leases. */
 function toBootError(error: JetStreamFailure): BootError {
   const what = error instanceof Error ? error.message : "JetStream does not answer";
-  const remedy = "see the log of the replica that leads, and whether NATS answers within a second; then start again";
+  const remedy = "check the topology leader's log, and that NATS answers within a second; then start again";
   return new BootError(`${what}: ${remedy}`, { cause: error });
 }

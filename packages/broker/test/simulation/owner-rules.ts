@@ -301,7 +301,7 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     await publish(connect());
     await rejects(
       follower.run(() => queue.count()),
-      /this replica has no lease/,
+      /this gateway has no lease/,
     );
     deepStrictEqual([claims, client.held.size], [0, 0]);
     site.nats.refusesKey = () => false;

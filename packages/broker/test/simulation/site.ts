@@ -72,7 +72,7 @@ export class Gateway {
       reportBug(err);
       note(`g${this.number} logs: ${text} ${vhost} ${queue}`);
       if (text.includes("this is a bug")) violate(text);
-      if (text.startsWith("the replica lease lapsed"))
+      if (text.startsWith("the gateway's lease lapsed"))
         this.#site.faults.push({ kind: "lease-lapsed", target: this.number, from: time.now, until: time.now });
     };
     const log = { debug: line, info: line, warn: line, error: line };

@@ -30,7 +30,7 @@ export interface HealthListener {
 /** The failures that keep clients from being served, with the reason that clients receive if one lasts. */
 const FAILURES = {
   jetstream: "JetStream is unavailable for too long; connect again when it is back",
-  lease: "this replica cannot renew its lease in JetStream; connect again",
+  lease: "this gateway cannot renew its lease in JetStream; connect again",
 } as const;
 type Failure = keyof typeof FAILURES;
 

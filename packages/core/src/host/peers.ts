@@ -160,7 +160,7 @@ export class ReplicaPeers implements Peers {
   }
 
   readonly #leaseCheck = (): void => {
-    if (!this.holdsLease) throw new JetStreamUnavailable("this replica has no lease");
+    if (!this.holdsLease) throw new JetStreamUnavailable("this gateway has no lease");
   };
 
   #inTurn<T>(write: () => Promise<T>): Promise<T> {

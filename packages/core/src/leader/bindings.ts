@@ -73,7 +73,7 @@ const MAX_KEY_BYTES = 255;
 /** AMQP 1.0 and HTTP can carry longer keys than AMQP 0-9-1. */
 export function checkKeyLength(key: string): Refusal | undefined {
   if (Buffer.byteLength(key) <= MAX_KEY_BYTES) return undefined;
-  return refuse("invalid-binding", { text: `a binding key has at most ${MAX_KEY_BYTES} bytes; shorten it` });
+  return refuse("invalid-binding", { text: `a binding key may have at most ${MAX_KEY_BYTES} bytes; shorten it` });
 }
 
 /** As {@link bindingFilters}, but the RabbitMQ profile accepts a binding without filters: a routed one. */

@@ -39,8 +39,10 @@ export class DeadReplicas {
     if (replicas.owns(id)) return;
     // A graceful stop and the end of a visitor are routine.
     const level = isReleased || replicas.wasVisitor(id) ? "debug" : "warn";
-    log[level]({ replica: id }, "a replica is gone; requeueing what its clients had not acknowledged");
-    const task = leaderTask(this.#context, "recovery", "recovery after a replica's end failed", { replica: id });
+    log[level]({ replica: id }, "a gateway is gone; requeueing its clients' unacknowledged messages");
+    const task = leaderTask(this.#context, "recovery", "recovering the messages of a stopped gateway failed", {
+      replica: id,
+    });
     await untilDone(task, async () => {
       await replicas.untilReturned();
       if (replicas.owns(id)) return;

@@ -133,7 +133,7 @@ export class Leader {
     this.#cleanup.searchOrphansLater();
     await this.#queues.deleteUnsubscribed();
     await this.#deadReplicas.flagAll();
-    const flagging = leaderTask(this.#context, "recovery", "recording possible repeats failed");
+    const flagging = leaderTask(this.#context, "recovery", "recording possible redeliveries failed");
     if (starting && this.#flaggedUpTo > 0)
       void untilDone(flagging, () => this.#deadReplicas.flagLimited(this.#flaggedUpTo));
     if (!this.#context.replicas.isVisiting) this.#rebuilds.add(lost);
@@ -237,10 +237,10 @@ export class Leader {
     if (!replicas.owns(replica) || topology.queue(claim.queue)?.id !== claim.queueId) await topology.sync();
     const flaggedUpTo = replicas.hasLostCounts ? await this.#uncertainUpTo(claim.queue) : this.#flaggedUpTo;
     // A leader that has just begun again may not have heard of all owners.
-    if (!election.isLeader) throw new NotLeading("another replica leads");
+    if (!election.isLeader) throw new NotLeading("another gateway is the topology leader");
     if (replicas.presentId(replica) !== replica || topology.queue(claim.queue)?.id !== claim.queueId)
       throw new JetStreamUnavailable(
-        `queue '${shownName(claim.queue)}' cannot be claimed: it is gone, or the replica's lease is`,
+        `queue '${shownName(claim.queue)}' cannot be claimed: it was deleted, or the gateway's lease has expired`,
       );
     // A visitor is about to leave.
     const isVisiting = replica !== replicas.self && !replicas.serving.includes(replica);

@@ -286,7 +286,7 @@ export class Queues {
   async #requireLease(replica: string): Promise<void> {
     const { replicas, topology } = this.#context;
     if (!replicas.owns(replica)) await topology.sync();
-    if (!replicas.owns(replica)) throw new AskAgain(`replica ${replica} has no lease`);
+    if (!replicas.owns(replica)) throw new AskAgain(`gateway ${replica} has no lease`);
   }
 
   /** Registers a replica's first consumer of the queue, or an exclusive one, if it is allowed. */

@@ -76,7 +76,9 @@ export class Rebuilds {
     const [name = ""] = line;
     line.delete(name);
     const { resolve, reject } = this.#checks.get(name) as PromiseWithResolvers<void>;
-    const checking = this.#hasEnded ? Promise.reject(new NotLeading("another replica leads")) : this.#check(name);
+    const checking = this.#hasEnded
+      ? Promise.reject(new NotLeading("another gateway is the topology leader"))
+      : this.#check(name);
     await checking.finally(() => this.#checks.delete(name)).then(resolve, reject);
   }
 }

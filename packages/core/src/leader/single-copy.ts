@@ -76,7 +76,7 @@ export class SingleCopyQueues {
     this.#unanswered = performance.now();
     this.#context.log.info(
       { server },
-      "a NATS server does not report that it runs: for now the consumers of all queues are replicated",
+      "a NATS server does not report its status: for now the consumers of all queues are replicated",
     );
     return undefined;
   }

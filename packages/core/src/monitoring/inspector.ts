@@ -385,7 +385,7 @@ export class ReplicaInspector implements Inspector {
   async answer(kind: string, after: Place | undefined, queue: string | undefined): Promise<Page> {
     if (after === undefined) await this.#refreshes.get(kind)?.();
     const items = this.#items(kind as Kind, queue);
-    if (items === undefined) throw new Error(`this version does not know what ${kind} are`);
+    if (items === undefined) throw new Error(`this version does not support listing ${kind}`);
     return toPage(items, after);
   }
 

@@ -193,7 +193,7 @@ export class JetStreamUnavailable extends Error implements JetStreamFailure {
 /** A command was discarded before its first write, because its client has left. */
 export class Discarded extends JetStreamUnavailable {
   constructor() {
-    super("the command was discarded, because its client has left");
+    super("the command was discarded, because its client has disconnected");
   }
 }
 

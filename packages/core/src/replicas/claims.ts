@@ -52,7 +52,7 @@ export class Claims {
         replicas.serving,
       );
       if (unresponsive.length > 0)
-        log.warn({ unresponsive }, "a replica did not say whether a client id is in use; assuming that it is free");
+        log.warn({ unresponsive }, "a gateway did not report whether a client id is in use; assuming that it is free");
       claim.isGranted = this.#claims.get(name) === claim && ![...answers.values()].includes(true);
       return claim.isGranted ? release : undefined;
     } finally {

@@ -33,7 +33,7 @@ export class Crashes {
     this.#unrecorded.add(id);
     const task = {
       name: "recovery",
-      failure: "recording a replica's crash failed",
+      failure: "recording a gateway's crash failed",
       log,
       signal: this.#context.lifetime.signal,
     };

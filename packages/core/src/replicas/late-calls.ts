@@ -62,7 +62,7 @@ export class LateCalls {
     work: (signal: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
     // Another leader may have answered its repeat.
-    if (revision < ledSince) throw new NotLeading("the call was sent before this replica took the lead");
+    if (revision < ledSince) throw new NotLeading("the call was sent before this gateway became the topology leader");
     const key = `${caller} ${call}`;
     const running = this.#running.get(key);
     if (running !== undefined) return await running.answer;

@@ -88,7 +88,7 @@ export class LeaderClient {
     let leaderless = new Deadline(timeoutMs);
     try {
       for (;;) {
-        if (this.#lifetime.hasEnded) throw new NoLeader("this replica has stopped");
+        if (this.#lifetime.hasEnded) throw new NoLeader("this gateway has stopped");
         if (isRolledBack()) throw new NoLeader("NATS has lost data");
         signal?.throwIfAborted();
         const answered = await this.#try(operation, question, attempts, signal);
@@ -149,7 +149,7 @@ export class LeaderClient {
   /** A call from another replica. Throws {@link NotLeading} if this one does not lead. */
   async serve(operation: string, question: unknown, signal?: AbortSignal): Promise<Answered<Operation>> {
     const { topology, election, operations } = this.#parts;
-    if (!election.isLeader) throw new NotLeading("another replica leads");
+    if (!election.isLeader) throw new NotLeading("another gateway is the topology leader");
     const work = operations[operation as Operation] as (
       question: unknown,
       signal?: AbortSignal,
@@ -163,9 +163,9 @@ export class LeaderClient {
     if (isLed) return "JetStream does not answer the topology leader";
     const { topology, replicas } = this.#parts;
     const leader = topology.leader();
-    if (leader === undefined) return "no replica leads the topology";
-    if (leader === replicas.self) return "this replica could not take over the topology in time";
-    return `replica ${leader} holds the topology leader's lease, and does not answer`;
+    if (leader === undefined) return "no gateway is the topology leader";
+    if (leader === replicas.self) return "this gateway could not take over the topology in time";
+    return `gateway ${leader} holds the topology leader's lease, and does not answer`;
   }
 
   /** A leader that was stopped or cut off never answers: wait only as long as it holds its lease. */

@@ -83,7 +83,7 @@ export class LeaderElection {
 
   /** Throws {@link NotLeading} unless this replica may write in this tick. */
   requireLease(): void {
-    if (!this.mayWrite) throw new NotLeading("this replica does not lead (any more)");
+    if (!this.mayWrite) throw new NotLeading("this gateway is not the topology leader");
   }
 
   /** Takes the lease if it is free; resolves when it is known who leads. Called whenever the lease may be free. */
@@ -100,7 +100,7 @@ export class LeaderElection {
     if (this.#mayLead() && this.#state === "following" && leader !== undefined)
       this.#log.info(
         { replica: this.#replicaLease.id, leader },
-        "this replica follows; another one leads the topology",
+        "this gateway follows; another one leads the topology",
       );
   }
 
@@ -156,7 +156,7 @@ export class LeaderElection {
     await this.#reconcile();
     this.requireLease();
     this.#state = "leading";
-    this.#log.info({ replica: this.#replicaLease.id }, "this replica leads the topology");
+    this.#log.info({ replica: this.#replicaLease.id }, "this gateway leads the topology");
   }
 
   #retryLater(): void {

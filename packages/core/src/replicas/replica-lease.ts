@@ -251,7 +251,7 @@ export class ReplicaLease {
       ...(this.#visits ? { visits: true } : {}),
     };
     const lease = await this.#leases.take(replicaKey(this.#id), value, () => void this.#lapsed());
-    if (lease === "conflict") throw new Error(`the replica id ${this.#id} is taken`);
+    if (lease === "conflict") throw new Error(`the gateway id ${this.#id} is taken`);
     if (this.#isReleased()) await lease.release();
     else this.#lease = lease;
   }
@@ -271,10 +271,10 @@ export class ReplicaLease {
     const from = Math.max(this.#lease?.revision ?? 0, this.#heldAtRevision);
     let until = from;
     let taken = this.#id;
-    this.#log.warn({ replica: this.#id }, "the replica lease lapsed; taking a new one");
+    this.#log.warn({ replica: this.#id }, "the gateway's lease lapsed; acquiring a new one");
     const task = {
       name: "lease",
-      failure: "no replica lease yet",
+      failure: "the gateway has not acquired a lease yet",
       log: this.#log,
       signal: this.#lifetime.signal,
     };
@@ -296,7 +296,7 @@ export class ReplicaLease {
         if (this.#isReleased()) return;
       } while (!this.held());
       this.#state = "held";
-      this.#log.info({ replica: this.#id }, "this replica has a lease again");
+      this.#log.info({ replica: this.#id }, "this gateway has a lease again");
     });
   }
 }
@@ -307,7 +307,7 @@ function mismatch(own: LeaseNames, others: string): SettingsMismatch {
     profileOf(own) === profileOf(others)
       ? `AMQP_NAMES is ${own} here and ${others}`
       : `AMQP_PROFILE is ${profileOf(own)} here and ${profileOf(others)}`;
-  return new SettingsMismatch(`${difference} on the gateways that run: set it alike, or stop all of them first`);
+  return new SettingsMismatch(`${difference} on the running gateways: use the same value, or stop all of them first`);
 }
 
 /** 128 random bits as 22 characters that are valid in a subject. */

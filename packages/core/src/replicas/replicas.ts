@@ -307,7 +307,7 @@ export class Replicas {
     if (unresponsive.length > 0)
       this.#log.warn(
         { queue: shownName(queue), unresponsive },
-        "a replica did not answer: the counts of this queue are lower bounds",
+        "a gateway did not answer: the counts of this queue are lower bounds",
       );
     return [...answers.values()].reduce((sum, each) => sum + each, 0);
   }

@@ -87,7 +87,7 @@ export class RemoteError extends Error {
 }
 
 /** The prefix of the {@link RemoteError} message with which every version answers a call that only later versions know. */
-export const UNKNOWN_QUESTION = "this version does not know the question";
+export const UNKNOWN_QUESTION = "this version does not support the request";
 
 /** A refusal, or undefined if it was done. */
 export type Done = Refusal | undefined;

@@ -128,7 +128,7 @@ export class SettledMessages {
       this.#next = performance.now() + PAUSE_MS;
       this.#context.log.debug(
         { ...consumerFields(state.queue), removed },
-        "removed what a queue has settled above a message that a client holds",
+        "removed a queue's acknowledged messages that follow an unacknowledged one",
       );
     }
   }

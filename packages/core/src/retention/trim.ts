@@ -108,7 +108,7 @@ export class Trim {
     this.#rollbackPauseUntil = performance.now() + ROLLBACK_PAUSE_MS;
     this.#context.log.warn(
       { minutes: ROLLBACK_PAUSE_MS / 60_000 },
-      "the trim pauses, because NATS may have lost the records of queues; back up now to keep their messages",
+      "the removal of consumed messages is paused, because NATS may have lost the records of queues; back up now to keep their messages",
     );
   }
 
@@ -223,7 +223,7 @@ export class Trim {
     if (`${older}` !== this.#olderReplicas && older.length > 0)
       log.warn(
         { replicas: older },
-        "replicas of an older version are running: the stream grows until they are stopped",
+        "gateways of an older version are running: the stream grows until they are stopped",
       );
     this.#olderReplicas = `${older}`;
     return older.length > 0;

@@ -113,7 +113,7 @@ async function fromPath(
     tell(`${candidate} ${asked.unusable}: skipped`);
     tried.push(`PATH: ${candidate} ${asked.unusable}`);
   }
-  if (tried.length === before) tried.push("PATH holds none");
+  if (tried.length === before) tried.push("none on PATH");
   return undefined;
 }
 

@@ -48,7 +48,8 @@ export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
     if (holder !== undefined && stillRuns(holder)) throw inUse(folder, `the gateway with process id ${holder.pid}`);
     if (lock === undefined) throw inUse(folder, "another gateway, perhaps in another container");
     if (lock.unavailable !== undefined) {
-      const risk = "a gateway in another container would not be kept out; install flock, or use a local file system";
+      const risk =
+        "a gateway in another container could use it at the same time; install flock, or use a local file system";
       log.warn(`the data folder ${folder} cannot be locked (${lock.unavailable}): ${risk}`);
     }
     await stopOrphan(folder, serverFile, log);

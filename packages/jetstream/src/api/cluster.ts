@@ -68,7 +68,7 @@ export async function untilCreated(
       if (waited > USUAL_CREATION_MS && (await areAway(requests, stream, missing, waited))) return;
     }
     if (waited > ELECTION_TIMEOUT_MS)
-      throw new JetStreamError(`a server does not make the consumer ${consumer}`, { code: 0, timeout: true });
+      throw new JetStreamError(`a NATS server has not created the consumer ${consumer}`, { code: 0, timeout: true });
     await sleep(pause);
     try {
       info = await requests.read<StreamLeadership>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, INFO_TIMEOUT_MS);

@@ -49,7 +49,7 @@ const EXACT_PURGE_VERSION = [2, 15, 1] as const;
 /** The first version without any of the {@link KNOWN_FAULTS}. */
 const RECOMMENDED_VERSION = [2, 15, 4] as const;
 const HOW_TO_UPGRADE =
-  "download it from https://github.com/nats-io/nats-server/releases; NATS_SERVER_BIN names the program of an embedded server";
+  "download it from https://github.com/nats-io/nats-server/releases; for the embedded server, set NATS_SERVER_BIN to the downloaded executable";
 
 interface Fault {
   readonly fixedIn: readonly number[];
@@ -104,7 +104,7 @@ export async function checkServer(
   const version = info?.version ?? "unknown";
   if (!isAtLeast(version, MIN_VERSION)) {
     throw new BootError(
-      `nats-server ${version} is too old: 2.12.5 is the least; upgrade it or set NATS_URL to another`,
+      `nats-server ${version} is too old: 2.12.5 is the minimum; upgrade it or set NATS_URL to another`,
     );
   }
   for (const risk of visits ? [] : versionRisks(version)) log.warn({}, risk);
@@ -112,7 +112,7 @@ export async function checkServer(
     throw new BootError("nats-server refuses headers: remove `no_header_support` from its configuration");
   }
   if (info.max_payload > MAX_SAFE_PAYLOAD_BYTES) {
-    log.warn({}, `max_payload of ${info.max_payload} octets: raise nats-server's max_pending above 40 MiB plus that`);
+    log.warn({}, `max_payload of ${info.max_payload} bytes: raise nats-server's max_pending above 40 MiB plus that`);
   }
   try {
     await requests.account(STARTUP_MS);

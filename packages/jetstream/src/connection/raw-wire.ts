@@ -247,7 +247,7 @@ export class RawWire implements Wire, SplitterListener {
   #requireSendable(size: number): void {
     if (this.#connection.isClosed()) throw new Error("the connection to NATS is closed");
     const most = this.#protocol.info?.max_payload ?? Number.POSITIVE_INFINITY;
-    if (size > most) throw new Error(`a message of ${size} octets, where NATS takes ${most}`);
+    if (size > most) throw new Error(`a message of ${size} bytes exceeds the NATS limit of ${most}`);
   }
 
   #schedule(): void {

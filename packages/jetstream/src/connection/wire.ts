@@ -120,7 +120,7 @@ export class ClientWire implements Wire {
 
 /** @throws if the subject would split the protocol line of a message; the client refuses it too */
 export function requireSubject(subject: string): void {
-  if (subject === "" || /[ \n\r\t]/.test(subject)) throw new Error(`'${subject}' is no subject`);
+  if (subject === "" || /[ \n\r\t]/.test(subject)) throw new Error(`'${subject}' is not a valid subject`);
 }
 
 /** The client only calls `encode` of the headers; the block is already encoded. */

@@ -232,7 +232,7 @@ function refusalOf(spec: StreamSpec, config: StreamSettings): string | undefined
   const isTopology = spec.holds === "topology";
   if (sealed === true) return `${label} is sealed, so nothing can be stored or removed: ${recreate(spec, "sealed")}`;
   if (mirror !== undefined || (isTopology && sources !== undefined))
-    return `${label} is a copy of another one: ${remedy}`;
+    return `${label} is a copy of another stream: ${remedy}`;
   if (isTopology && config.storage !== "file") {
     return `${label} is kept in memory and would be lost with the server: ${remedy}`;
   }

@@ -175,7 +175,7 @@ export class Batch {
     if (this.#messages.length === 0) return;
     // An answer without a body is a status: 503 without a leader, or 429 from an overloaded one.
     if (ack === undefined)
-      this.#refused(attempt, { code: Code.noResponders, description: "no leader takes publishes" });
+      this.#refused(attempt, { code: Code.noResponders, description: "the stream has no leader to accept publishes" });
     else if (ack.isDuplicate) this.#end({ outcome: "stored", sequence: ack.seq + count - 1 });
     else if (ack.error?.code === Code.batchDuplicate) this.#foundStored();
     else if (ack.error !== undefined) this.#refused(attempt, ack.error);

@@ -113,7 +113,7 @@ export class OverdueSchedules {
     this.#overdue = [];
     log.warn(
       { stream: stream.name, messages: earlier.length },
-      "NATS had not released due messages, so the gateway has",
+      "NATS had not released due messages, so the gateway has released them",
     );
     return searchMs;
   }

@@ -71,7 +71,7 @@ export class StreamRequests {
   constructor(requests: Requests, name: string, rollback?: SequenceGuard) {
     // The name is a token of the requests' subjects, and NATS does not answer a request with another number of tokens.
     if (!/^[^\s.*>]+$/.test(name))
-      throw new RangeError(`${JSON.stringify(name)} is no valid name of a stream: omit spaces, ".", "*" and ">"`);
+      throw new RangeError(`${JSON.stringify(name)} is not a valid stream name: omit spaces, ".", "*" and ">"`);
     this.requests = requests;
     this.name = name;
     this.consumers = new Consumers(requests, name);

@@ -557,7 +557,7 @@ export class Connection
       await Promise.all([requeued, ...cancelled]);
       if (client !== undefined) await this.virtualHost.closeClient(client);
     } catch (error) {
-      this.warn({ err: error }, "the exclusive queues of a connection are left to the next boot");
+      this.warn({ err: error }, "the exclusive queues of a connection will be deleted at the next start");
     }
     this.login.leave();
   }

@@ -150,7 +150,7 @@ function settingFault(kind: SettingValue, field: FieldValue): string | undefined
   if (kind.type === "age") return parseAge(field.value) === undefined ? "invalid_max_age" : undefined;
   if (field.type !== (kind.type === "flag" ? "bool" : "longstr")) return `{unacceptable_type,${field.type}}`;
   const isTooLong = kind.type === "routing-key" && Buffer.byteLength(field.value as string) > MAX_ROUTING_KEY_BYTES;
-  return isTooLong ? `a routing key has at most ${MAX_ROUTING_KEY_BYTES} octets` : undefined;
+  return isTooLong ? `a routing key may have at most ${MAX_ROUTING_KEY_BYTES} bytes` : undefined;
 }
 
 const STREAM_ONLY = /^x-(stream-.*|initial-cluster-size)$/;

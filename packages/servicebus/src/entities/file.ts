@@ -82,7 +82,8 @@ function toNamespace(namespace: unknown, source: Source): Pick<EntityFile, "enti
   const byTopic = new Map<string, EntityDescription[]>();
   for (const entity of entities) {
     const path = pathOf(entity.path);
-    if (byPath.has(path)) throw new EntityFileError(`two entities have the name ${entity.path}, in whichever case`);
+    if (byPath.has(path))
+      throw new EntityFileError(`two entities have the name ${entity.path} (names are case-insensitive)`);
     byPath.set(path, entity);
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined) byTopic.set(topic, [...(byTopic.get(topic) ?? []), entity]);
@@ -143,7 +144,7 @@ function toProperties(value: unknown, entity: string, known: readonly string[], 
   const given = Object.entries(fieldsOf(value, entity, known, source)).filter(([, each]) => each !== "");
   for (const [name, each] of given) {
     if (["string", "number", "boolean"].includes(typeof each)) continue;
-    throw new EntityFileError(`${entity}: ${name} is a text, a number or a truth value`);
+    throw new EntityFileError(`${entity}: ${name} must be a string, number or boolean`);
   }
   return Object.fromEntries(
     given.map(([name, each]) => [name, String(name.startsWith("Forward") ? withSlashes(each) : each)]),
@@ -171,7 +172,8 @@ function toRule(value: unknown, subscription: string, source: Source): RuleDescr
     CorrelationFilter: correlation,
     Action,
   } = fieldsOf(properties, place, known, source);
-  if (type !== "Sql" && type !== "Correlation") throw new EntityFileError(`${place}: FilterType is Sql or Correlation`);
+  if (type !== "Sql" && type !== "Correlation")
+    throw new EntityFileError(`${place}: FilterType must be Sql or Correlation`);
   const [filter, filterParameters] =
     type === "Sql" ? toSql(SqlFilter, `${place}: SqlFilter`, source) : [toCorrelation(correlation, place, source)];
   const [action, actionParameters] = Action === undefined ? [] : toSql(Action, `${place}: Action`, source);
@@ -228,7 +230,7 @@ function toCorrelation(value: unknown, rule: string, source: Source): Correlatio
   const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
     const text = given[name];
     if (text === undefined) return [];
-    if (typeof text !== "string") throw new EntityFileError(`${place}: ${name} is a text`);
+    if (typeof text !== "string") throw new EntityFileError(`${place}: ${name} must be a string`);
     return [[part, text] as const];
   });
   return { ...Object.fromEntries(parts), properties: toValues(properties, "Properties", place, source) };
@@ -250,7 +252,7 @@ function toPropertyValue(properties: object, name: string, place: string, source
   const { Type: type, Value: text } = (value ?? {}) as Fields;
   if (!VALUE_TYPES.includes(type) || typeof text !== "string") {
     const example = '{ "Type": "dateTime", "Value": "2030-01-01T00:00:00Z" }';
-    throw new EntityFileError(`${place}: ${name} is a text, a number, a truth value, or a value such as ${example}`);
+    throw new EntityFileError(`${place}: ${name} must be a string, a number, a boolean, or a value such as ${example}`);
   }
   const typed = { type: String(type), value: text };
   checkValue(`${place}: ${name}`, typed);
@@ -285,7 +287,7 @@ const SUBSCRIPTION_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !/Duplicate|Ma
 
 function fieldsOf(value: unknown, place: string, known: readonly string[], source: Source): Fields {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw new EntityFileError(`${place} is missing, or no object`);
+    throw new EntityFileError(`${place} is missing, or not an object`);
   }
   const named = "Name" in value && typeof value.Name === "string" ? `${place} (${value.Name})` : place;
   const fields: Record<string, unknown> = {};
@@ -302,7 +304,7 @@ function fieldsOf(value: unknown, place: string, known: readonly string[], sourc
 
 function listOf(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as unknown[];
-  throw new EntityFileError(`${name} is missing, or no list`);
+  throw new EntityFileError(`${name} is missing, or not a list`);
 }
 
 /** Adds the line to an error in `item`: that of the property which the error names, or else the item's own. */

@@ -394,7 +394,8 @@ export class ServiceBusConnection implements ConnectionNodes {
 
   #attachReceiving(link: Sender, { queue, sessions, links }: Node, path: string, appliesSelector: boolean): void {
     if (queue === undefined) refuse(link, `'${path}' is a topic: receive from one of its subscriptions`);
-    else if (queue.isForwarding) refuse(link, `'${path}' forwards its messages: receive them where they go`);
+    else if (queue.isForwarding)
+      refuse(link, `'${path}' forwards its messages: receive them from its ForwardTo target`);
     else if (isBrowser(link) && this.#isPremium) new Browser(link, queue, this.#shared.store, this.#connection).start();
     else if (!appliesSelector && !this.#selectsOnQueue(link) && hasSelector(link.peer?.source?.filter))
       refuse(
@@ -460,7 +461,7 @@ export class ServiceBusConnection implements ConnectionNodes {
         ? sessions.acceptNext(timeoutOf(link), () => !link.detached, this.#connection)
         : sessions.accept(wanted, this.#connection));
       if (session !== undefined) this.#startConsumer(link, session.queue, session, links);
-      else if (wanted === null) link.refuse(errorOf(TIMEOUT, "no session has messages that is not locked"));
+      else if (wanted === null) link.refuse(errorOf(TIMEOUT, "no unlocked session has messages"));
       else link.refuse(errorOf(CANNOT_BE_LOCKED, `another client has the session '${wanted}'`));
     } catch (error) {
       link.refuse(toError(this.#connection.broke(error)));

@@ -37,7 +37,7 @@ const DETACH_TIMEOUT_MS = 2_000;
 
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",
-  "a dead-letter queue has none of its own: complete the message, or abandon it",
+  "a dead letter cannot be dead-lettered again: complete the message, or abandon it",
 );
 
 export class Consumer implements OutgoingLink, DeliverySink {

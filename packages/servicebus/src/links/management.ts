@@ -111,7 +111,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     const known = Object.keys(OPERATIONS).join(", ");
     return {
       status: 501,
-      description: `'${name}' is not implemented; these are: ${known}`,
+      description: `'${name}' is not implemented; the supported operations are: ${known}`,
       condition: "amqp:not-implemented",
     };
   }

@@ -31,7 +31,7 @@ export const updateDisposition: Operation = {
   async run(body, entity) {
     const outcome = outcomeOf(body);
     if (outcome.type === "rejected" && entity.queue.deadLetters === undefined) {
-      throw new BadArgument("a dead-letter queue has none of its own");
+      throw new BadArgument("a dead letter cannot be dead-lettered again");
     }
     for (const token of body.tokens("lock-tokens")) {
       if (!(await entity.settle(token, outcome)))

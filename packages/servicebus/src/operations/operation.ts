@@ -112,7 +112,7 @@ export class Arguments {
   binary(name: string): Uint8Array {
     const value = lookup(this.#entries, name);
     if (value instanceof Uint8Array) return value;
-    throw new BadArgument(`${name} is missing, or no binary`);
+    throw new BadArgument(`${name} is missing, or not binary`);
   }
 
   map(name: string): Entries {
@@ -150,7 +150,7 @@ export class Arguments {
     if (typeof value === "object" && value !== null && "type" in value && value.type === "array") {
       return elements(value.value);
     }
-    throw new BadArgument(`${name} is missing, or no array`);
+    throw new BadArgument(`${name} is missing, or not an array`);
   }
 }
 
@@ -163,5 +163,5 @@ function toNumber(value: Value | undefined, name: string, least: number): number
   const plain = typeof value === "object" && value !== null && "type" in value ? value.value : value;
   const number = typeof plain === "number" || typeof plain === "bigint" ? Number(plain) : Number.NaN;
   if (Number.isSafeInteger(number) && number >= least) return number;
-  throw new BadArgument(`${name} is missing, or no number that makes sense there`);
+  throw new BadArgument(`${name} is missing, or not a valid number`);
 }

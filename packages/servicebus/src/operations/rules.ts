@@ -112,7 +112,7 @@ function filterOf(description: Arguments): RuleDescription["filter"] {
 function toProperty(value: Value): PropertyValue {
   const property = toPropertyValue(value);
   if (property !== undefined) return property;
-  throw new BadArgument("a property of a correlation filter is a string, a number, a boolean or a time");
+  throw new BadArgument("a property of a correlation filter must be a string, a number, a boolean or a time");
 }
 
 function encode({ name, filter, action, createdAt }: RuleDescription): Value {

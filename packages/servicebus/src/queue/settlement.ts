@@ -458,7 +458,7 @@ export class Settlement implements Settler {
   ): Promise<Step> {
     const { sequence } = held;
     const { deadLetters } = this.#queue;
-    if (deadLetters === undefined) throw new Error("a dead-letter queue has none of its own");
+    if (deadLetters === undefined) throw new Error("a dead letter cannot be dead-lettered again");
     await this.#store.catchUp();
     const stored = await this.#store.getOrProveGone(sequence);
     if (stored === undefined) return { messages: [], finish: () => this.remove(sequence, held) };

@@ -97,7 +97,8 @@ export class Messaging implements RestMessaging {
   async #openQueue(): Promise<Queue> {
     const { queue, sessions } = await this.#find("Listen");
     if (queue === undefined) throw new RestError(400, "This is a topic: receive from one of its subscriptions.");
-    if (queue.isForwarding) throw new RestError(400, "This entity forwards its messages: receive them where they go.");
+    if (queue.isForwarding)
+      throw new RestError(400, "This entity forwards its messages: receive them from its ForwardTo target.");
     if (sessions !== undefined) throw new RestError(400, "This entity requires sessions: receive over AMQP.");
     await queue.open();
     return queue;

@@ -136,7 +136,7 @@ export class BucketWatch implements Watch {
     const { reached } = this.#waiters;
     const [created] = await Promise.all([this.#bucket.created(), this.#bucket.prepare()]);
     this.#created ??= created;
-    if (created !== this.#created) throw new BucketGone("the bucket was deleted, and made anew");
+    if (created !== this.#created) throw new BucketGone("the bucket was deleted and recreated");
     const last = await latestRevision(() => this.#bucket.lastRevision(), reached);
     if (generation !== this.#generation) return;
     // Answers that relied on the lost revisions cannot be taken back: fail closed (HIP §5).

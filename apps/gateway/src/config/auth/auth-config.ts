@@ -31,7 +31,7 @@ export function readAuth(given: Gathered): AuthConfig {
     const alone = given[name];
     const isForServiceBus = kind === "jwt" && family === "none" && hasServiceBus(given);
     if (alone === undefined || family === kind || isForServiceBus) continue;
-    throw bad(alone, `is for AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
+    throw bad(alone, `applies only to AMQP_AUTH=${kind}`, { instead: "set that too, or unset this" });
   }
   const hosts = given.vhosts && readVirtualHosts(given.vhosts, profileHas(given, "escaped-names"));
   if (servesOnlyServiceBusRemotely(given)) return { ...hosts, kind: "none", isLocalOnly: true };
@@ -60,7 +60,7 @@ export function readNats(given: Gathered): AuthConfig & { readonly kind: "nats" 
   for (const name of NATS_LOGIN_SETTINGS) {
     const other = given[name];
     if (other === undefined) continue;
-    throw bad(other, "is one login, and AMQP_AUTH=nats has one for each account", {
+    throw bad(other, "sets a single login, but AMQP_AUTH=nats needs one for each account", {
       instead: "write it into the file that AMQP_NATS_ACCOUNTS names, and unset this",
     });
   }

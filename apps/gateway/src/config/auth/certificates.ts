@@ -13,7 +13,7 @@ export function readCertificateLogin(
 ): { readonly certificateLogin?: CertificateLogin } {
   if (given === undefined) return {};
   if (auth.kind !== "users")
-    throw bad(given, "logs in stored users", { instead: "set AMQP_AUTH=users, or unset this" });
+    throw bad(given, "works only with stored users", { instead: "set AMQP_AUTH=users, or unset this" });
   if (tls?.verify !== true && tls?.isOptional !== true)
     throw bad(given, "needs a TLS port that asks for client certificates", {
       instead:

@@ -11,5 +11,7 @@ export function readMechanisms({ authMechanisms: given, certificateLogin }: Gath
   const served = SASL_MECHANISMS.filter((name) => name !== "EXTERNAL" || certificateLogin !== undefined);
   const mechanisms = list(given);
   if (mechanisms.some((name) => served.includes(name))) return { mechanisms };
-  throw bad(given, "leaves no way to log in", { instead: "list PLAIN, or EXTERNAL beside AMQP_CERTIFICATE_LOGIN" });
+  throw bad(given, "leaves no way to log in", {
+    instead: "list PLAIN, or EXTERNAL together with AMQP_CERTIFICATE_LOGIN",
+  });
 }

@@ -26,7 +26,7 @@ export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?:
     const forHttp = auth.kind === "jwt" ? undefined : given.managementTokensOnly;
     const alone = [given.oauthOnly, given.oauthStoredRights, forHttp].find((each) => each && toggle(each));
     if (alone === undefined) return {};
-    throw bad(alone, "restricts access to tokens, but none is accepted", {
+    throw bad(alone, "allows only OAuth 2 tokens, but OAuth 2 is not configured", {
       instead: "configure OAuth 2, or remove it",
     });
   }
@@ -126,7 +126,7 @@ function readAliases(conf: Conf): Readonly<Record<string, readonly string[]>> {
       const [, index, part] = /^(.+)\.(alias|scope)$/.exec(key) ?? [];
       if (part === undefined) return [[key, wordsOf(value)]];
       const other = keys.get(`${index}.${part === "alias" ? "scope" : "alias"}`);
-      if (other === undefined) throw bad(value, "is half of a pair", { instead: "set both alias and scope" });
+      if (other === undefined) throw bad(value, "is incomplete", { instead: "set both alias and scope" });
       return part === "alias" ? [[value.text, wordsOf(other)]] : [];
     }),
   );

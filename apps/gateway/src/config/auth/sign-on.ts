@@ -39,7 +39,8 @@ export function readSignOn(
     else for (const { from } of keys.values()) warnings.push(`${from} is not supported and has no effect`);
     return typeof client === "string" ? [] : client;
   });
-  for (const id of groups.keys()) warnings.push(`the page has no single sign-on for ${id}: it is no resource server`);
+  for (const id of groups.keys())
+    warnings.push(`the page has no single sign-on for ${id}: it is not a resource server`);
   return clients.length === 0 ? {} : { signOn: { hasPasswords, clients } };
 }
 

@@ -48,7 +48,7 @@ export function readAuthMode(given: Gathered): Given {
   const hasKeys = given.serviceBusKeys !== undefined;
   if (auth.text !== "keys" && !(auth.text === "none" && needsLogins && hasKeys)) return auth;
   if (given.serviceBusKeys === undefined)
-    throw bad(auth, "is keys, but there are none", { instead: "set AMQP_SERVICEBUS_KEYS" });
+    throw bad(auth, "is keys, but no Service Bus keys are configured", { instead: "set AMQP_SERVICEBUS_KEYS" });
   const management = required(given, "managementPort");
   if (management.text !== "none")
     throw bad(management, "needs a login, but only Service Bus keys are accepted", { instead: "set AMQP_USER too" });

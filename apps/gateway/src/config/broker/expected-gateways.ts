@@ -12,5 +12,5 @@ export async function readExpectedGateways({
   if (file === undefined) return expectedGateways;
   const text = (await readNamedFile(file)).trim();
   if (/^\d{1,5}$/.test(text)) return Number(text);
-  throw new BootError(`${file.path} holds no number of gateways`, "write only a whole number into it");
+  throw new BootError(`${file.path} does not contain a number of gateways`, "write only a whole number into it");
 }

@@ -85,7 +85,8 @@ function findEmulatorConfig(env: Env, warnings: string[]): string | undefined {
   try {
     if (!existsSync(path)) {
       const others = existsSync(folder) ? readdirSync(folder) : [];
-      if (others.length > 0) warnings.push(`${path} does not exist, and ${others.join(", ")} beside it is not read`);
+      if (others.length > 0)
+        warnings.push(`${path} does not exist, and ${others.join(", ")} in the same folder is not read`);
       return undefined;
     }
     if (!statSync(path).isDirectory()) return path;

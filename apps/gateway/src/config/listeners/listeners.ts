@@ -90,7 +90,7 @@ export function readPlainPort(given: Gathered, tls: TlsConfig | undefined): numb
     });
   }
   if (tls !== undefined && number !== 0 && number === tls.port) {
-    throw bad(port, "is also the TLS port", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another" });
+    throw bad(port, "is also the TLS port", { instead: "set CLOUD_AMQP_PORT or AMQP_TLS_PORT to another port" });
   }
   return number;
 }

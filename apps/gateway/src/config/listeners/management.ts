@@ -90,5 +90,5 @@ function readUrl({ managementUrl: given }: Gathered): string | undefined {
   const url = URL.parse(given.text);
   if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url.origin;
   // The text itself is not shown: it may hold a password.
-  throw bad(given, "is not the address of a site", { instead: "write https://mq.example, without a path" });
+  throw bad(given, "is not a valid origin", { instead: "write https://mq.example, without a path" });
 }

@@ -48,7 +48,7 @@ function readSuites(conf: Conf): Pick<TlsOptions, "versions" | "ciphers"> {
       (version) => listed.length === 0 || ciphers.some((name) => name.startsWith("TLS_") === (version === "TLSv1.3")),
     );
   if (versions.length === 0)
-    throw bad(first, "leaves no version of TLS", {
+    throw bad(first, "disables every TLS version", {
       instead: "allow tlsv1.2 or tlsv1.3, and one of its ciphers by OpenSSL's name",
     });
   return { versions, ...(listed.length > 0 && { ciphers }) };

@@ -63,7 +63,7 @@ export function fromJson(source: Given, prefix: string): Conf {
   }
   if (!isObject(table) || Object.values(table).some((value) => typeof value === "object"))
     throw new BadSetting(
-      `${source.from} is not a JSON object of texts: write {"KEY":"VALUE"} for ${prefix}KEY = VALUE`,
+      `${source.from} is not a JSON object of strings: write {"KEY":"VALUE"} for ${prefix}KEY = VALUE`,
     );
   return new Map(Object.entries(table).map(([key, value]) => [key, { text: String(value), from: prefix + key }]));
 }

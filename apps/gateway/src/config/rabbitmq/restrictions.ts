@@ -62,14 +62,14 @@ function hasOwnVersions(port: Given | undefined, options: Given | undefined): bo
   return port === undefined || options?.text.includes('"versions.') === true;
 }
 
-const SAME_BACKENDS = "HTTP has the logins of auth_backends; remove it, or set AMQP_MANAGEMENT_PORT=none";
+const SAME_BACKENDS = "the management API always uses auth_backends; remove it, or set AMQP_MANAGEMENT_PORT=none";
 const UNKNOWN = "it is not a known key; correct or remove it";
 /** The TLS options that have a row below, and those that keep no client out. */
 const KNOWN_TLS_OPTIONS =
   "versions|ciphers|password|crl_check|depth|honor_(cipher|ecc)_order|client_renegotiation|secure_renegotiate|reuse_sessions|" +
   "log_(alert|level)|bypass_pem_cache|hibernate_after|crl_sources|dh|dhfile|backlog|compress|max_\\w+|\\w+_timeout|" +
   "certfile|keyfile|cacertfile|ip|cowboy_opts|protocol_opts|num_acceptors";
-const TLS_PROXY = "remove it, or end TLS in a proxy";
+const TLS_PROXY = "remove it, or terminate TLS in a proxy";
 
 function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathered): readonly Restriction[] {
   const restriction = (names: string, holds: Restriction["holds"], instead = TLS_PROXY): Restriction => ({
@@ -210,7 +210,8 @@ const TABLE: readonly (Row | Restriction)[] = [
   {
     keys: /^trust_store\./,
     holds: (_, given) => given.tlsCert === undefined,
-    instead: "beside listeners.ssl, set trust_store.directory, or trust_store.providers.1 = http and trust_store.url",
+    instead:
+      "in addition to listeners.ssl, set trust_store.directory, or trust_store.providers.1 = http and trust_store.url",
   },
   { keys: /^default_users\./, holds: (_, given) => hasLogins(given), instead: "define these users in definitions" },
   {

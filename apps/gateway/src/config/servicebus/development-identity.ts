@@ -10,7 +10,7 @@ export function withDevelopmentIdentity({ serviceBusDevelopmentIdentity: setting
   if (setting === undefined || !toggle(setting)) return given;
   const host = required(given, "host");
   if (!isLoopback(host.text)) {
-    throw bad(setting, `is for this machine alone, but ${host.from} is ${host.text}`, {
+    throw bad(setting, `works only on a loopback address, but ${host.from} is ${host.text}`, {
       instead: "keep a loopback address, or accept a real issuer's tokens with AMQP_JWT_JWKS",
     });
   }

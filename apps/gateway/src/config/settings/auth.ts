@@ -39,21 +39,21 @@ export const AUTH_SETTINGS = group("Authentication", {
     env: "AMQP_LOOPBACK_USERS",
     flag: "--loopback-users",
     value: "NAME,...",
-    about: "users that may log in only from this machine, or none; default: guest under the RabbitMQ profile",
+    about: "users that may log in only from this machine, or none; default: guest with the RabbitMQ profile",
   },
   certificateLogin: {
     env: "AMQP_CERTIFICATE_LOGIN",
     flag: "--certificate-login",
     value: "PART",
     about:
-      "SASL EXTERNAL logs in the user that a client certificate names: subject, common-name, dns, email or uri; dns:1 is the second DNS name",
+      "field of a client certificate that SASL EXTERNAL uses as the username: subject, common-name, dns, email or uri; dns:1 is the second DNS name",
   },
   oauth: {
     env: "AMQP_OAUTH",
     flag: "--oauth",
     value: "JSON",
     about:
-      'accepts OAuth 2 tokens beside the users, by the auth_oauth2 keys of rabbitmq.conf: {"resource_server_id":"rabbitmq","issuer":"https://…"}',
+      'accepts OAuth 2 tokens in addition to stored users; takes the auth_oauth2 keys of rabbitmq.conf: {"resource_server_id":"rabbitmq","issuer":"https://…"}',
   },
   oauthOnly: {
     env: "AMQP_OAUTH_ONLY",
@@ -71,14 +71,14 @@ export const AUTH_SETTINGS = group("Authentication", {
     env: "AMQP_AUTH_MECHANISMS",
     flag: "--auth-mechanisms",
     value: "NAME,...",
-    about: "SASL mechanisms that AMQP clients may use, of PLAIN, AMQPLAIN, ANONYMOUS and EXTERNAL; default: all",
+    about: "SASL mechanisms that AMQP clients may use: any of PLAIN, AMQPLAIN, ANONYMOUS and EXTERNAL; default: all",
   },
   vhosts: {
     env: "AMQP_VHOSTS",
     flag: "--vhosts",
     value: "NAME,...",
     about:
-      "virtual hosts beside /, for AMQP_AUTH=none or users: 1 to 63 characters A-Z a-z 0-9 _ -; * allows every such name",
+      "virtual hosts in addition to /, for AMQP_AUTH=none or users: 1 to 63 characters A-Z a-z 0-9 _ -; * allows every such name",
   },
   jwtJwks: {
     env: "AMQP_JWT_JWKS",

@@ -15,7 +15,7 @@ export const COMPATIBILITY_SETTINGS = group("Compatibility", {
     flag: "--default-queue-type",
     value: "TYPE",
     type: choice("classic", "quorum", "stream"),
-    about: "classic, quorum or stream, for virtual hosts that name none",
+    about: "default queue type of virtual hosts that do not set their own: classic, quorum or stream",
   },
   shovelHosts: {
     env: "AMQP_SHOVEL_HOSTS",
@@ -32,7 +32,7 @@ export const COMPATIBILITY_SETTINGS = group("Compatibility", {
     type: choice("hip", "rabbitmq"),
     isBasic: true,
     about:
-      "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); the same on all gateways; stored with the data as their default",
+      "feature set: hip (only what the specification HIP-1326 defines) or rabbitmq (further RabbitMQ features); must be the same on all gateways; it is stored, and becomes the default of later starts",
   },
   autoCreate: {
     env: "AMQP_AUTO_CREATE",

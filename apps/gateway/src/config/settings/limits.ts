@@ -10,7 +10,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.connections}`,
     type: COUNT,
-    about: "open connections of each worker",
+    about: "maximum connections per worker process",
   },
   maxConnectionsPerAddress: {
     env: "AMQP_MAX_CONNECTIONS_PER_ADDRESS",
@@ -18,7 +18,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.connectionsPerAddress}`,
     type: COUNT,
-    about: "open connections from one address (an IPv6 /64)",
+    about: "maximum connections per client address (for IPv6, per /64)",
   },
   maxConnectionsPerUser: {
     env: "AMQP_MAX_CONNECTIONS_PER_USER",
@@ -26,7 +26,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.connectionsPerUser}`,
     type: COUNT,
-    about: "open connections of one user",
+    about: "maximum connections per user",
   },
   maxChannels: {
     env: "AMQP_MAX_CHANNELS",
@@ -34,14 +34,14 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.channelMax}`,
     type: integer(1, 65_535),
-    about: "open channels of one connection (channel-max)",
+    about: "maximum channels per connection (channel-max)",
   },
   maxReplicatedQueues: {
     env: "AMQP_MAX_REPLICATED_QUEUES",
     flag: "--max-replicated-queues",
     value: "COUNT",
     type: COUNT,
-    about: "queues with replicated consumers and Service Bus entities, of all virtual hosts; default: no limit",
+    about: "maximum number of replicated queues and Service Bus entities across all virtual hosts; default: no limit",
   },
   maxNamespaceQueues: {
     env: "AMQP_MAX_NAMESPACE_QUEUES",
@@ -49,7 +49,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.namespaceQueues}`,
     type: COUNT,
-    about: "queues of one virtual host",
+    about: "maximum queues per virtual host",
   },
   maxNamespaceBindings: {
     env: "AMQP_MAX_NAMESPACE_BINDINGS",
@@ -57,7 +57,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.namespaceBindings}`,
     type: COUNT,
-    about: "bindings of one virtual host",
+    about: "maximum bindings per virtual host",
   },
   maxMessageSize: {
     env: "AMQP_MAX_MESSAGE_SIZE",
@@ -73,7 +73,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "SECONDS",
     fallback: `${DEFAULT_LIMITS.ackTimeout / 1000}`,
     type: seconds(0, 1_000_000),
-    about: "how long a client may hold a message unacknowledged before its channel is closed; 0: without limit",
+    about: "how long a client may hold a message unacknowledged before its channel is closed; 0 disables the timeout",
   },
   transactionTimeout: {
     env: "AMQP_TRANSACTION_TIMEOUT",
@@ -81,7 +81,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "SECONDS",
     fallback: `${DEFAULT_LIMITS.transactionTimeout / 1000}`,
     type: seconds(0, 1_000_000),
-    about: "idle time after which an AMQP 1.0 transaction is rolled back; 0: without limit",
+    about: "idle time after which an AMQP 1.0 transaction is rolled back; 0 disables the timeout",
   },
   // AMQP 4.2.3: no peer may be offered less than frame-min-size.
   frameMax: {

@@ -39,7 +39,7 @@ export const MONITORING_SETTINGS = group("Monitoring and management", {
     fallback: "60",
     type: seconds(1, 86_400),
     about:
-      "how long a backlog may be unconsumed, unacknowledged or redelivered before the status reports it; raise it above your longest job",
+      "how long a backlog may be unconsumed, unacknowledged or redelivered before it causes a health warning; raise it above your longest job",
   },
   controlSocket: {
     env: "AMQP_CONTROL_SOCKET",
@@ -63,7 +63,7 @@ export const MONITORING_SETTINGS = group("Monitoring and management", {
     fallback: "none",
     type: PORT_OR_NONE,
     isBasic: true,
-    about: "port for the management API and its page, 15672 with RabbitMQ; 0 selects a free port, none disables them",
+    about: "port for the management API and its page (RabbitMQ uses 15672); 0 selects a free port, none disables them",
   },
   managementTlsPort: {
     env: "AMQP_MANAGEMENT_TLS_PORT",
@@ -95,7 +95,7 @@ export const MONITORING_SETTINGS = group("Monitoring and management", {
     flag: "--management-tls-options",
     value: "JSON",
     secret: true,
-    about: "as AMQP_TLS_OPTIONS, for the management API",
+    about: "TLS options of the management API, in the format of AMQP_TLS_OPTIONS",
   },
   managementPathPrefix: {
     env: "AMQP_MANAGEMENT_PATH_PREFIX",
@@ -115,7 +115,7 @@ export const MONITORING_SETTINGS = group("Monitoring and management", {
     value: "JSON",
     secret: true,
     about:
-      'single sign-on for the page, by the management.oauth_ keys of rabbitmq.conf: {"enabled":true,"client_id":"…"}',
+      'single sign-on for the management page; takes the management.oauth_ keys of rabbitmq.conf: {"enabled":true,"client_id":"…"}',
   },
   managementUrl: {
     env: "AMQP_MANAGEMENT_URL",

@@ -16,7 +16,7 @@ export const RARE_SETTINGS = group("Rare", {
     env: "AMQP_EXPECTED_GATEWAYS_FILE",
     flag: "--expected-gateways-file",
     value: "FILE",
-    about: "file with that number, which replaces it; the gateway reads the file again while it runs",
+    about: "file that overrides AMQP_EXPECTED_GATEWAYS; the gateway rereads it while running",
   },
   product: {
     env: "AMQP_PRODUCT",
@@ -49,7 +49,7 @@ export const RARE_SETTINGS = group("Rare", {
     fallback: "strict",
     type: choice("strict", "escaped"),
     about:
-      "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); the same on all gateways",
+      "names of exchanges and queues: strict (A-Z a-z 0-9 _ -) or escaped (any, as with RabbitMQ); must be the same on all gateways",
   },
   classicQueues: {
     env: "AMQP_CLASSIC_QUEUES",
@@ -57,7 +57,7 @@ export const RARE_SETTINGS = group("Rare", {
     value: "KIND",
     type: choice("checkpoints", "consumers", "replicated"),
     about:
-      "how durable classic queues record acknowledgements: checkpoints (the default with the RabbitMQ profile, and only there), consumers (checkpoints, and a consumer in NATS's memory) or replicated (as quorum queues do)",
+      "how durable classic queues record acknowledgements: checkpoints (needs the RabbitMQ profile, and is its default), consumers (checkpoints, and a consumer in NATS's memory) or replicated (as quorum queues do)",
   },
   quorumQueues: {
     env: "AMQP_QUORUM_QUEUES",
@@ -74,14 +74,14 @@ export const RARE_SETTINGS = group("Rare", {
     fallback: "0",
     type: SWITCH,
     about:
-      "1 stores publishes without NATS's batch headers, for streams that import or copy them; publishes in flight at a change of the stream's leader then get a nack, and may be stored all the same",
+      "1 stores publishes without NATS's batch headers, for streams that import or copy them; when the stream's leader changes, publishes in flight then get a nack even if they were stored",
   },
   anonymousAsGuest: {
     env: "AMQP_ANONYMOUS_AS_GUEST",
     flag: "--anonymous-as-guest",
     fallback: "1",
     type: SWITCH,
-    about: "with users under the RabbitMQ profile, SASL ANONYMOUS is checked as guest:guest; 0 refuses it",
+    about: "1 treats SASL ANONYMOUS as the login guest:guest when the RabbitMQ profile requires logins; 0 refuses it",
   },
   jwtAlgorithms: {
     env: "AMQP_JWT_ALGORITHMS",
@@ -112,7 +112,7 @@ export const RARE_SETTINGS = group("Rare", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.handshakes}`,
     type: COUNT,
-    about: "connections in their handshake; the oldest is dropped for a new one",
+    about: "maximum concurrent handshakes; at the limit, a new connection replaces the oldest",
   },
   maxUnsent: {
     env: "AMQP_MAX_UNSENT",
@@ -145,7 +145,7 @@ export const RARE_SETTINGS = group("Rare", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.consumers}`,
     type: COUNT,
-    about: "consumers of one connection",
+    about: "maximum consumers per connection",
   },
   maxQueues: {
     env: "AMQP_MAX_QUEUES",
@@ -153,7 +153,7 @@ export const RARE_SETTINGS = group("Rare", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.queues}`,
     type: COUNT,
-    about: "queues declared by one connection",
+    about: "maximum queues that one connection may declare",
   },
   maxBindings: {
     env: "AMQP_MAX_BINDINGS",
@@ -161,6 +161,6 @@ export const RARE_SETTINGS = group("Rare", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.bindings}`,
     type: COUNT,
-    about: "bindings made by one connection",
+    about: "maximum bindings that one connection may create",
   },
 });

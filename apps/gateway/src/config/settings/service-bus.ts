@@ -9,7 +9,8 @@ export const SERVICE_BUS_SETTINGS = group("Azure Service Bus", {
     flag: "--servicebus",
     type: SWITCH,
     isBasic: true,
-    about: "1 serves Azure Service Bus clients; implied by AMQP_SERVICEBUS_CONFIG; stored with the data until it is 0",
+    about:
+      "1 serves Azure Service Bus clients; implied by AMQP_SERVICEBUS_CONFIG; stays on at later starts until you set it to 0",
   },
   serviceBusConfig: {
     env: "AMQP_SERVICEBUS_CONFIG",
@@ -43,7 +44,7 @@ export const SERVICE_BUS_SETTINGS = group("Azure Service Bus", {
     fallback: "local",
     type: choice("local", "remote", "always"),
     about:
-      "who may use the emulator's key: local (this machine), remote (every address) or always (every address, even if logins are required, which turn local and remote off)",
+      "who may use the emulator's key: local (this machine), remote (every address) or always (every address, even if logins are required); local and remote apply only without logins",
   },
   serviceBusExchanges: {
     env: "AMQP_SERVICEBUS_EXCHANGES",

@@ -27,7 +27,7 @@ export const STORAGE_SETTINGS = group("Storage", {
     value: "1-5",
     type: integer(1, 5),
     about:
-      "replicas of the streams and the bucket; new ones get 3 if NATS allows it, or else 1; existing ones are raised, never lowered",
+      "replicas of the streams and the bucket; new ones get 3 if NATS allows it, or else 1; the replica count of existing ones is only ever raised",
   },
   streamMaxBytes: {
     env: "AMQP_STREAM_MAX_BYTES",

@@ -43,7 +43,7 @@ export const TLS_SETTINGS = group("TLS and proxy", {
     env: "AMQP_TLS_TRUST_STORE",
     flag: "--tls-trust-store",
     value: "DIRECTORY",
-    about: "client certificates that are accepted beside those of AMQP_TLS_CA, one in each file",
+    about: "folder of trusted client certificates, one per file, accepted in addition to those signed by AMQP_TLS_CA",
   },
   tlsTrustProvider: {
     env: "AMQP_TLS_TRUST_PROVIDER",
@@ -51,7 +51,7 @@ export const TLS_SETTINGS = group("TLS and proxy", {
     value: "JSON",
     secret: true,
     about:
-      'a server that lists further accepted client certificates, by the trust_store keys of rabbitmq.conf: {"url":"https://…"}',
+      'a server that lists further accepted client certificates; takes the trust_store keys of rabbitmq.conf: {"url":"https://…"}',
   },
   tlsOptions: {
     env: "AMQP_TLS_OPTIONS",
@@ -59,7 +59,7 @@ export const TLS_SETTINGS = group("TLS and proxy", {
     value: "JSON",
     secret: true,
     about:
-      'versions, ciphers, passphrase and depth, by the ssl_options keys of rabbitmq.conf: {"versions.1":"tlsv1.3"}',
+      'TLS versions, ciphers, key passphrase and chain depth; takes the ssl_options keys of rabbitmq.conf: {"versions.1":"tlsv1.3"}',
   },
   tlsDevelopment: {
     env: "AMQP_TLS_DEVELOPMENT",

@@ -141,7 +141,7 @@ function nearestKey(text: string, keys: Iterable<string>): string | undefined {
 }
 
 function suggest(alike: string | undefined): string {
-  return alike === undefined ? "amqp-gateway --help-all lists all" : `did you mean ${alike}?`;
+  return alike === undefined ? "amqp-gateway --help-all lists all settings" : `did you mean ${alike}?`;
 }
 
 function* flatten(table: object, prefix = ""): Generator<readonly [string, unknown]> {

@@ -44,7 +44,7 @@ export function readNatsConfig(given: Gathered, machine: Machine): NatsConfig {
     for (const name of needing) {
       const alone = given[name];
       if (alone === undefined) continue;
-      throw bad(alone, "is for a NATS server that runs elsewhere", { instead: "set NATS_URL too, or unset it" });
+      throw bad(alone, "applies only to an external NATS server", { instead: "set NATS_URL too, or unset it" });
     }
     const dataDir = given.dataDir === undefined ? dataFolder(machine) : resolve(given.dataDir.text);
     return { kind: "embedded", port: read(given, "natsPort"), dataDir };
@@ -87,7 +87,7 @@ function decoded(given: Given, part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    throw bad(given, "has a % in its login that starts no escape", {
+    throw bad(given, "has an unescaped % in its login", {
       instead: "write it as %25, or use NATS_PASSWORD",
     });
   }

@@ -24,7 +24,9 @@ export function readTenantStreamsConfig(given: Gathered): TenantStreamsConfig | 
     throw bad(given.streamsFile, "has no effect on the shared stream", { instead: "set AMQP_STREAM_PER_VHOST=1 too" });
   }
   if (given.auth?.text === "nats")
-    throw bad(perVhost, "is not for AMQP_AUTH=nats, where each account has a stream already", { instead: "unset it" });
+    throw bad(perVhost, "cannot be used with AMQP_AUTH=nats, where each account has a stream already", {
+      instead: "unset it",
+    });
   return { file: given.streamsFile && toFile(given.streamsFile) };
 }
 

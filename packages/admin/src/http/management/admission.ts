@@ -36,18 +36,18 @@ export async function readJson({ carries }: Route, request: IncomingMessage, tim
   const limit = carries === undefined ? MAX_ITEM_BYTES : MAX_BODY_BYTES;
   const isAnnounced = Number(request.headers["content-length"]) > limit;
   const bytes = isAnnounced ? undefined : await readBytes(request, limit, timeoutMs);
-  if (bytes === undefined) throw tooLarge(`the body of this request has at most ${limit} bytes`);
+  if (bytes === undefined) throw tooLarge(`the request body exceeds the limit of ${limit} bytes`);
   if (carries !== "definitions") {
-    if (hasLargeStructure(bytes)) throw tooLarge(`a message's properties have at most ${MAX_ITEM_BYTES} bytes`);
+    if (hasLargeStructure(bytes)) throw tooLarge(`a message's properties may have at most ${MAX_ITEM_BYTES} bytes`);
     return parseBody(bytes, false);
   }
   const file = await uploadedFile(bytes, request.headers["content-type"]);
   if (countValues(file) > MAX_DEFINITIONS_VALUES)
-    throw tooLarge(`definitions have at most ${MAX_DEFINITIONS_VALUES} values: import them in parts`);
+    throw tooLarge(`definitions may have at most ${MAX_DEFINITIONS_VALUES} values: import them in parts`);
   const body = parseBody(file, true);
   for (const [section, items] of Object.entries(body))
     if (Array.isArray(items) && items.some((item) => JSON.stringify(item).length > MAX_ITEM_BYTES))
-      throw tooLarge(`an item of ${section} has at most ${MAX_ITEM_BYTES} bytes`);
+      throw tooLarge(`an item of ${section} may have at most ${MAX_ITEM_BYTES} bytes`);
   return body;
 }
 

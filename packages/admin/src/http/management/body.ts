@@ -16,9 +16,9 @@ export function parseBody(bytes: Buffer, isFile: boolean): Body {
   try {
     body = isFile ? jsonContent(decodeText(bytes, jsonContent)) : JSON.parse(text);
   } catch (error) {
-    throw badRequest(`the body is no JSON: ${error instanceof Error ? error.message : error}`);
+    throw badRequest(`the body is not valid JSON: ${error instanceof Error ? error.message : error}`);
   }
-  if (!isObject(body)) throw badRequest("the body is no JSON object");
+  if (!isObject(body)) throw badRequest("the body is not a JSON object");
   return isFile || !LONG_NUMBER.test(text) ? body : withExactTables(body, text);
 }
 

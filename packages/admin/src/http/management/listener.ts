@@ -184,8 +184,8 @@ export class ManagementListener {
     // A foreign host name that resolves to this machine belongs to a foreign page (DNS rebinding).
     if (!isLoopback(this.#host) || isLoopback(host.replace(/^\[|\]$/g, "")) || host === this.#publicUrl?.hostname)
       return;
-    const remedy = `ask for localhost, not for ${host}, or name a proxy's address in AMQP_MANAGEMENT_URL`;
-    throw new Failure(403, "forbidden", `this port is for this machine: ${remedy}`);
+    const remedy = `use the hostname localhost instead of ${host}, or set AMQP_MANAGEMENT_URL to your proxy's address`;
+    throw new Failure(403, "forbidden", `this port accepts only local requests: ${remedy}`);
   }
 
   /** @throws Failure */
@@ -196,11 +196,7 @@ export class ManagementListener {
       origin !== undefined && origin !== this.#publicUrl?.origin && URL.parse(origin)?.host !== headers.host;
     const isSentByOthers = ["cross-site", "same-site"].includes(String(headers["sec-fetch-site"]));
     if (isForeign || isSentByOthers)
-      throw new Failure(
-        403,
-        "forbidden",
-        "pages of other sites may ask for nothing here; behind a proxy, set AMQP_MANAGEMENT_URL",
-      );
+      throw new Failure(403, "forbidden", "cross-origin requests are refused; behind a proxy, set AMQP_MANAGEMENT_URL");
   }
 
   async #answer(
@@ -290,7 +286,7 @@ export class ManagementListener {
     if (error instanceof Error && error.name === "AbortError")
       return {
         status: 503,
-        body: { error: "unavailable", reason: "the request was discarded, because its client has left" },
+        body: { error: "unavailable", reason: "the request was discarded, because its client has disconnected" },
       };
     if (error instanceof NotStored) return { status: 503, body: { error: "not_stored", reason: error.message } };
     const limit = error instanceof Error ? limitIn(error.message) : undefined;
@@ -300,7 +296,7 @@ export class ManagementListener {
     // The broker's JetStream errors have a `timeout` flag: true after a timeout, false for an immediate failure such as a
     // disconnect.
     const isUnavailable = error instanceof Error && typeof (error as { timeout?: unknown }).timeout === "boolean";
-    const reason = isUnavailable ? "NATS does not answer: try again" : "an error of the gateway: see its log";
+    const reason = isUnavailable ? "NATS does not answer: try again" : "internal error: see the gateway's log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
   }
 }

@@ -36,7 +36,7 @@ export async function toList(all: readonly Item[], query: URLSearchParams, costl
     columns.length === 0 ? items : items.map((item) => pickColumns(item, columns));
   if (page === undefined) return pick(await complete(sorted));
   const size = integerOf(query, "page_size") ?? PAGE_SIZE;
-  if (size > MAX_PAGE_SIZE) throw badRequest(`page_size is ${size}: it is at most ${MAX_PAGE_SIZE}`);
+  if (size > MAX_PAGE_SIZE) throw badRequest(`page_size is ${size}: the maximum is ${MAX_PAGE_SIZE}`);
   const pages = Math.max(1, Math.ceil(sorted.length / size));
   if (page > pages) {
     const reason = `page out of range, page: ${page} page size: ${size} len: ${sorted.length}`;
@@ -69,7 +69,7 @@ function integerOf(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
   if (!/^[1-9]\d{0,8}$/.test(text))
-    throw badRequest(`${name} is ${JSON.stringify(text)}: use a whole number from 1 on`);
+    throw badRequest(`${name} is ${JSON.stringify(text)}: use a whole number of 1 or more`);
   return Number(text);
 }
 
@@ -85,7 +85,8 @@ async function filter(items: readonly Item[], query: URLSearchParams): Promise<r
     return items.filter((_, place) => names[place]?.some((name) => name.toLowerCase().includes(part)));
   }
   const matched = await matchNames([{ source: wanted, flags: "i" }], names.flat());
-  if (matched === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it takes too long, write it simpler`);
+  if (matched === undefined)
+    throw badRequest(`name is ${JSON.stringify(wanted)}: the pattern takes too long to match; simplify it`);
   const [found] = matched;
   if (found === undefined) throw badRequest(`name is ${JSON.stringify(wanted)}: it is not a regular expression`);
   return items.filter((_, place) => names[place]?.some((name) => found.has(name)));

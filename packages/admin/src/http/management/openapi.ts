@@ -28,7 +28,7 @@ const json = (schema: object): object => ({ content: { "application/json": { sch
 
 function toSuccess(method: string, returns: Route["returns"]): object {
   if (returns === undefined && method !== "GET")
-    return { "2XX": { description: "Done: 201 if it was created, and else 204" } };
+    return { "2XX": { description: "Success: 201 if the object was created, otherwise 204" } };
   return { 200: { description: "Success", ...json(returns === undefined ? {} : toSchema(returns)) } };
 }
 

@@ -29,7 +29,7 @@ export async function unlessUnavailable(
     if (pending.isExempt()) continue;
     if (broker.isAway) cause = "NATS is disconnected";
     if (cause !== undefined) {
-      const effect = pending.mayChange() ? "; the change may still be made then" : "";
+      const effect = pending.mayChange() ? "; the change may still take effect" : "";
       throw new Failure(503, "internal_server_error", `${cause}: try again when it is back${effect}`);
     }
     if (performance.now() < checkAt) continue;

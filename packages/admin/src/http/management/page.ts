@@ -79,7 +79,7 @@ export function findFile(
 }
 
 function readFile(folder: URL, path: string): PageFile {
-  if (!Object.hasOwn(FILES, path)) throw notFound("there are the page at / and the API under /api/");
+  if (!Object.hasOwn(FILES, path)) throw notFound("the management page is at /, and the API is under /api/");
   const [name, type] = FILES[path] ?? ["", ""];
   const url = new URL(name, folder);
   const cached = read.get(url.href);

@@ -72,12 +72,15 @@ export const Capabilities = v.object({
 export type Capabilities = Readonly<v.InferOutput<typeof Capabilities>>;
 
 export const Keeper = v.object({
-  kind: about(v.picklist(["queue", "entity", "consumer"]), "`consumer`: that of a NATS application."),
+  kind: about(
+    v.picklist(["queue", "entity", "consumer"]),
+    "`consumer` is the JetStream consumer of a NATS application.",
+  ),
   vhost: text,
   name: text,
   messages: number,
   bytes: number,
-  sharers: about(number, "How many others keep the bulk of these bytes too."),
+  sharers: about(number, "The number of other queues, entities or consumers that also retain most of these bytes."),
   shared_with: about(listOf(v.object({ kind: v.picklist(["queue", "consumer"]), name: text })), "The first of them."),
 });
 export type Keeper = Readonly<v.InferOutput<typeof Keeper>>;
@@ -98,7 +101,10 @@ export const Stream = v.object({
   ),
   queue: about(place, "The stream queue whose messages it holds."),
   held_by: about(place, "The queue that needs its oldest message."),
-  largest: about(listOf(Keeper), "Those that keep the most bytes in it, the largest first."),
+  largest: about(
+    listOf(Keeper),
+    "The queues, entities and consumers that retain the most bytes in the stream, largest first.",
+  ),
 });
 export type Stream = Readonly<v.InferOutput<typeof Stream>>;
 
@@ -126,7 +132,10 @@ export const Queue = v.object({
   operator_policy: v.nullable(text),
   effective_policy_definition: about(table, "The policy values that apply in addition to the arguments."),
   overruled_settings: v.optional(
-    about(listOf(text), "The arguments and policy keys that have no effect, because the other of the two applies."),
+    about(
+      listOf(text),
+      "The arguments and policy keys that have no effect, because a policy or an argument overrides them.",
+    ),
   ),
   messages_ready: count,
   messages_unacknowledged: number,
@@ -331,9 +340,9 @@ export const Entity = v.object({
   scheduled: number,
   dead_letters: number,
   transfer_dead_letters: number,
-  message_bytes: v.optional(about(number, "With its dead letters and subscriptions.")),
+  message_bytes: v.optional(about(number, "Includes its dead letters and subscriptions.")),
   message_age: v.optional(
-    about(number, "Of the oldest active message, in seconds. In a list, `columns` must name it."),
+    about(number, "The age of the oldest active message, in seconds. In a list, `columns` must name it."),
   ),
   message_stats: v.optional(stats),
   receivers: v.optional(number),
@@ -347,7 +356,7 @@ export const Receiver = v.object({
   client: text,
   peer: text,
   locked: number,
-  sequence: v.optional(about(number, "Of the message that it has held longest.")),
+  sequence: v.optional(about(number, "Refers to the message that it has held longest.")),
   held_ms: v.optional(number),
 });
 export type Receiver = Readonly<v.InferOutput<typeof Receiver>>;

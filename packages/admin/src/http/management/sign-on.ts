@@ -44,7 +44,7 @@ export class SignOnProxy {
     const client = this.#clients.find(({ id }) => id === query.get("client"));
     if (client === undefined) return refusal(404, "invalid_client", "no client with a secret has this id");
     const body = await readBody(request, MAX_FORM_BYTES, TIMEOUT_MS);
-    if (body === undefined) return refusal(413, "invalid_request", `the form has at most ${MAX_FORM_BYTES} bytes`);
+    if (body === undefined) return refusal(413, "invalid_request", `the form may have at most ${MAX_FORM_BYTES} bytes`);
     const form = completeForm(new URLSearchParams(body), client);
     if (!(form instanceof URLSearchParams)) return form;
     if (this.#pendingRequests >= MAX_PENDING_REQUESTS)

@@ -3,7 +3,7 @@ import type { DiscardTotal } from "@amqp/broker";
 import type { Metric, MetricValue, Report } from "./report.ts";
 
 const DEATHS = [
-  ["maxlen", "Messages that queues gave up at a length limit"],
+  ["maxlen", "Messages that queues discarded at a length limit"],
   ["expired", "Messages that expired in queues"],
   ["rejected", "Messages that consumers rejected without a requeue"],
   ["delivery_limit", "Messages that reached a delivery limit"],
@@ -62,7 +62,7 @@ export function ofDiscards(
     counter("global_messages_dead_lettered_confirmed", "Dead letters that were stored at least once", confirmed),
     counter(
       "global_messages_discarded",
-      "Messages that ended without a consumer",
+      "Messages discarded instead of consumed",
       totals.map(({ kind, reason, outcome, count }) => ({ value: count, labels: { kind, reason, outcome } })),
     ),
     counter("queue_messages_discarded", "Messages that left the queue without a consumer", ofObjects("queue")),

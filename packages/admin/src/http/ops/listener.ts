@@ -106,7 +106,7 @@ export class OpsListener {
       answer = await this.#answer(request);
     } catch (error) {
       this.#log.error({ err: error, url: request.url }, "a request to the ops listener failed");
-      answer = { status: 500, text: "an error of the gateway: see its log\n" };
+      answer = { status: 500, text: "internal error: see the gateway's log\n" };
     }
     const { status, text, type = PLAIN_TEXT_TYPE, headers = {} } = answer;
     const length = Buffer.byteLength(text);
@@ -122,7 +122,7 @@ export class OpsListener {
   async #answer(request: IncomingMessage): Promise<Answer> {
     const { method } = request;
     if (method !== "GET" && method !== "HEAD")
-      return { status: 405, text: "this port only reads: use GET\n", headers: { allow: "GET, HEAD" } };
+      return { status: 405, text: "this port is read-only: use GET\n", headers: { allow: "GET, HEAD" } };
     const target = targetOf(request);
     switch (target?.pathname) {
       case "/healthz":
@@ -167,7 +167,7 @@ export class OpsListener {
 
   async #metrics(prefix: string | null, detail: Detail): Promise<Answer> {
     if (prefix !== null && !/^[a-z][a-z0-9_]{0,63}$/.test(prefix))
-      return { status: 400, text: "prefix is the beginning of metrics' names: a-z, 0-9 and _\n" };
+      return { status: 400, text: "prefix must be the start of a metric name: a-z, 0-9 and _\n" };
     const prefixes =
       prefix === null && this.#config.hasRabbitMqNames === true ? [PREFIX, "rabbitmq"] : [prefix ?? PREFIX];
     const reporting = this.#reporting;

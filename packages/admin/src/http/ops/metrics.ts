@@ -27,8 +27,8 @@ const MESSAGES: readonly (readonly [string, string, (traffic: TrafficCounts) => 
   ["received_confirm", "Messages received from publishers that expect a confirm", (t) => t.receivedConfirm],
   ["confirmed", "Messages confirmed to publishers", ({ confirmed }) => confirmed],
   ["routed", "Messages that went to a queue", ({ routed }) => routed],
-  ["unroutable_dropped", "Messages that no queue took, dropped", (t) => t.unroutableDropped],
-  ["unroutable_returned", "Messages that no queue took, returned to their publisher", (t) => t.unroutableReturned],
+  ["unroutable_dropped", "Unroutable messages that were dropped", (t) => t.unroutableDropped],
+  ["unroutable_returned", "Unroutable messages that were returned to their publisher", (t) => t.unroutableReturned],
   ["delivered", "Messages delivered to consumers, or fetched", deliveredOf],
   ["delivered_consume_manual_ack", "Messages delivered, to be acknowledged", (t) => t.deliveredConsumeManualAck],
   ["delivered_consume_auto_ack", "Messages delivered without acknowledgement", (t) => t.deliveredConsumeAutoAck],
@@ -42,7 +42,7 @@ const MESSAGES: readonly (readonly [string, string, (traffic: TrafficCounts) => 
 /** Gauges of Service Bus entities, named as Azure Monitor names them. */
 const ENTITIES: readonly (readonly [string, string, (entity: EntityStatus) => number])[] = [
   ["active", "Messages of the entity, locked and deferred ones included", ({ active }) => active],
-  ["scheduled", "Messages of the entity whose time has not come", ({ scheduled }) => scheduled],
+  ["scheduled", "Scheduled messages of the entity that are not due yet", ({ scheduled }) => scheduled],
   ["deadlettered", "Messages in the dead-letter queue of the entity", ({ deadLetter }) => deadLetter],
 ];
 
@@ -189,7 +189,7 @@ function ofResources(
     ),
     ...(freeBytes === undefined
       ? []
-      : [gauge(`${prefix}_disk_space_available_bytes`, "Room in the message stream", freeBytes)]),
+      : [gauge(`${prefix}_disk_space_available_bytes`, "Free space in the message stream", freeBytes)]),
   ];
   return [
     ...shared.map((metric): Metric => ({ ...metric, aggregator: "first" })),
@@ -208,7 +208,7 @@ function ofRabbitMqRules(
 ): readonly Metric[] {
   const shared = [
     gauge(`${prefix}_alarms_free_disk_space_watermark`, "1 while a stream is full", Math.sign(fullStreams.length)),
-    gauge(`${prefix}_disk_space_available_limit_bytes`, "Room that publishers cannot use", reserveBytes),
+    gauge(`${prefix}_disk_space_available_limit_bytes`, "Reserved space that publishers cannot use", reserveBytes),
     gauge(`${prefix}_erlang_uptime_seconds`, "Time since the gateway's start", process.uptime()),
   ];
   const unroutable = MESSAGES.filter(([name]) => name.startsWith("unroutable"));
@@ -235,7 +235,7 @@ function ofAlarms({ alarms = [] }: BrokerStatistics, prefix: string): readonly M
 function ofTroubles(troubles: Report["troubles"] = [], prefix: string): Metric {
   const values = troubles.map(({ kind, labels }) => ({ value: 1, labels: { kind, ...labels } }));
   return {
-    ...many("gauge", `${prefix}_trouble`, "1 for each trouble that amqp-gateway status lists", values),
+    ...many("gauge", `${prefix}_trouble`, "1 for each health warning that amqp-gateway status lists", values),
     aggregator: "max",
   };
 }

@@ -159,7 +159,7 @@ export class AdministrationApi {
     if (resource.kind === "reset" || method === "DELETE") return await this.#delete(request);
     if (method !== "PUT") throw new Refused(405, `there is no ${method}: use GET, PUT or DELETE.`);
     const body = await readBody(message, MAX_BODY_BYTES, client.services.limits.handshake);
-    if (body === undefined) throw new Refused(413, `a description has at most ${MAX_BODY_BYTES} octets.`);
+    if (body === undefined) throw new Refused(413, `a description may have at most ${MAX_BODY_BYTES} bytes.`);
     return await this.#put(request, descriptionIn(body), (properties) =>
       this.#checkTargets(properties, message, client.remote, entities),
     );
@@ -274,7 +274,7 @@ export class AdministrationApi {
       const target = properties[name];
       if (target === undefined || target === "") continue;
       if (!/^[a-z][a-z0-9+.-]*:\/\/[^/]+\/./i.test(target))
-        throw invalid(`${name} is an address: sb://<host>/<entity>`);
+        throw invalid(`${name} must be an address: sb://<host>/<entity>`);
       const token = headers[header] ?? headers.authorization;
       const path = target.replace(/^[^:]+:\/\/[^/]+\//, "");
       const refused = await own.authorize(String(token), remote, path, "Manage");
@@ -343,7 +343,7 @@ function tokenOfTest(namespace: string | undefined): string {
 function namespaceIn(query: URLSearchParams): string | undefined {
   const [name, ...others] = query.getAll("namespace");
   if (name === undefined || (others.length === 0 && /^[a-z0-9][\w.-]{0,49}$/i.test(name))) return name;
-  throw invalid("the parameter 'namespace' is one key name of 1 to 50 letters, digits, dots, - and _");
+  throw invalid("the parameter 'namespace' must be one key name of 1 to 50 letters, digits, dots, - and _");
 }
 
 /** Azure's wording for a token without the right Manage, which programs match. */
@@ -395,7 +395,7 @@ function pageOf(query: URLSearchParams) {
 function descriptionIn(body: string): Element {
   const description = childrenOf(childOf(readXml(body), "content"))[0];
   if (description === undefined)
-    throw invalid(`the body is no Atom entry with a description and ${MAX_TAGS} tags at most`);
+    throw invalid(`the body must be an Atom entry with a description and at most ${MAX_TAGS} tags`);
   return description;
 }
 

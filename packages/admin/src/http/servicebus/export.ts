@@ -115,7 +115,7 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[] 
     } catch (error) {
       const { message, cause } = error as Error;
       const why = cause instanceof Error ? cause.message : message;
-      throw new BootError(`${host} does not tell its entities (${why.trim()})`, "use a key with the right Manage", {
+      throw new BootError(`cannot list the entities of ${host} (${why.trim()})`, "use a key with the Manage right", {
         cause: error,
       });
     }

@@ -54,7 +54,7 @@ function readFilter(element: Element): Pick<RuleDescription, "filter" | "filterP
   }
   const filter = textOf(childOf(element, "SqlExpression"));
   if (type !== "SqlFilter" || filter === undefined)
-    return "a Filter is a SqlFilter with a SqlExpression, or a CorrelationFilter";
+    return "a Filter must be a SqlFilter with a SqlExpression, or a CorrelationFilter";
   const filterParameters = readPairs(childOf(element, "Parameters"));
   return { filter, ...(filterParameters !== undefined && { filterParameters }) };
 }

@@ -178,8 +178,8 @@ function describe(failure: unknown): { name: string; message: string } {
 
 function unanswered(error: unknown, replica: string, question: string): Error {
   const because = { cause: error };
-  const what = `replica ${replica}, asked ${question}`;
-  if (isNoResponders(error)) return new NoSuchReplica(`${what}: nobody answers under that id`, because);
+  const what = `request ${question} to gateway ${replica}`;
+  if (isNoResponders(error)) return new NoSuchReplica(`${what}: no gateway with that id answers`, because);
   if (isTimeout(error)) return new RpcTimeout(`${what}: no answer in time`, because);
   return new RpcTimeout(`${what}: the connection to NATS was lost`, because);
 }

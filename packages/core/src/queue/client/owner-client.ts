@@ -213,7 +213,7 @@ export class OwnerClient {
 
   #unavailable(): Error {
     const cause = this.#failure;
-    const silence = this.#context.peers.holdsLease ? "its owner does not answer" : "this replica has no lease";
+    const silence = this.#context.peers.holdsLease ? "its owner does not answer" : "this gateway has no lease";
     const reason = cause instanceof Error ? cause.message : silence;
     const prefix = `queue '${shownName(this.#queue)}' cannot be read: `;
     return new JetStreamUnavailable(reason.startsWith(prefix) ? reason : prefix + reason, { cause });

@@ -87,7 +87,7 @@ export class Gateways {
     this.#queue = queue;
     this.#isShared = isShared;
     this.#evicted = evicted;
-    const failure = "recovery after a replica's end failed";
+    const failure = "recovering the messages of a stopped gateway failed";
     this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue: shownName(queue) }, log: parts.log });
   }
 

@@ -128,7 +128,7 @@ export class Limits {
     for (const reservation of this.#reservations.values()) reservation.reclaim();
     const isOver = (): boolean => this.#reservations.size === 0 || this.#parts.hasEnded();
     if (!(await conditions.until(isOver, jetstream.outageTimeoutMs)) || this.#parts.hasEnded())
-      throw new JetStreamUnavailable("another gateway does not release its room under a length limit");
+      throw new JetStreamUnavailable("another gateway does not release its share of a queue's length limit");
   }
 
   /** Measures the queue as far as the limits need it. A size above `allowed` causes a refusal, so it excludes expired heads. */

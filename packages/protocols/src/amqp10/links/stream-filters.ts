@@ -131,7 +131,7 @@ function toTest(filter: Described): Test | ErrorInput | undefined {
     const matches = toMatcher(comparable(reference));
     if (matches === undefined) return invalid(kind.name, "a string that starts with & needs &p:, &s: or &&");
     if (name === undefined || (kind === PROPERTIES_FILTER && field === undefined))
-      return invalid(kind.name, "a key names no field");
+      return invalid(kind.name, "a key is not a known field");
     tests.push((front) => {
       if (kind === PROPERTIES_FILTER) return matches(comparable(field && front.properties?.[field]));
       const found = applicationProperty(front, name);

@@ -276,7 +276,7 @@ async function getBindings(connection: LinkConnection, { query }: Request): Prom
   const destination = query.get("dste") ?? query.get("dstq");
   const key = query.get("key");
   if (source === null || destination === null || key === null)
-    return badRequest("bindings are asked for by src, dstq and key");
+    return badRequest("listing bindings requires src, dstq and key");
   const asked = await findBindings(connection, query.has("dste"), [source, destination, key]);
   if (isRefusal(asked)) return asked;
   // Clients look for the binding whose arguments are those that they sent, of the same types.
@@ -326,7 +326,7 @@ function hashOf(args: string): string {
 // --- the login ---
 
 async function putToken(connection: LinkConnection, { body }: Request): Promise<Answer | Refusal> {
-  if (!(body instanceof Uint8Array)) return badRequest("a token is binary");
+  if (!(body instanceof Uint8Array)) return badRequest("the token must be binary");
   const isTaken = await connection.renewLogin(Buffer.from(body).toString("utf8"));
   return isTaken ? NO_CONTENT : refuse("secret-refused");
 }
@@ -340,7 +340,7 @@ function readBody(body: Value, known: readonly string[]): ReadonlyMap<string, Va
   const fields = new Map<string, Value>();
   for (const [key, value] of entriesOf(body)) {
     const name = textOf(key);
-    if (name === undefined || !known.includes(name)) throw new BadBody(`'${name}' is none of ${known.join(", ")}`);
+    if (name === undefined || !known.includes(name)) throw new BadBody(`'${name}' is not one of ${known.join(", ")}`);
     fields.set(name, value);
   }
   return fields;
@@ -354,13 +354,13 @@ function entriesOf(value: Value | undefined): Entries {
 
 function booleanOf(fields: ReadonlyMap<string, Value>, name: string, absent: boolean): boolean {
   const value = fields.get(name) ?? absent;
-  if (typeof value !== "boolean") throw new BadBody(`'${name}' is a boolean`);
+  if (typeof value !== "boolean") throw new BadBody(`'${name}' must be a boolean`);
   return value;
 }
 
 function textField(fields: ReadonlyMap<string, Value>, name: string): string {
   const value = textOf(fields.get(name));
-  if (value === undefined) throw new BadBody(`'${name}' is missing, or no string`);
+  if (value === undefined) throw new BadBody(`'${name}' is missing, or not a string`);
   return value;
 }
 

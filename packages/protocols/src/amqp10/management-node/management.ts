@@ -49,9 +49,10 @@ export class Requests implements IncomingLink {
       const { messageId, subject: method, to: target } = request.properties ?? {};
       id = messageId;
       const body = request.body;
-      if (octets.length > MAX_REQUEST_BYTES) answered = badRequest(`a request has at most ${MAX_REQUEST_BYTES} octets`);
+      if (octets.length > MAX_REQUEST_BYTES)
+        answered = badRequest(`a request may have at most ${MAX_REQUEST_BYTES} bytes`);
       else if (method === undefined || target === undefined)
-        answered = badRequest("a request has its method for subject, and its path for to");
+        answered = badRequest("a request must have its method in 'subject', and its path in 'to'");
       else answered = await answer(this.#connection, method, target, body?.type === "amqp-value" ? body.value : null);
     } catch (error) {
       if (error instanceof CodecError) answered = badRequest(`the request is malformed: ${error.message}`);

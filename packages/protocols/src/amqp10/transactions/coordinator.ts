@@ -16,7 +16,7 @@ const CAPABILITIES = [
 ];
 
 const IN_DOUBT_TEXT =
-  "JetStream did not answer in time: the transaction may have been committed; look before you repeat it";
+  "JetStream did not answer in time: the transaction may have been committed; check before you repeat it";
 
 /** The SDK for Java does not retry a condition that it does not know. */
 const IN_DOUBT_ERROR = errorOf("amqp-gateway:transaction-in-doubt", IN_DOUBT_TEXT);
@@ -54,7 +54,7 @@ export class Coordinator implements IncomingLink {
     this.#link.grant(1);
     const request = readRequest(delivery.message);
     if (request === undefined) {
-      const text = "a coordinator takes the bodies declare and discharge";
+      const text = "a coordinator accepts only declare and discharge messages";
       this.#reject(delivery, errorOf(ErrorCondition.NOT_IMPLEMENTED, text));
     } else if (request.type === "declare") this.#declare(delivery);
     else this.#connection.finish(this.#discharge(delivery, request.txnId, request.fail === true));

@@ -151,7 +151,7 @@ function keepConfigured(existing: User, user: User | undefined): User {
     ownTags.every((tag) => user.tags.includes(tag));
   if (!isKept)
     throw new InvalidUser(
-      `the gateway's settings define the user ${existing.name}: change it there, or delete it by a start with AMQP_AUTH=users whose settings lack it`,
+      `the gateway's settings define the user ${existing.name}: change it there, or remove it from the settings and restart with AMQP_AUTH=users`,
     );
   const { addedTags: _, ...rest } = user;
   const addedTags = user.tags.filter((tag) => !ownTags.includes(tag));

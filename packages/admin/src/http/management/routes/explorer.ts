@@ -57,7 +57,7 @@ export function explorerRoutes<Path extends QueuePath>(
   };
   return [
     route(`GET ${path}/peek`, access, {
-      summary: "Reads a selection from `offset` on, and changes nothing",
+      summary: "Reads the selected messages, starting at `offset`, without removing them",
       returns: shown.listOf(shown.Message),
       options: only({
         ...Selection.entries,
@@ -121,7 +121,7 @@ export function explorerRoutes<Path extends QueuePath>(
       },
     }),
     route(`POST ${path}/discard`, access, {
-      summary: "Deletes a selection",
+      summary: "Deletes the selected messages",
       returns: shown.MoveProgress,
       body: Selection,
       options: only({}),

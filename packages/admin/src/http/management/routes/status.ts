@@ -78,7 +78,7 @@ export const STATUS_ROUTES: readonly Route[] = [
     run: async (_, { check }) => ok((await check()) satisfies readonly shown.Finding[]),
   }),
   route("GET status", STATUS, {
-    summary: "Lists the troubles of `amqp-gateway status`",
+    summary: "Lists the health warnings of `amqp-gateway status`",
     returns: shown.Status,
     run: async (request, api) => {
       const all = await api.health.all();
@@ -100,7 +100,7 @@ export const STATUS_ROUTES: readonly Route[] = [
       ok(api.sampler.totals.of(await request.session.virtualHosts(), seesEntities(request, api))),
   }),
   route("GET capabilities", HEALTH, {
-    summary: "Reports what the page offers to this user",
+    summary: "Reports which features of the management page this user may use",
     returns: shown.Capabilities,
     run: showCapabilities,
   }),
