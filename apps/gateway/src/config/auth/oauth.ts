@@ -26,7 +26,7 @@ export function readOAuth(given: Gathered, auth: AuthConfig): { readonly oauth?:
     const forHttp = auth.kind === "jwt" ? undefined : given.managementTokensOnly;
     const alone = [given.oauthOnly, given.oauthStoredRights, forHttp].find((each) => each && toggle(each));
     if (alone === undefined) return {};
-    throw bad(alone, "allows only OAuth 2 tokens, but OAuth 2 is not configured", {
+    throw bad(alone, "restricts access to tokens, but OAuth 2 is not configured", {
       instead: "configure OAuth 2, or remove it",
     });
   }
