@@ -463,7 +463,7 @@ it("a shovel with a wrong destination beside a working one: correcting it ends t
 
 it("a client leaks quorum queues: deleting the empty and unused ones ends the trouble", async () => {
   await declare(Object.fromEntries(Array.from({ length: 8 }, (_, index) => [`reply.${index}`, QUORUM])));
-  await reported("replicated-queues", /^1\d of 12: delete some that are empty and unused/);
+  await reported("replicated-queues", /^1\d of 12: delete queues that are empty and unused/);
   for (const { name, type } of await http.get("queues/shop"))
     if (type === "quorum") {
       const { messages, consumers } = await http.get(`queues/shop/${name}`);

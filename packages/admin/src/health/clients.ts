@@ -1,4 +1,4 @@
-/** Names clients in the texts and labels of troubles. */
+/** Names clients in the texts and labels of health warnings. */
 import type { ConnectionDescription } from "@amqp/broker/internal";
 
 const MAX_NAME_LENGTH = 80;
@@ -17,9 +17,7 @@ export function toClient(connection: Pick<ConnectionDescription, "user" | "peer"
   const { user, peer, clientProperties } = connection;
   const { connection_name: given, product } = clientProperties;
   const isNamed = typeof given === "string" && given !== "" && !UUID.test(given);
-  const name = isNamed
-    ? given
-    : `${user || (typeof product === "string" ? product : "anonymous")}@${peer.replace(/:\d+$/, "")}`;
+  const name = isNamed ? given : `${user || (typeof product === "string" ? product : "anonymous")}@${hostOf(peer)}`;
   return { name: [...name.slice(0, 2 * MAX_NAME_LENGTH)].slice(0, MAX_NAME_LENGTH).join(""), user, peer };
 }
 
@@ -28,6 +26,16 @@ export function describeClients(clients: readonly NamedClient[]): string {
   const [first] = clients;
   if (first === undefined) return "a client";
   const others = new Set(clients.map(({ peer }) => peer)).size - 1;
-  const details = first.user === "" ? first.peer : `user ${first.user}, ${first.peer}`;
-  return `client ${first.name} (${details})${others === 0 ? "" : ` and ${others} ${others === 1 ? "other" : "others"}`}`;
+  return `client ${identify(first)}${others === 0 ? "" : ` and ${others} ${others === 1 ? "other" : "others"}`}`;
+}
+
+function identify({ name, user, peer }: NamedClient): string {
+  const host = hostOf(peer);
+  // An unnamed client's name already has its user and host, and lacks only the port.
+  if (user === "" ? name.endsWith(`@${host}`) : name === `${user}@${host}`) return name + peer.slice(host.length);
+  return `${name} (${user === "" ? "" : `user ${user}, `}${peer})`;
+}
+
+function hostOf(peer: string): string {
+  return peer.replace(/:\d+$/, "");
 }

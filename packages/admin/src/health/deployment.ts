@@ -15,7 +15,7 @@ const QUEUES_WARNING_RATIO = 0.8;
 const STORAGE_LIMITS = {
   stream: { ratio: 0.85, name: "its size limit (AMQP_STREAM_MAX_BYTES)" },
   account: { ratio: 0.7, name: "max_file of the NATS account" },
-  disk: { ratio: 0.7, name: "the room on the disk" },
+  disk: { ratio: 0.7, name: "the disk space" },
 } as const;
 /** Other programs can fill the disk while the streams are small. */
 const MIN_FREE_DISK_BYTES = 256 * 1024 * 1024;
@@ -194,6 +194,6 @@ export function replicatedQueuesOf(
   const usage = (gateways.find(({ leads }) => leads) ?? gateways[0])?.replicatedQueues;
   if (usage === undefined) return undefined;
   const { count, limit = SMALL_CLUSTER_QUEUES } = usage;
-  const text = `${count} of ${usage.limit ?? `about ${limit} that a small cluster carries`}`;
+  const text = `${count} of ${usage.limit ?? `the roughly ${limit} that a small cluster can handle`}`;
   return { text, isHigh: count >= QUEUES_WARNING_RATIO * limit };
 }

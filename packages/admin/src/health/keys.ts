@@ -29,7 +29,7 @@ async function findSource(stream: StreamRequests): Promise<string> {
     if (message !== undefined) subjects.add(message.subject);
   }
   const [[source] = []] = [...Map.groupBy(subjects, sourceOf)].sort(([, a], [, b]) => b.length - a.length);
-  return source ?? `the delayed messages, schedules, sessions or remembered ids in stream ${stream.name}`;
+  return source ?? `the delayed messages, schedules, sessions or duplicate detection ids in stream ${stream.name}`;
 }
 
 function sourceOf(subject: string): string | undefined {

@@ -32,7 +32,9 @@ export function withStorageCauses(
     // All streams share the room of an account or a disk.
     const sharing = streams.filter(({ name }) => limitedBy !== "stream" || name === stream);
     const isFull = limitedBy === "stream" ? full.includes(stream) : full.length > 0;
-    const text = isFull ? each.text.replace(/, and \d+ MiB are left$/, ", and the rest is a reserve") : each.text;
+    const text = isFull
+      ? each.text.replace(/, and \d+ MiB are left$/, ", and the remaining space is reserved")
+      : each.text;
     return { ...each, text, ...blame(sharing, keepers, limitedBy === "disk" ? MIN_DISK_BYTES : 0) };
   });
 }

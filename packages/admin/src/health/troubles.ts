@@ -2,7 +2,7 @@
 import type { ReturnCause } from "@amqp/broker";
 
 export const STORAGE_REMEDY =
-  "raise the limit, free disk space, or consume the queues with the most bytes, which need not be the longest or oldest";
+  "raise the limit, free disk space, or consume the queues with the most bytes (not always those with the most messages)";
 
 export const KEYS_REMEDY =
   "consume the messages with distinct keys, take the ids out of their routing keys, or give the broker more memory";
@@ -54,7 +54,7 @@ const KINDS = {
   "publishers-blocked": [
     "warning",
     "Publishers blocked",
-    "consume that queue, or raise its limit or that of the storage",
+    "consume that queue, or raise its limit or the storage limit",
   ],
   "single-copy": [
     "warning",
@@ -70,7 +70,11 @@ const KINDS = {
   "many-keys": ["warning", "Too many routing keys", KEYS_REMEDY],
   "storage-low": ["warning", "Storage almost full", STORAGE_REMEDY],
   "due-message-late": ["warning", "Delayed message overdue", "drain the full queue, or free storage"],
-  "dead-letters-growing": ["warning", "New dead letters", "read their reasons, fix the consumer, and move them back"],
+  "dead-letters-growing": [
+    "warning",
+    "New dead letters",
+    "check why the messages were dead-lettered, fix the consumer, and move them back",
+  ],
   "dead-letters-lost": [
     "warning",
     "Dead letters are being lost",
@@ -110,7 +114,7 @@ const KINDS = {
   "replicated-queues": [
     "warning",
     "Too many replicated queues",
-    "delete some that are empty and unused, set AMQP_QUORUM_QUEUES=checkpoints if they are quorum queues under the RabbitMQ profile, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
+    "delete queues that are empty and unused, set AMQP_QUORUM_QUEUES=checkpoints if they are quorum queues under the RabbitMQ profile, or size the NATS servers for more and set AMQP_MAX_REPLICATED_QUEUES (docs/operators/cluster.md)",
   ],
 } as const;
 
