@@ -70,7 +70,9 @@ export const COST_RULES: Readonly<Record<string, () => Promise<void>>> = {
       await restartAll();
       await sleep(10_000);
       deepStrictEqual(storedOn(site, "amqp._.>"), 2);
-      await sleep(120_000);
+      await sleep(25_000);
+      deepStrictEqual(storedOn(site, "amqp._.>"), 0);
+      await sleep(95_000);
       deepStrictEqual(
         [
           storedOn(site, "amqp._.>"),
