@@ -288,6 +288,20 @@ it.each<[entity: string, reason: string, outcome: string, description: object, a
   },
 );
 
+it.each(["exclusive", "autoDelete"])("lists an %s queue only if it ends with messages", async (flag) => {
+  const connection = await login(gateways[1].port, { user: "admin", password: "secret", vhost: "shop" });
+  const channel = await channelOf(connection);
+  await channel.assertQueue(`${flag}.empty`, { [flag]: true });
+  await channel.consume(`${flag}.empty`, () => {});
+  await channel.assertQueue(flag, { [flag]: true });
+  await channel.prefetch(1);
+  for (let count = 0; count < 3; count++) await publish(channel, "", flag, {});
+  await new Promise((resolve) => channel.consume(flag, resolve));
+  await connection.close();
+  await expect.poll(() => http.get(`discards/shop?queue=${flag}`), POLL).toMatchObject([{ reason: "deleted" }]);
+  expect(await http.get(`discards/shop?queue=${flag}.empty`)).toEqual([]);
+});
+
 it("counts expired and scheduled Service Bus messages once, although both gateways look for them", async () => {
   const client = connect(connectionString(gateways[0].port));
   const path = (name: string): string => `servicebus/brief%2FSubscriptions%2F${name}`;

@@ -286,8 +286,16 @@ export class LocalQueues {
     const levels = localQueue.claim.owner?.state.levels ?? [localQueue.record];
     this.#queues.delete(localQueue.record.name);
     this.#watched.delete(localQueue);
+    this.#listLeftovers(localQueue);
     localQueue.deleted();
     for (const { name } of levels) this.#context.jetstream.forgetQueue(name);
+  }
+
+  /** Lists a temporary queue that ends with ready messages. Their number would cost a request, because the owner has read only the first. */
+  #listLeftovers({ record, claim }: LocalQueue): void {
+    const isTemporary = record.autoDelete || record.exclusive !== null;
+    if (isTemporary && (claim.owner?.state.size.messages ?? 0) > 0)
+      this.#context.discards?.record({ kind: "queue", name: record.name, reason: "deleted", messages: null });
   }
 
   /** `rest`: the queues that have not had this second's tick. */
