@@ -14,7 +14,7 @@ import { median, type Row } from "./row.ts";
 import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CONSUME } from "./rows/consume.ts";
 import { LARGE } from "./rows/large.ts";
-import { MANY_QUEUES, MANY_QUORUM_QUEUES } from "./rows/many-queues.ts";
+import { MANY_QUEUES } from "./rows/many-queues.ts";
 import { PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
 import { startOurs, type Target } from "./targets.ts";
@@ -56,7 +56,6 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "poll an empty queue": fromPattern(PATTERNS.getEmpty),
   "bodies of 1 MiB": fromRow(LARGE, "ack, 1 MiB"),
   "1,000 busy classic queues": fromRow(MANY_QUEUES, "busy"),
-  "1,000 busy quorum queues": fromRow(MANY_QUORUM_QUEUES, "busy"),
 };
 
 async function startRabbitMq(): Promise<Target> {
