@@ -1,5 +1,6 @@
 // Prints the latest message that JetStream stores on a subject: node nats-get.js amqp.orders.eu.paid
 // It speaks NATS's text protocol, so it needs no library. The server must accept clients without a login.
+// Set NATS_URL for another server than the local one.
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 

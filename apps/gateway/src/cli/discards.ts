@@ -51,7 +51,8 @@ async function list(management: Management, search: string | undefined, options:
   if (missing.length > 0) warn(`the list is incomplete, because ${missing.length} of the gateways did not answer`);
   const discards = items.map((report) => discardToJson(report, vhost));
   if (options.json) return printJson(discards);
-  if (discards.length === 0) return print("no recent discard matches");
+  if (discards.length === 0)
+    return print(`no recent discard in the vhost ${vhost} matches; --vhost searches another one`);
   printTable(
     ["time", "place", "reason", "outcome", "messages", "exchange", "key", "message id", "publisher"],
     discards.map((each) => [

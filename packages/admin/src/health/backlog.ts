@@ -162,7 +162,7 @@ export class Backlog {
       const { cause } = loop;
       const found = this.#report(
         "redelivery-loop",
-        `has redelivered messages to ${named} for ${lasted(loop.since)}, now ${toRate(loop.perSecond)}.${explainCause(cause)}`,
+        `has redelivered messages to ${named} for ${lasted(loop.since)}, recently ${toRate(loop.perSecond)}.${explainCause(cause)}`,
       );
       return {
         ...found,

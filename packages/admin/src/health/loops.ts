@@ -46,7 +46,7 @@ export function loopRemedy(
       ? `${toShellWord(entity)} --servicebus`
       : `${toShellWord(queue)}${vhost === "/" ? "" : ` --vhost ${toShellWord(vhost)}`}`;
   const type = entity !== undefined ? "entity" : isQuorum ? "quorum" : "classic";
-  return `Find the message with \`amqp-gateway queue peek ${place} --looping\`, and move or discard it. ${prevention(cause, type)}`;
+  return `Find the message with \`amqp-gateway queue peek ${place} --looping\`, and move or discard it: \`queue move\` and \`queue discard\` take the same arguments and its --sequence. ${prevention(cause, type)}`;
 }
 
 function prevention(cause: ReturnCause | undefined, type: "entity" | "quorum" | "classic"): string {
