@@ -46,8 +46,10 @@ it("passes the messages of a purged subject with few requests", async () => {
   }
   channel.publish("logs", "error", Buffer.from("error"));
   expect((await channel.checkQueue("alerts")).messageCount).toBe(501);
-  // These push the listed messages out of the gateway's memory.
-  await burst(channel, "audit", 400, 100_000);
+  // These push the listed messages out of the gateway's memory. It reads large bodies only for a queue that keeps up.
+  await channel.assertQueue("live");
+  await channel.consume("live", () => undefined, { noAck: true });
+  for (let round = 0; round < 40; round++) await burst(channel, "live", 10, 100_000);
   await channel.checkQueue("audit");
   await channel.checkQueue("alerts");
   await neighbour.manager.streams.purge("AMQP", { filter: "amqp.logs.debug" });
