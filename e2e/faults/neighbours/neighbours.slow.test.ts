@@ -66,7 +66,8 @@ it.concurrent.for(cases)("a neighbour of each stream %s: %s", async ([, profile,
   const streams = (await streamsOf(neighbour)).filter(({ name }) => !(row.sparesBucket && name.startsWith("KV_")));
   await Promise.all(streams.map(row.act));
   const { warning = entities.length > 0 ? row.serviceBusWarning : undefined } = row;
-  if (warning !== undefined) await until(() => lines.some(({ level, msg }) => level === "warn" && warning.test(msg)));
+  const reported = () => lines.filter(({ level }) => level === "warn" || level === "error").map(({ msg }) => msg);
+  if (warning !== undefined) await expect.poll(reported).toContainEqual(expect.stringMatching(warning));
   for (const { name } of streams)
     await until(async () => !(await neighbour.manager.streams.info(name)).config.subject_transform);
   const count = (text: string) => lines.filter(({ msg }) => msg.includes(text)).length;

@@ -111,7 +111,8 @@ export const ROWS: readonly Row[] = [
       for (const consumer of await manager.consumers.list(name).next())
         await manager.consumers.delete(name, consumer.name).catch(() => "it has ended by itself");
     },
-    warning: /lost (their|its) consumer/,
+    // The trim logs the first text, unless the consumers are rebuilt before its next check.
+    warning: /lost their consumers|consumer was missing and was rebuilt/,
   },
   {
     title: "publishes on subjects with wildcards",
