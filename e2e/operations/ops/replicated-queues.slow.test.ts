@@ -42,7 +42,7 @@ it.for(["0", "1"])("refuses queues and entities beyond the limit (a stream for e
     ["a", "b", "c", "d"].map(async (name) => (await channel("shop")).assertQueue(name)),
   );
   expect(racing.filter(({ status }) => status === "fulfilled")).toHaveLength(2);
-  expect(await check()).toMatch(/^warning +replicated queues +5 of 5: delete some/m);
+  expect(await check()).toMatch(/^warning +replicated queues +5 of 5: delete queues/m);
   await expect((await channel()).assertQueue("more")).rejects.toThrow(/506.*AMQP_MAX_REPLICATED_QUEUES.*raise it/);
   await expect(entities.createQueue("more")).rejects.toThrow("AMQP_MAX_REPLICATED_QUEUES");
   expect((await http.ask("PUT", "queues/%2F/more", { durable: true })).body.reason).toContain(
