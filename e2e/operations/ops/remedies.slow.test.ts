@@ -260,7 +260,7 @@ it("a nack loop in a quorum queue: the printed command finds the message, and di
   );
   for (const body of ["bad", "good"]) channel.sendToQueue("nacked", Buffer.from(body));
   const { remedy } = await reported("redelivery-loop", /with nack.* no delivery limit counts.*without a requeue\.$/);
-  const peek = /`amqp-gateway (.*)`/.exec(remedy)?.[1]?.split(" ") ?? [];
+  const peek = /`amqp-gateway (.*?)`/.exec(remedy)?.[1]?.split(" ") ?? [];
   const run = async (args: readonly string[]): Promise<string> =>
     (await start(args, { NATS_URL: gateway.natsUrl }).end).out;
   const [, sequence = ""] = /returns=\d+.*sequence=(\d+)\nbad\n$/.exec(await run(peek)) ?? [];
