@@ -94,7 +94,13 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   const check = (more: object) =>
     `${execFileSync(process.execPath, [BIN, "check"], { env: { ...careless, ...more } })}`;
   const open = check({ AMQP_ALLOW_ANONYMOUS: "1" });
-  for (const risk of ["only one replica: use three", "set max_file", "without authentication", "well-known key", "renew it"])
+  for (const risk of [
+    "only one replica: use three",
+    "set max_file",
+    "without authentication",
+    "well-known key",
+    "renew it",
+  ])
     expect(open).toMatch(new RegExp(`^warning .*${risk}`, "m"));
   const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always", AMQP_PROFILE: "rabbitmq" });
   expect(synced).toMatch(/^warning .*without TLS.*set AMQP_TLS_CERT/m);
