@@ -33,7 +33,9 @@ async function start() {
   const fail = async (subjects: RegExp, isStored: boolean, call: () => Promise<unknown>) => {
     breakAt(subjects, isStored);
     await expect(call()).rejects.toThrow();
+    // Writes under a lock need both connections to NATS. A send waits for one of them, and a peek for the other.
     await sender.sendMessages({ body: 0, sessionId: "other" });
+    await sdk.createReceiver(name, { subQueueType: "deadLetter" }).peekMessages(1);
   };
   return { name, admin, sdk, accept, fail };
 }
