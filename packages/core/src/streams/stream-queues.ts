@@ -301,6 +301,11 @@ class StreamDelivery implements Delivery {
     return this.#settled !== undefined;
   }
 
+  /** Each consumer reads the stream for itself. */
+  get ownsBody(): boolean {
+    return this.isSettled;
+  }
+
   settle(): void {
     this.isSettled = true;
     this.#settled?.();

@@ -79,9 +79,9 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** The delivery is acknowledged, so its body can be freed. */
-  acknowledged({ body }: Delivery): void {
-    this.#bodies.acknowledged(body);
+  /** Frees the body of an acknowledged delivery, unless others may still read it. */
+  acknowledged({ body, ownsBody }: Delivery): void {
+    if (ownsBody === true) this.#bodies.acknowledged(body);
   }
 
   getOk(channel: number, tag: number, delivery: Delivery, messages: number): void {

@@ -332,7 +332,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     return Math.min(this.#services.limits.messageSize, this.virtualHost.maxMessageSize);
   }
 
-  delivered(body: Uint8Array): void {
+  delivered(body: Uint8Array | undefined): void {
     this.#output.delivered(body);
   }
 

@@ -58,10 +58,10 @@ export class Output {
     });
   }
 
-  /** A delivery with this body is among the output. */
-  delivered(body: Uint8Array): void {
+  /** A delivery is among the output. Only a `body` that is given here is freed later. */
+  delivered(body: Uint8Array | undefined): void {
     this.#gate.requireLease();
-    this.#bodies.sending(body, this.#owner.bytesPending);
+    if (body !== undefined && this.#held.length === 0) this.#bodies.sending(body, this.#owner.bytesPending);
     this.#socket.delivered(this.#unsent);
     if (this.#owner.bytesPending > EARLY_FLUSH_BYTES) this.flush();
   }

@@ -101,7 +101,8 @@ export class Consumer implements OutgoingLink, Subscriber {
       delivery.settle("release");
       return;
     }
-    this.#connection.delivered(delivery.body);
+    // Once the session's window is full, the rest of the body may be written at any later time.
+    this.#connection.delivered(this.#link.fitsWindow(0) ? delivery.body : undefined);
     delivery.holder = this.#holder;
     this.#flow.delivered.add();
     const { traffic } = this.#connection;
@@ -157,7 +158,7 @@ export class Consumer implements OutgoingLink, Subscriber {
     for (const delivery of deliveries) {
       const held = delivery.context as Delivery;
       held.settle(outcome, modifiedProperties(held, state, this.#connection));
-      if (outcome === "complete") this.#connection.acknowledged(held.body);
+      if (outcome === "complete" && held.ownsBody === true) this.#connection.acknowledged(held.body);
       if (!settled) delivery.settle(state);
     }
   }
