@@ -12,6 +12,8 @@ export interface WriteSink {
   /** The client cannot be told of a refusal, and is blocked while the stream is full. Its last messages may use the reserve. */
   readonly blocksWhenFull?: boolean | undefined;
   published(tag: number, outcome: WriteOutcome, subject?: string): void;
+  /** The stream has the message, and {@link published} follows after the disk sync. */
+  awaitsSync?(tag: number): void;
 }
 
 /** A message in flight, kept whole until it is answered: without a leader it is sent again. */

@@ -211,6 +211,7 @@ export class Publisher {
 
   #ended(publish: Publish, outcome: WriteOutcome): void {
     const synced = outcome === "stored" && publish.skipsSync !== true ? this.#options.sync?.() : undefined;
+    if (synced !== undefined) publish.sink.awaitsSync?.(publish.tag);
     if (synced === undefined) this.#answer(publish, outcome);
     else if (synced === this.#unsynced?.synced) this.#unsynced.publishes.push(publish);
     else {

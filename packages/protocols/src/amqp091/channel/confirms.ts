@@ -22,6 +22,12 @@ export interface ConfirmListener {
   denied(subject: string): void;
 }
 
+/** Waits for the publishes below a number. */
+interface Waiter {
+  readonly before: number;
+  readonly resolve: () => void;
+}
+
 export class Confirms implements PublishSink {
   /** False in confirm and transaction mode, where the client is told of a refusal. */
   blocksWhenFull: boolean = true;
@@ -32,7 +38,10 @@ export class Confirms implements PublishSink {
   #next = 1;
   /** The number of the first publish in confirm mode: its delivery tag is 1. */
   #from = Number.POSITIVE_INFINITY;
-  #waiting: { readonly before: number; readonly resolve: () => void }[] = [];
+  /** Each publish below this number has an outcome, or lacks only its disk sync. */
+  #writtenBelow = 1;
+  readonly #waiting: Waiter[] = [];
+  readonly #waitingForWrites: Waiter[] = [];
 
   constructor(listener: ConfirmListener) {
     this.#listener = listener;
@@ -75,6 +84,11 @@ export class Confirms implements PublishSink {
     this.#recordOutcome(number, outcome === "stored" ? ACK : NACK);
   }
 
+  /** PublishSink. A report out of order is ignored, so {@link written} then waits for the outcome. */
+  awaitsSync(number: number): void {
+    if (number === this.#writtenBelow) this.#advanceWritten(number + 1);
+  }
+
   /** It was returned to its publisher, which is no failure to publish (HIP §4.1). */
   returned(number: number): void {
     this.#recordOutcome(number, ACK);
@@ -96,6 +110,18 @@ export class Confirms implements PublishSink {
     return new Promise((resolve) => this.#waiting.push({ before, resolve }));
   }
 
+  /** As {@link settled}, but does not wait for the disk sync of messages that are in the stream. */
+  written(): Promise<void> | undefined {
+    if (this.#writtenBelow === this.#next) return undefined;
+    const before = this.#next;
+    return new Promise((resolve) => this.#waitingForWrites.push({ before, resolve }));
+  }
+
+  #advanceWritten(below: number): void {
+    this.#writtenBelow = below;
+    wake(this.#waitingForWrites, below);
+  }
+
   #recordOutcome(number: number, state: number): void {
     this.#states[number & (this.#states.length - 1)] = state;
     if (number === this.#base) this.#advance();
@@ -109,7 +135,8 @@ export class Confirms implements PublishSink {
       const tag = this.#base++ - this.#from + 1;
       if (tag > 0) this.#listener.confirmed(tag, state === ACK);
     }
-    while (this.#waiting.length > 0 && (this.#waiting[0]?.before ?? 0) <= this.#base) this.#waiting.shift()?.resolve();
+    wake(this.#waiting, this.#base);
+    if (this.#base > this.#writtenBelow) this.#advanceWritten(this.#base);
   }
 
   #grow(): void {
@@ -120,4 +147,8 @@ export class Confirms implements PublishSink {
     }
     this.#states = grown;
   }
+}
+
+function wake(waiters: Waiter[], below: number): void {
+  while (waiters.length > 0 && (waiters[0]?.before ?? 0) <= below) waiters.shift()?.resolve();
 }

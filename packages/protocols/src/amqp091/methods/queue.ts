@@ -21,8 +21,9 @@ import { type Handlers, withoutLineBreaks } from "./handlers.ts";
 
 export const QUEUE: Handlers<"queue"> = {
   "queue.declare": async (channel, fields) => {
-    await channel.published();
     const { passive } = fields;
+    // Some clients declare before each publish. Their count needs the messages in the stream, but not yet on the disk.
+    await (passive ? channel.published() : channel.confirms.written());
     const name = withoutLineBreaks(channel, fields.queue);
     const declared =
       name === REPLY_TO || isReplyAddress(name)

@@ -117,3 +117,21 @@ describe("Confirms", () => {
     expect(notStored).toEqual([]);
   });
 });
+
+it("a command can wait for writes without their disk sync, which the confirms still need", async () => {
+  const { confirms, confirmed } = recorded();
+  confirms.select();
+  const [first, second, third] = [confirms.open(), confirms.open(), confirms.open()];
+  const written = confirms.written();
+  confirms.published(first, "refused");
+  confirms.awaitsSync(second);
+  expect(await Promise.race([written, "waits"])).toBe("waits");
+  confirms.awaitsSync(third);
+  await written;
+  expect(confirms.written()).toBeUndefined();
+  expect(confirmed).toEqual([[1, false]]);
+
+  confirms.open();
+  confirms.awaitsSync(confirms.open());
+  expect(await Promise.race([confirms.written(), "waits"])).toBe("waits");
+});
