@@ -1,7 +1,7 @@
 /** Tunes V8's memory management. The flags apply to the whole process, so only the program and its workers set them. */
 import { performance } from "node:perf_hooks";
 import process from "node:process";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** The first Node.js whose V8 can count buffers with the heap. Older ones would print an error about the flag. */
 const MIN_NODE_FOR_BUFFER_ACCOUNTING = 24;
@@ -18,6 +18,8 @@ const GARBAGE_BYTES: number = 100 * 1024 * 1024;
 const GROWTH_PERCENT = { min: 25, max: 300 };
 /** The heap's smallest size in so many polls stands for its live objects. */
 const HEAP_POLLS = 20;
+/** A larger young generation is collected less often, and keeps the buffers of more delivered messages. */
+const MAX_YOUNG_BYTES: number = 64 * 1024 * 1024;
 
 export function tuneHeap(): void {
   if (Number.parseInt(process.versions.node, 10) >= MIN_NODE_FOR_BUFFER_ACCOUNTING) reduceFullCollections();
@@ -29,18 +31,26 @@ export function tuneHeap(): void {
  * bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/performance-notes.md). The first flag makes
  * their limit grow with the memory in use, like the heap's. The second lets both grow to four times that memory, which V8
  * otherwise permits only larger heaps, so young buffers are freed before a full collection is due. A large heap, as with thousands of
- * queues, grows by less.
+ * queues, grows by less, and so do many buffers.
  */
 function reduceFullCollections(): void {
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   const sizes: number[] = [];
   const poll = (): void => {
-    if (sizes.push(getHeapStatistics().used_heap_size) > HEAP_POLLS) sizes.shift();
-    const percent = Math.round((100 * GARBAGE_BYTES) / Math.min(...sizes));
+    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    if (sizes.push(heapBytes) > HEAP_POLLS) sizes.shift();
+    const percent = Math.round((100 * GARBAGE_BYTES) / Math.max(Math.min(...sizes), bufferBytes));
     setFlagsFromString(`--heap-growing-percent=${Math.max(GROWTH_PERCENT.min, Math.min(percent, GROWTH_PERCENT.max))}`);
+    limitYoungGeneration();
   };
   poll();
   setInterval(poll, POLL_INTERVAL_MS).unref();
+}
+
+/** V8 reads the young generation's maximum size only at its start, but the growth factor at each growth. */
+function limitYoungGeneration(): void {
+  const bytes = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0;
+  setFlagsFromString(`--semi-space-growth-factor=${bytes * 2 > MAX_YOUNG_BYTES ? 1 : 2}`);
 }
 
 /**
