@@ -55,6 +55,25 @@ it("beside many keys, declaring, reading and purging after a restart leave the b
   expect(tap.receivedBytes).toBeLessThan(8 * MIB);
 });
 
+it("a quiet queue does not wait for the bodies of a busy one that has fallen behind its publisher", async () => {
+  const { channel, tap } = await start();
+  const { promise: bytesAtDelivery, resolve } = Promise.withResolvers<number>();
+  for (let index = 0; index < 50; index++)
+    await channel.consume((await channel.assertQueue(`quiet${index}`)).queue, () => resolve(tap.receivedBytes));
+  let received = 0;
+  await channel.consume((await channel.assertQueue("busy")).queue, () => received++, { noAck: true });
+  await burst(channel, "busy", 1_100, 30_000);
+  await until(() => received === 1_100);
+
+  tap.hold(/CONSUMER\.MSG\.NEXT/);
+  await burst(channel, "busy", 3_000, 30_000);
+  await publish(channel, "", "quiet0", "m");
+  tap.receivedBytes = 0;
+  tap.release();
+  expect(await bytesAtDelivery).toBeLessThan(60 * MIB);
+  await expect.poll(() => received).toBe(4_100);
+});
+
 it("a byte limit measures bodies without reading them, and without their large properties", async () => {
   const { channel, tap } = await start();
   await channel.assertQueue("q", typed("quorum", { "x-max-length-bytes": 10_000_000, "x-overflow": "reject-publish" }));

@@ -17,9 +17,9 @@ export class BodyBalance {
     this.#add((bodyBytes - SMALL_BODY_BYTES) * count);
   }
 
-  /** Records a message that a queue is about to take. */
-  used(): void {
-    this.#add(-SECOND_READ_BYTES);
+  /** Records a message that a queue is about to take. A second read encodes its body as text, which doubles the cost of a large one. */
+  used(bodyBytes: number = 0): void {
+    this.#add(-Math.max(SECOND_READ_BYTES, bodyBytes));
   }
 
   #add(bytes: number): void {

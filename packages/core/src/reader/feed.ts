@@ -36,6 +36,8 @@ export class Feed {
   readonly sequences: Sequences = new Sequences();
   /** Counts the messages that were ever listed. */
   added: number = 0;
+  /** The distance in the stream between the last two listed messages. */
+  spacing: number = 0;
   /** Whether the owner has consumers or other demand, so that it is going to take what is listed. */
   isConsumed: boolean = false;
   /** The following fields belong to the sorter. */
@@ -86,6 +88,7 @@ export class Feed {
     const verdict = this.#judge(message);
     if (verdict === "no") return false;
     if (verdict === "undecided") this.#undecided.push({ sequence, subject });
+    this.spacing = sequence - this.#position;
     this.#position = sequence;
     this.sequences.push(sequence);
     this.added++;

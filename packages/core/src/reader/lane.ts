@@ -13,6 +13,8 @@ import { RecentMessages, toPulled } from "./recent.ts";
 
 /** How far a lane reads ahead. A larger window saves round trips and takes more memory. */
 const WINDOW_BYTES: number = 4 * 1024 * 1024;
+/** A lane keeps at least this many of its windows in memory. A queue that is further behind has to read the bodies again. */
+const KEPT_WINDOWS = 4;
 /** Reading this many bytes costs as much as one more message. A lower value avoids other queues' large messages sooner. */
 const BYTES_PER_MESSAGE = 4_096;
 /** The lane considers filters after this many unneeded messages. A lower value saves traffic, and replaces more cursors. */
@@ -65,7 +67,7 @@ export class Lane<Member> {
       },
       above,
       {
-        room: () => (this.wanting.size > 0 ? WINDOW_BYTES : 0),
+        room: () => (this.wanting.size > 0 ? WINDOW_BYTES * this.#windows : 0),
         message: (message) => {
           const { readsBodies } = this.bodies;
           // A feed that has missed only checkpoints can join at once, as thousands do after a gateway's crash.
@@ -87,6 +89,16 @@ export class Lane<Member> {
   /** The number of messages that were behind the latest one when NATS sent it. */
   get lag(): number | undefined {
     return this.#latest?.pending;
+  }
+
+  /** About so many of the latest messages fit in memory with their bodies. */
+  get keptMessages(): number {
+    return (this.reader.window * KEPT_WINDOWS) / this.#windows;
+  }
+
+  /** A shared lane requests more headers than bodies at once, so that it overtakes the cursors of single queues. */
+  get #windows(): number {
+    return this.bodies.readsBodies || this.wanting.size <= 1 ? 1 : KEPT_WINDOWS;
   }
 
   /** Whether the lane has read the whole stream, and gets each new message at once. */

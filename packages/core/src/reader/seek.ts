@@ -9,7 +9,7 @@ const MAX_SEARCHED_FILTERS = 16;
 const FIRST_LIST_MESSAGES = 64;
 const LIST_MESSAGES = 2_000;
 /** A backlog with at most this many sequences for each of its messages is cheaper to read through a lane. */
-const DENSE_SPACING = 8;
+export const DENSE_SPACING = 8;
 
 export function isCheapToSearch(stream: StreamState, filters: readonly string[]): boolean {
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));

@@ -11,7 +11,7 @@ import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMe
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
 import { Lane, workOf } from "./lane.ts";
-import { isCheapToSearch, seek } from "./seek.ts";
+import { DENSE_SPACING, isCheapToSearch, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 /** More lanes let more backlogs advance independently, but each costs a cursor and reads the stream again. */
@@ -27,8 +27,6 @@ const SEEK_COST_MESSAGES = 500;
 const MAX_BACKLOG_SEEKS = 2;
 /** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
 const MAX_LANE_FILTERS = 256;
-/** A lane keeps at least this many of its windows in memory. A queue that is further behind has to read the bodies again. */
-const KEPT_WINDOWS = 4;
 const TICK_MS = 1_000;
 /** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
 const MAX_IDLE_TICKS = 20;
@@ -282,16 +280,23 @@ export class Sorter {
 
   #open(above: number): Lane<Feed> {
     const sort = (message: PulledMessage): boolean => {
+      const { keptMessages } = lane;
+      const bodyBytes = message.omittedBytes ?? message.body.length;
       let isListed = false;
-      let isUsed = false;
+      let takers = 0;
+      let isDense = false;
       for (const feed of this.#matching(message)) {
         if (feed.lane !== lane || !feed.offer(message)) continue;
         lane.recent.expect(message.sequence);
         isListed = true;
-        isUsed ||= feed.isConsumed && feed.sequences.length <= lane.reader.window * KEPT_WINDOWS;
+        if (!feed.isConsumed || feed.sequences.length > keptMessages) continue;
+        takers++;
+        isDense = feed.spacing <= DENSE_SPACING;
       }
-      if (isUsed) lane.bodies.used();
-      else lane.bodies.unused(message.omittedBytes ?? message.body.length);
+      // A queue whose bodies keep a shared lane behind the stream's end can read them through a cursor of its own.
+      const delaysOthers = takers === 1 && isDense && message.pending > keptMessages && lane.wanting.size > 1;
+      if (takers > 0 && !delaysOthers) lane.bodies.used(bodyBytes);
+      else lane.bodies.unused(bodyBytes);
       this.#changed();
       return isListed;
     };
