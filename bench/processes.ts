@@ -25,9 +25,10 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / 100;
 }
 
-/** Resident memory in KiB. */
-export function residentKib(pid: number): number {
-  return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0);
+/** Resident memory in KiB, now or at its peak since the process started. */
+export function residentKib(pid: number, when: "now" | "peak" = "now"): number {
+  const field = when === "now" ? /VmRSS:\s+(\d+)/ : /VmHWM:\s+(\d+)/;
+  return Number(field.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0);
 }
 
 /** The fields of /proc/<pid>/stat behind the name: state, parent, … */

@@ -1,4 +1,4 @@
-// What one backlog costs 200 healthy queues: node bench/backlog/main.ts SHAPE MESSAGES [--quorum] [--hip] [--reference] [--bin GATEWAY]
+// What one backlog costs 200 healthy queues: node bench/backlog/main.ts SHAPE MESSAGES [--mixed] [--quorum] [--hip] [--reference] [--bin GATEWAY]
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type ConfirmChannel, connect } from "amqplib";
@@ -9,14 +9,22 @@ import { Bystander, EXCHANGE, HEALTHY } from "./bystander.ts";
 import { SHAPES, type Shape } from "./shapes.ts";
 
 const BODY: Buffer = Buffer.alloc(200, "x");
+/** Each power of two from 16 B to 256 KiB. */
+const MIXED_BODIES: readonly Buffer[] = Array.from({ length: 15 }, (_, index) => Buffer.alloc(16 << index, "x"));
 
 const REST_MS = 10_000;
+
+/** The sizes are scrambled, so that each queue gets all of them. */
+function mixedBody(index: number): Buffer {
+  return MIXED_BODIES[(Math.imul(index, 2_654_435_761) >>> 8) % MIXED_BODIES.length] ?? BODY;
+}
 
 async function measure(
   target: Broker,
   { deep, live, holdsFirst, keyOf }: Shape,
   messages: number,
   type: string,
+  bodyOf: (index: number) => Buffer,
 ): Promise<void> {
   const open = async (): Promise<ConfirmChannel> =>
     (await connect(target.url(), { noDelay: true })).on("error", () => undefined).createConfirmChannel();
@@ -59,8 +67,10 @@ async function measure(
     ];
     const [took, used, waited] = seconds.map((each) => each.toFixed(2));
     const mib = Math.round(pids.reduce((sum, each) => sum + residentKib(each), 0) / 1024);
+    const peakMib = Math.round(residentKib(pids[0] ?? 0, "peak") / 1024);
+    const memory = `${mib} MiB (the main process has peaked at ${peakMib})`;
     console.log(
-      `${target.name} ${name}: ${took} s, ${used} s of CPU time, ${mib} MiB; a healthy queue waited ${waited} s`,
+      `${target.name} ${name}: ${took} s, ${used} s of CPU time, ${memory}; a healthy queue waited ${waited} s`,
     );
   };
 
@@ -71,7 +81,7 @@ async function measure(
     for (let index = 1; index <= messages; index++) {
       const key = keyOf(index);
       if (key.endsWith("created")) created++;
-      sender.publish(EXCHANGE, key, BODY, { persistent: true });
+      sender.publish(EXCHANGE, key, bodyOf(index), { persistent: true });
       if (index % 1_000 === 0 || index === messages) await sender.waitForConfirms();
     }
     if (live !== undefined) await untilWorked(created);
@@ -90,10 +100,10 @@ async function measure(
 const flag = { type: "boolean" } as const;
 const {
   positionals: [name = "", count],
-  values: { quorum, hip, reference, bin },
+  values: { mixed, quorum, hip, reference, bin },
 } = parseArgs({
   allowPositionals: true,
-  options: { quorum: flag, hip: flag, reference: flag, bin: { type: "string" } },
+  options: { mixed: flag, quorum: flag, hip: flag, reference: flag, bin: { type: "string" } },
 });
 const shape = SHAPES[name];
 if (shape === undefined || !(Number(count) > 0))
@@ -104,7 +114,7 @@ const target = reference
   : await startOurs({ env, ...(bin && { program: [process.execPath, bin] }) });
 
 try {
-  await measure(target, shape, Number(count), quorum ? "quorum" : "classic");
+  await measure(target, shape, Number(count), quorum ? "quorum" : "classic", mixed ? mixedBody : () => BODY);
 } finally {
   await releaseAll();
 }
