@@ -24,6 +24,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ["removed", "Removed by an operator"],
   ["filtered", "Filtered out"],
   ["duplicate", "Duplicate"],
+  ["undeliverable", "Undeliverable"],
   ["too_large", "Too large"],
 ]);
 

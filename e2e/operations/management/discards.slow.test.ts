@@ -1,6 +1,7 @@
 // Provokes each way of discarding a message, and each way of returning one, through two gateways in the virtual host `shop`.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ServiceBusClient } from "@azure/service-bus";
+import { connect as connectNats } from "@nats-io/transport-node";
 import type { ConfirmChannel, GetMessage, Options } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
@@ -23,10 +24,13 @@ const POLL = { interval: 100 };
 let gateways: readonly [BootedGateway, BootedGateway];
 let opsPorts: readonly [number, number];
 let http: Http;
+let natsUrl: string;
 
 beforeAll(async () => {
+  natsUrl = (await startNats()).url;
   const env = {
-    ...{ NATS_URL: (await startNats()).url, AMQP_PROFILE: "rabbitmq", AMQP_USER: "admin:secret", AMQP_VHOSTS: "shop" },
+    AMQP_SERVICEBUS_EXCHANGES: "bulky",
+    ...{ NATS_URL: natsUrl, AMQP_PROFILE: "rabbitmq", AMQP_USER: "admin:secret", AMQP_VHOSTS: "shop" },
     ...{ AMQP_SERVICEBUS_ADMIN_PORT: "none", AMQP_SERVICEBUS_EMULATOR_KEY: "always" },
   };
   const boot = (opsPort: number): Promise<BootedGateway> =>
@@ -38,6 +42,7 @@ beforeAll(async () => {
   await http.ask("PUT", "queues/shop/dead", {});
   await http.ask("PUT", "queues/shop/full", { arguments: { "x-max-length": 0, "x-overflow": "reject-publish" } });
   await http.ask("PUT", "servicebus/parked", {});
+  await http.ask("PUT", "servicebus/ordered", { properties: { RequiresSession: true } });
 });
 
 afterAll(releaseAll);
@@ -267,6 +272,7 @@ it.each<[entity: string, reason: string, outcome: string, description: object, a
   ],
   ["Rejected", "rejected", "dead_lettered", {}, settle("deadLetterMessage")],
   ["Limit", "delivery_limit", "dead_lettered", { properties: { MaxDeliveryCount: 1 } }, settle("abandonMessage")],
+  ["Forwarding", "undeliverable", "dead_lettered", { properties: { ForwardTo: "ordered" } }],
   ["Operator", "removed", "dropped", {}, (_, entity) => http.ask("POST", `servicebus/${entity}/discard`, {})],
 ])(
   "the entity %s counts and lists each message once: %s, %s",
@@ -319,6 +325,34 @@ it("counts expired and scheduled Service Bus messages once, although both gatewa
       { active: 0, dead_lettered: { expired: 60 } },
       { discards: { unroutable: 1 } },
     ]);
+});
+
+it("counts a native message that is too large for the topic of its exchange", async () => {
+  await http.ask("PUT", "exchanges/%2F/bulky", { type: "topic", durable: true });
+  await http.ask("PUT", "servicebus/bulky", { kind: "topic" });
+  const native = await connectNats({ servers: natsUrl });
+  // The topic takes the exchange's messages only once the gateways have bound it.
+  await until(async () => {
+    await native.request("amqp.bulky.key", "m");
+    return (await http.get("servicebus/bulky")).discards !== undefined;
+  });
+  await native.request("amqp.bulky.key", Buffer.alloc((native.info?.max_payload ?? 0) - 100));
+  await native.close();
+  await expect.poll(() => http.get("servicebus/bulky"), POLL).toMatchObject({ discards: { too_large: 1 } });
+});
+
+it("counts the messages of an emptied namespace, and lists the subscriptions of a deleted topic", async () => {
+  const subscription = "wiped%2FSubscriptions%2Fall";
+  await http.ask("PUT", "servicebus/wiped", { kind: "topic" });
+  await http.ask("PUT", `servicebus/${subscription}`, {});
+  for (const { port } of gateways) {
+    await connect(connectionString(port)).createSender("wiped").sendMessages({ body: "m" });
+    const response = await fetch(`http://127.0.0.1:${port}/$messages`, { method: "DELETE" });
+    expect(response.ok, await response.text()).toBe(true);
+  }
+  expect(await countsOf(`servicebus/${subscription}`)).toEqual(twice("purged", "dropped"));
+  await http.ask("DELETE", "servicebus/wiped");
+  expect(await http.get(`discards?entity=${subscription}&count=1`)).toMatchObject([{ reason: "deleted" }]);
 });
 
 it("counts how each delivery came back, which decides a loop's remedy", async () => {

@@ -15,6 +15,7 @@ const REASONS: Readonly<Record<DiscardReason, string>> = {
   removed: "An operator discarded the message.",
   filtered: "The subscription's selector or no-local filter excluded the message.",
   duplicate: "Duplicate detection had already seen this message id.",
+  undeliverable: "Forwarding or a subscription's rule failed, or the message had no valid session id.",
   too_large: "The message was too large for the topic.",
 };
 

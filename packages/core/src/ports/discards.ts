@@ -11,6 +11,7 @@ export type DiscardReason =
   | "removed"
   | "filtered"
   | "duplicate"
+  | "undeliverable"
   | "too_large";
 
 /** What became of the message. It still exists only if it was `dead_lettered`. */

@@ -33,7 +33,7 @@ export function deleteEntity(
       if (record === undefined || record.isEnding === true || mayEnd?.(record) === false) return false;
       const ending = { ...record, isEnding: true } as const;
       if (!(await records.write(ending, record, signal))) continue;
-      store.discarded(`${store.root}.${tokenOf(path)}`, { reason: "deleted", messages: null });
+      listDeleted(path, store);
       await finishDeletion([ending], records, store);
       return true;
     }
@@ -49,13 +49,15 @@ export async function deleteEntities(
 ): Promise<void> {
   const ending = present.map((record) => ({ ...record, isEnding: true }) as const);
   const refused = new Set<EntityRecord>(await records.writeAll(ending, present, signal));
-  await finishDeletion(
-    ending.filter((record) => !refused.has(record)),
-    records,
-    store,
-  );
+  const ended = ending.filter((record) => !refused.has(record));
+  for (const { path } of ended) listDeleted(pathOf(path), store);
+  await finishDeletion(ended, records, store);
   // Somebody has changed them meanwhile.
   for (const { path } of refused) await deleteEntity(pathOf(path), records, store);
+}
+
+function listDeleted(path: string, store: Store): void {
+  store.discarded(`${store.root}.${tokenOf(path)}`, { reason: "deleted", messages: null });
 }
 
 export async function finishDeletion(
@@ -102,6 +104,16 @@ export async function empty(isWanted: (token: string) => boolean, store: Store, 
     const others = [...filters].filter((filter) => !filter.endsWith(".m.>"));
     for (const some of [messages, others])
       await forEachConcurrently(some, CONCURRENT_PURGES, (filter) => store.purge(filter, below));
+    countPurged(subjects, store);
+  }
+}
+
+/** Records one discard for each queue, from the numbers of messages on its subjects. */
+function countPurged(subjects: readonly (readonly [subject: string, count: number])[], store: Store): void {
+  const queued = subjects.filter(([subject]) => partsOf(subject, store)[1] === "m");
+  for (const [token, own] of Map.groupBy(queued, ([subject]) => tokenIn(store.root, subject))) {
+    const messages = own.reduce((sum, [, count]) => sum + count, 0);
+    store.discarded(`${store.root}.${token}`, { reason: "purged", messages });
   }
 }
 

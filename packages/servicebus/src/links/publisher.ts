@@ -157,6 +157,7 @@ export class Publisher implements IncomingLink, Revocable {
       first.headers === undefined &&
       first.marks === undefined &&
       first.reroute === undefined &&
+      first.onStored === undefined &&
       this.#pendingBatches === 0
     ) {
       const release = this.#connection.input.hold(size);

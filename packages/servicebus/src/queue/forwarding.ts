@@ -112,7 +112,14 @@ export class Forwarding {
   ): readonly NewMessage[] {
     const why = fields({ DeadLetterReason: reason, DeadLetterErrorDescription: description });
     const letter = toDeadLetter(message, this.#queue.name, 0, why);
-    return into.copies(letter.octets.length > this.#store.largest ? message : letter, route);
+    const [first, ...others] = into.copies(letter.octets.length > this.#store.largest ? message : letter, route);
+    if (first === undefined) return [];
+    // The copies may be planned several times, but are stored once.
+    const onStored = (sequence: number): void => {
+      this.#store.discarded(this.#queue.active, { reason: "undeliverable", outcome: "dead_lettered", message });
+      first.onStored?.(sequence);
+    };
+    return [{ ...first, onStored }, ...others];
   }
 
   /**
