@@ -18,6 +18,7 @@ export interface WriteSink {
 
 /** A message in flight, kept whole until it is answered: without a leader it is sent again. */
 export interface Publish extends Outgoing {
+  body: Outgoing["body"];
   readonly sink: WriteSink;
   readonly tag: number;
   /** A dead letter, which may use the reserve of a full stream. */

@@ -315,8 +315,12 @@ export class Sender {
 
   /** These plain publishes will get no answer. A client that cannot be told so gets a possible duplicate rather than a loss. */
   #lost(below: number): void {
-    for (const publish of this.#plainBelow(below))
-      this.#endPlain(publish, publish.sink.blocksWhenFull === true ? "repeat" : "unknown");
+    for (const publish of this.#plainBelow(below)) {
+      const isRepeated = publish.sink.blocksWhenFull === true;
+      // The repeat may still wait for the socket when the first attempt is answered after all, and the body is freed.
+      if (isRepeated) publish.body = [Buffer.concat(publish.body)];
+      this.#endPlain(publish, isRepeated ? "repeat" : "unknown");
+    }
   }
 
   #setStalled(reason: string | undefined): void {
