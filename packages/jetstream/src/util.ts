@@ -5,7 +5,7 @@ export { Deadline } from "./util/deadline.ts";
 export { diskSpace } from "./util/disk-space.ts";
 export { Fifo } from "./util/fifo.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
-export { free, MIN_FREED_BYTES } from "./util/free.ts";
+export { free, isFreeable, MIN_FREED_BYTES, markFreeable } from "./util/free.ts";
 export { Lifetime } from "./util/lifetime.ts";
 export { forEachConcurrently, Limiter } from "./util/limit.ts";
 export { memoryLimit } from "./util/memory-limit.ts";

@@ -9,6 +9,7 @@
 import { Buffer } from "node:buffer";
 import type { AckFacts } from "@amqp/jetstream/internal";
 import { Delivery, type Frame, HEADER_LIMIT } from "@amqp/jetstream/internal";
+import { markFreeable } from "@amqp/jetstream/util";
 import type { PulledMessage, Routed, WatchedMessage } from "../ports/jetstream.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 
@@ -31,6 +32,7 @@ class Delivered extends Delivery implements PulledMessage {
     this.format = format;
     this.routed = routed;
     this.omittedBytes = this.body.length === 0 ? readOmittedBytes(frame.head) : undefined;
+    if (frame.ownsBuffer === true) markFreeable(this.body);
   }
 }
 

@@ -1,6 +1,7 @@
 /** The latest messages that a lane has read. Queues that keep up take their bodies from here, so a stalled queue holds none. */
-import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
+import { MIN_FREED_BYTES, markFreeable } from "@amqp/jetstream/util";
 import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
+import { unpooledCopy } from "../util/own-bytes.ts";
 
 /** How long a lane keeps unused messages, and how many. Higher limits take memory, and save slow queues a second read. */
 const RECENT_TICKS = 5;
@@ -72,7 +73,9 @@ export class RecentMessages {
     if (message === undefined || takers === undefined) return message;
     this.#takers.set(sequence, takers > 1 ? takers - 1 : NO_BODY);
     if (takers <= 1) return message;
-    return toPulled({ ...message, body: Buffer.from(message.body), properties: Buffer.from(message.properties) });
+    const body = unpooledCopy(message.body);
+    markFreeable(body);
+    return toPulled({ ...message, body, properties: Buffer.from(message.properties) });
   }
 
   since(above: number): readonly Pick<PulledMessage, "sequence" | "subject">[] {

@@ -1,8 +1,9 @@
 /**
- * Makes a message that stays in memory keep only its own bytes. It arrives as a view of a socket's chunk or of Node's buffer pool,
- * and keeps all of that alive. Most messages leave before a copy would pay, so their holders call this once a second.
+ * Makes a message that stays in memory keep only its own bytes. It arrives as a view of a socket's chunk, of an owner's batch or of
+ * Node's buffer pool, and keeps all of that alive.
+ *
+ * Most messages leave before a copy would pay, so their holders call this once a second.
  */
-import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
 
 /** Lets all holders of a view share one copy. */
 const copies: WeakMap<Uint8Array, Uint8Array> = new WeakMap();
@@ -14,13 +15,18 @@ export function keepOwnBytes(message: { body: Uint8Array; properties: Uint8Array
 }
 
 function unshared(view: Uint8Array): Uint8Array {
-  // A large body is freed at its acknowledgement, so it must keep its identity.
-  if (view.length >= MIN_FREED_BYTES || view.buffer.byteLength <= view.length * 2) return view;
+  if (view.buffer.byteLength <= view.length * 2) return view;
   let copy = copies.get(view);
   if (copy === undefined) {
-    copy = Buffer.allocUnsafeSlow(view.length);
-    copy.set(view);
+    copy = unpooledCopy(view);
     copies.set(view, copy);
   }
+  return copy;
+}
+
+/** Copies the bytes into a buffer that holds nothing else. */
+export function unpooledCopy(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
   return copy;
 }

@@ -411,6 +411,8 @@ export class Splitter {
     const whole = (this.#gathered as Buffer).subarray(0, this.#length);
     this.#gathered = undefined;
     this.#endOf(whole, 0);
+    // A small buffer is part of Node's pool.
+    this.#frame.ownsBuffer = whole.buffer.byteLength === whole.length;
     const handler = isMessage(whole, 0) ? this.#listener.handlerOf(this.#frame.sid) : undefined;
     if (handler === undefined) this.#listener.rest(whole);
     else handler(this.#frame);

@@ -18,3 +18,15 @@ export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   if (byteLength < MIN_FREED_BYTES || byteOffset > 0 || buffer.byteLength > byteLength + 1) return;
   if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
+
+const freeableBodies: WeakSet<Uint8Array> = new WeakSet();
+
+/** Records that no other message has bytes in this body's buffer. Only the code that filled the buffer can know that. */
+export function markFreeable(body: Uint8Array): void {
+  if (body.length >= MIN_FREED_BYTES) freeableBodies.add(body);
+}
+
+/** Whether the body's whole buffer may be freed together with its message. */
+export function isFreeable(body: Uint8Array): boolean {
+  return body.length >= MIN_FREED_BYTES && freeableBodies.has(body);
+}

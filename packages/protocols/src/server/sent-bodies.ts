@@ -4,10 +4,8 @@
  * The socket may still need such a body: a client can acknowledge a delivery that it has not read, and the operating system reads
  * memory that is being written even if it was freed. So a body is freed only once the transport has sent its last byte.
  */
+import { isFreeable } from "@amqp/jetstream/util";
 import type { Transport } from "./transport.ts";
-
-/** A larger body arrived in several chunks, so it has its own buffer. */
-const MAX_SOCKET_CHUNK_BYTES: number = 64 * 1024;
 
 interface SentBody {
   readonly body: Uint8Array;
@@ -29,7 +27,7 @@ export class SentBodies {
 
   /** Registers a body that ends `pending` bytes after everything written so far. */
   sending(body: Uint8Array, pending: number): void {
-    if (body.length >= MAX_SOCKET_CHUNK_BYTES) this.#ends.set(body, this.#written + pending);
+    if (isFreeable(body)) this.#ends.set(body, this.#written + pending);
   }
 
   /** Counts bytes handed to the transport. */
@@ -38,7 +36,7 @@ export class SentBodies {
   }
 
   acknowledged(body: Uint8Array): void {
-    if (body.length < MAX_SOCKET_CHUNK_BYTES) return;
+    if (!isFreeable(body)) return;
     const end = this.#ends.get(body);
     if (end === undefined) return;
     this.#ends.delete(body);
