@@ -40,8 +40,8 @@ it("two accounts go on over the death of the leaders of one of them", async () =
     ACCOUNTS.map((name) => Load.start(`amqp://${name}:p@127.0.0.1:${gateway.port}`, "account")),
   );
   expect((await cluster.stream(STREAM)).replicas).toBe(3);
-  await killAndRestart(cluster, (await cluster.stream(STREAM)).leader, loads);
-  await killAndRestart(cluster, (await cluster.stream(BUCKET)).leader, loads);
+  await killAndRestart(cluster, () => cluster.stream(STREAM), loads);
+  await killAndRestart(cluster, () => cluster.stream(BUCKET), loads);
   await Promise.all(loads.map((load) => settle(cluster, load)));
   await gateway.stop();
   await cluster.stop();

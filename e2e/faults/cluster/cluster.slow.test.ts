@@ -67,7 +67,7 @@ describe("three nats-servers", () => {
     expect((await cluster.stream(STREAM)).replicas).toBe(3);
     expect((await cluster.stream(BUCKET)).replicas).toBe(3);
     expect((await cluster.consumer(STREAM, load.queue)).replicas).toBe(3);
-    await killAndRestart(cluster, (await cluster.stream(STREAM)).leader, [load]);
+    await killAndRestart(cluster, () => cluster.stream(STREAM), [load]);
     await settle(cluster, load);
   });
 
@@ -77,8 +77,8 @@ describe("three nats-servers", () => {
     );
     const [first] = loads;
     if (first === undefined) throw new Error("two loads were started");
-    await killAndRestart(cluster, (await cluster.stream(BUCKET)).leader, loads);
-    await killAndRestart(cluster, (await cluster.consumer(STREAM, first.queue)).leader, loads);
+    await killAndRestart(cluster, () => cluster.stream(BUCKET), loads);
+    await killAndRestart(cluster, () => cluster.consumer(STREAM, first.queue), loads);
     await Promise.all(loads.map((load) => settle(cluster, load)));
   });
 
@@ -93,8 +93,8 @@ describe("three nats-servers", () => {
         return Load.start(`amqp://ada:${password}@127.0.0.1:${gateways[at]?.port}`, "tenant");
       }),
     );
-    await killAndRestart(cluster, (await cluster.stream(STREAM)).leader, loads);
-    await killAndRestart(cluster, (await cluster.consumer(STREAM, "acme@load-tenant")).leader, loads);
+    await killAndRestart(cluster, () => cluster.stream(STREAM), loads);
+    await killAndRestart(cluster, () => cluster.consumer(STREAM, "acme@load-tenant"), loads);
     await Promise.all(loads.map((load) => settle(cluster, load)));
     await keys.stop();
   });

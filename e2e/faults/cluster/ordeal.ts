@@ -1,7 +1,8 @@
 // What clients go through when a server of the cluster is killed, and what must hold for them meanwhile and afterwards.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import type { NatsCluster } from "../../harness/nats-cluster.ts";
+import type { Group, NatsCluster } from "../../harness/nats-cluster.ts";
+import { until } from "../../harness/patience.ts";
 import type { Load } from "./load.ts";
 
 export const STREAM = "AMQP";
@@ -11,13 +12,14 @@ const STALL = 20_000;
 /** How long a server stays dead: an election takes 5 to 9 s. */
 const DEAD = 11_000;
 
-/** Kills a server, leaves it dead for a while, starts it again; every load must have gone on meanwhile. */
+/** Kills a group's leader, leaves it dead for a while, starts it again; every load must have gone on meanwhile. */
 export async function killAndRestart(
   cluster: NatsCluster,
-  victim: string | undefined,
+  readGroup: () => Promise<Group>,
   loads: readonly Load[],
 ): Promise<void> {
-  if (victim === undefined) throw new Error("nobody leads");
+  // A single request may be unanswered, or meet an election.
+  const victim = await until(async () => (await readGroup()).leader ?? false);
   for (const load of loads) load.killing();
   await cluster.server(victim).kill();
   await sleep(DEAD);

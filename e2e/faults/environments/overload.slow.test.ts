@@ -40,7 +40,8 @@ function throttle(pid: number) {
 }
 
 it("serves 2,000 reconnecting clients with a tenth of a core, and disconnects no bystander", {
-  timeout: 5 * PATIENCE,
+  // It takes about six minutes alone, and longer while other tests compete for the cores.
+  timeout: 10 * PATIENCE,
 }, async () => {
   const entities = entityFile([{ Name: "servicebus" }]);
   const gateway = await startGateway({ env: { LOG_LEVEL: "info", AMQP_SERVICEBUS_CONFIG: entities } });
