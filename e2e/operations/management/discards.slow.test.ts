@@ -14,6 +14,7 @@ import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
+import { start } from "../cli/run.ts";
 import { scrape } from "../ops/ops.ts";
 
 const QUORUM = { "x-queue-type": "quorum" };
@@ -453,4 +454,15 @@ it("moves the looping message of a Service Bus queue away from its receiver", as
   await moveLooping("servicebus/loop", "parked");
   await expect.poll(() => http.get("servicebus/loop"), POLL).toMatchObject({ active: 0, dead_letters: 0 });
   expect(await http.get("servicebus/parked")).toMatchObject({ active: 1 });
+});
+
+it("the command says when it has left matches out", async () => {
+  const channel = await open(gateways[0]);
+  for (const messageId of ["cut-1", "cut-2", "cut-3"]) await publish(channel, "", "nowhere", { messageId });
+  const list = (count: string) =>
+    start(["discards", "cut-", "--vhost", "shop", "-n", count], { NATS_URL: natsUrl }).end;
+  const { out, err } = await list("2");
+  expect(out.match(/cut-\d/g)).toEqual(["cut-3", "cut-2"]);
+  expect(err).toContain("raise --count");
+  expect((await list("3")).err).toBe("");
 });

@@ -47,9 +47,11 @@ async function list(management: Management, search: string | undefined, options:
   });
   if ((await management.inspector.gateways()).items.length === 0)
     throw new BootError(`no running gateway has the vhost ${vhost} open`, "only running gateways remember discards");
-  const { items, missing } = await management.discards({ place, search, messageId, routingKey, reason, count }, true);
+  const query = { place, search, messageId, routingKey, reason, count: count + 1 };
+  const { items, missing } = await management.discards(query, true);
+  if (items.length > count) warn(`only the latest ${count} matches are listed; raise --count to see more`);
   if (missing.length > 0) warn(`the list is incomplete, because ${missing.length} of the gateways did not answer`);
-  const discards = items.map((report) => discardToJson(report, vhost));
+  const discards = items.slice(0, count).map((report) => discardToJson(report, vhost));
   if (options.json) return printJson(discards);
   if (discards.length === 0)
     return print(`no recent discard in the vhost ${vhost} matches; --vhost searches another one`);
