@@ -11,7 +11,6 @@ import { isFullRun, sample } from "../../harness/full-run.ts";
 import type { Gateway } from "../../harness/gateway.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { until } from "../../harness/patience.ts";
 import { retainedBytes, startProbed } from "../../harness/probed.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile, receiveOne } from "../../harness/servicebus/namespace.ts";
@@ -197,12 +196,8 @@ const HABITS: Readonly<Record<string, (scene: Scene) => Promise<number>>> = {
     nats.freeze();
     const flooding = client.flood();
     const peak = await peakBytes(gateway).finally(() => nats.thaw());
-    // The management API refuses requests during an outage, and uploads that have waited too long for their turn.
-    let accepted = await flooding;
-    await until(async () => {
-      if (accepted < MESSAGES) accepted += await client.flood();
-      return accepted >= MESSAGES;
-    });
+    // The management API refuses requests during an outage.
+    if ((await flooding) < MESSAGES) await expect.poll(() => client.flood()).toBe(MESSAGES);
     if (kind.name.endsWith("dead letters")) await expireAll(gateway);
     return peak;
   },
