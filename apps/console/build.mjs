@@ -15,7 +15,8 @@ const here = (name) => fileURLToPath(new URL(name, import.meta.url));
 const out = (name) => resolve(folder, name);
 
 await build({
-  entryPoints: [here("page.tsx"), here("page.css"), here("sign-on.ts")],
+  entryPoints: [here("src/page.tsx"), here("src/styles/page.css"), here("src/api/sign-on.ts")],
+  entryNames: "[name]",
   external: ["./sign-on.js"],
   outdir: out(""),
   bundle: true,
@@ -27,7 +28,7 @@ await build({
   legalComments: "none",
   logLevel: "warning",
 });
-for (const name of ["index.html", "icon.svg"]) copyFileSync(here(name), out(name));
+for (const name of ["index.html", "icon.svg"]) copyFileSync(here(`src/${name}`), out(name));
 
 /** @param {string} name */
 const folderOf = (name) => realpathSync(here(`node_modules/${name}`));

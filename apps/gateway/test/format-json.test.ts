@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { formatJson } from "../../console/format-json.ts";
+import { formatJson } from "../../console/src/format-json.ts";
 
 it("indents as JSON.stringify does", () => {
   const property = fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {

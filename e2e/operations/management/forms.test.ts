@@ -3,8 +3,8 @@ import { deflateSync, gzipSync } from "node:zlib";
 import { encodeMessage, typed } from "@amqp/codec10";
 import fc from "fast-check";
 import { beforeAll, expect, it } from "vitest";
-import * as keys from "../../../apps/console/keys.ts";
-import { fromRows, toRows } from "../../../apps/console/rows.ts";
+import * as keys from "../../../apps/console/src/dialogs/keys.ts";
+import { fromRows, toRows } from "../../../apps/console/src/dialogs/rows.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 

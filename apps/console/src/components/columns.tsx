@@ -1,0 +1,71 @@
+/** The columns that several lists have. */
+
+import type { JSX } from "preact";
+import type { MessageStats, Point } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
+import type { Route } from "../route.ts";
+import { duration, octets, rate } from "../words.ts";
+import type { Column } from "./table.tsx";
+
+/** Whether a list shows all virtual hosts. */
+export const isOfAll = ({ query }: Route): boolean => query.has("all");
+
+/** Empty unless the list shows all virtual hosts. */
+export function vhostColumn(route: Route): readonly Column<{ readonly vhost: string }>[] {
+  return isOfAll(route)
+    ? [{ title: "Virtual host", sort: "vhost", cell: ({ vhost }) => <span class="whole">{vhost}</span> }]
+    : [];
+}
+
+/** Stands in for the button that creates an item. */
+export function ChooseVhost(): JSX.Element | null {
+  return useCapabilities().read_only ? null : <span class="faint">Select a virtual host to create one.</span>;
+}
+
+type Rated = { readonly message_stats?: MessageStats | undefined };
+
+/** The rates in `message_stats`, by the names of their counters. */
+export function ratesOf(stats: MessageStats = {}): Point {
+  return Object.fromEntries(
+    Object.entries(stats).flatMap(([name, value]) =>
+      typeof value === "object" ? [[name.replace(/_details$/, ""), value.rate]] : [],
+    ),
+  );
+}
+
+/** `of` is a name in `message_stats`. */
+export function rateColumn(title: string, of: string): Column<Rated> {
+  const cell = ({ message_stats: stats }: Rated): string => {
+    const details = stats?.[`${of}_details`];
+    return typeof details === "object" ? rate(details.rate) : "";
+  };
+  return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
+}
+
+/** `of` is a counter in `message_stats`. */
+export const totalOf = ({ message_stats: stats }: Rated, of: string): number => Number(stats?.[of] ?? 0);
+
+export const IN_AND_OUT: readonly Column<Rated>[] = [rateColumn("In/s", "publish"), rateColumn("Out/s", "deliver_get")];
+
+type Sized = { readonly message_bytes?: number | undefined };
+
+export const sizeOf = ({ message_bytes: bytes }: Sized): string => (bytes === undefined ? "…" : octets(bytes));
+
+export const SIZE: Column<Sized> = { title: "Size", sort: "message_bytes", isNumber: true, cell: sizeOf };
+
+export const AGE: Column<{ readonly message_age?: number | undefined }> = {
+  title: "Oldest",
+  sort: "message_age",
+  isNumber: true,
+  cell: ({ message_age: age }) => (age === undefined ? "" : duration(1000 * age)),
+};
+
+/** A link whose text wraps after a separator, where it has one. */
+export function NameLink({ href, name }: { readonly href: string; readonly name: string }): JSX.Element {
+  // Without the label, a screen reader would read each place to wrap as a space.
+  return (
+    <a href={href} aria-label={name}>
+      {name.split(/(?<=[._/:])/).map((part, place) => [place > 0 && <wbr key={place} />, part])}
+    </a>
+  );
+}

@@ -1,0 +1,189 @@
+/** The dialogs that create and edit Service Bus entities and rules, and send messages. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { type Entity, get, pathOf, type Rule, send } from "../api/api.ts";
+import { Action } from "./action.tsx";
+import { Entries } from "./entries.tsx";
+import { Check, Field, type Form } from "./fields.tsx";
+import { CORRELATION_FIELDS, ENTITY_PROPERTIES, type Keys, SEND_PROPERTIES } from "./keys.ts";
+
+/** The longest time span of .NET. */
+const NEVER = "P10675199DT2H48M5.4775807S";
+const MAY_BE_NEVER: readonly string[] = ["DefaultMessageTimeToLive", "AutoDeleteOnIdle"];
+
+export function describeProperty(value: string): string {
+  return value.startsWith("P10675199D") ? "never" : value;
+}
+
+/** The entity's properties that differ from those that the form began with. */
+function readProperties(form: Form, shown: Readonly<Record<string, unknown>> = {}): object {
+  const changed = Object.entries(form.object("properties")).filter(([key, value]) => value !== shown[key]);
+  return Object.fromEntries(
+    changed.map(([key, value]) => [key, value === "never" && MAY_BE_NEVER.includes(key) ? NEVER : value]),
+  );
+}
+
+/** Creates a queue or topic, or a subscription of `topic`. */
+export function CreateEntity({ topic }: { readonly topic?: string }): JSX.Element {
+  const title = topic === undefined ? "New queue or topic" : "New subscription";
+  return (
+    <Action
+      label={title}
+      title={title}
+      verb="Create"
+      isPrimary
+      tag="administrator"
+      run={async (form) => {
+        const name = topic === undefined ? form.text("name") : `${topic}/Subscriptions/${form.text("name")}`;
+        const kind = form.text("kind") || "subscription";
+        await send("PUT", pathOf("servicebus", name), { kind, properties: readProperties(form) });
+        return `Created ${name}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <EntityFields isSubscription={topic !== undefined} />
+    </Action>
+  );
+}
+
+function EntityFields({ isSubscription }: { readonly isSubscription: boolean }): JSX.Element {
+  const [kind, setKind] = useState(isSubscription ? "subscription" : "queue");
+  return (
+    <>
+      {!isSubscription && <Field name="kind" label="Kind" options={["queue", "topic"]} onChoice={setKind} />}
+      <Entries key={kind} name="properties" label="Properties" keys={ENTITY_PROPERTIES[kind as Entity["kind"]]} />
+    </>
+  );
+}
+
+export function EditEntity({ entity: { name, kind, properties } }: { readonly entity: Entity }): JSX.Element {
+  // Whether an entity requires sessions or duplicate detection cannot change.
+  const keys = Object.entries(ENTITY_PROPERTIES[kind]).filter(([key]) => !key.startsWith("Requires"));
+  const shown = Object.fromEntries(
+    keys.flatMap(([key, { type }]): [string, unknown][] => {
+      const text = properties[key];
+      if (text === undefined) return [];
+      if (type === "boolean") return [[key, text.toLowerCase() === "true"]];
+      return [[key, type === "number" ? Number(text) : describeProperty(text)]];
+    }),
+  );
+  return (
+    <Action
+      label="Edit"
+      title={`Edit ${name}`}
+      verb="Save"
+      tag="administrator"
+      run={async (form) => {
+        await send("PUT", pathOf("servicebus", name), { properties: readProperties(form, shown) });
+        return `Saved ${name}.`;
+      }}
+    >
+      <Entries name="properties" label="Properties" keys={Object.fromEntries(keys)} value={shown} keepsEntries />
+    </Action>
+  );
+}
+
+export function EditRule({ subscription, rule }: { readonly subscription: string; readonly rule?: Rule }): JSX.Element {
+  const title = rule === undefined ? "New rule" : `Edit the rule ${rule.name}`;
+  return (
+    <Action
+      label={rule === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      tag="administrator"
+      run={async (form) => {
+        const { rules } = await get<Entity>(pathOf("servicebus", subscription));
+        if (rule === undefined && rules.some(({ name }) => name === form.text("name")))
+          throw new Error(`The rule ${form.text("name")} already exists: edit it, or choose another name.`);
+        const filter =
+          form.text("kind") === "SQL"
+            ? form.text("filter")
+            : { ...form.object("fields"), properties: form.object("headers") };
+        const body = { filter, action: form.text("action") };
+        await send("PUT", pathOf("servicebus", subscription, "rules", form.text("name")), body);
+        return `Saved the rule ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" value={rule?.name} isRequired isFixed={rule !== undefined} />
+      <FilterFields filter={rule?.filter ?? ""} />
+      <Field
+        name="action"
+        label="SQL action"
+        rows={2}
+        value={rule?.action}
+        hint="Optional, such as SET priority = 'high'"
+      />
+    </Action>
+  );
+}
+
+function FilterFields({ filter }: Pick<Rule, "filter">): JSX.Element {
+  const isSql = typeof filter === "string";
+  const first = isSql ? "SQL" : "correlation";
+  const [kind, setKind] = useState<string>(first);
+  const { properties, ...fields }: { properties?: object } = isSql ? {} : filter;
+  return (
+    <>
+      <Field name="kind" label="Kind of filter" value={first} options={["SQL", "correlation"]} onChoice={setKind} />
+      {kind === "SQL" ? (
+        <Field
+          name="filter"
+          label="SQL filter"
+          rows={2}
+          value={isSql ? filter : ""}
+          hint="For example, amount > 100"
+          isRequired
+        />
+      ) : (
+        <>
+          <Entries name="fields" label="Properties that must be equal" keys={CORRELATION_FIELDS} value={fields} />
+          <Entries
+            name="headers"
+            label="Application properties that must be equal"
+            value={properties}
+            other="property"
+          />
+        </>
+      )}
+    </>
+  );
+}
+
+export function MessageProperties({ keys }: { readonly keys: Keys }): JSX.Element {
+  return (
+    <>
+      <Entries name="properties" label="Properties" keys={keys} />
+      <Entries name="headers" label="Application properties" other="property" />
+    </>
+  );
+}
+
+/** Reads {@link MessageProperties}. @throws Error */
+export function readMessageProperties(form: Form): object {
+  return { ...form.object("properties"), headers: form.object("headers") };
+}
+
+export function Send({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <Action
+      label="Send"
+      isPrimary
+      title={`Send to ${name}`}
+      verb="Send"
+      tag="administrator"
+      run={async (form) => {
+        await send("POST", pathOf("servicebus", name, "send"), {
+          properties: readMessageProperties(form),
+          payload: form.text("payload"),
+          payload_encoding: form.flag("base64") ? "base64" : "string",
+        });
+        return "Sent the message.";
+      }}
+    >
+      <Field name="payload" label="Payload" rows={5} />
+      <Check name="base64" label="Decode from base64" />
+      <MessageProperties keys={SEND_PROPERTIES} />
+    </Action>
+  );
+}

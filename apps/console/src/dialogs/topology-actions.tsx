@@ -1,0 +1,170 @@
+/** The dialogs that declare queues and exchanges, bind them, and publish. */
+import type { JSX } from "preact";
+import { type Binding, pathOf, send } from "../api/api.ts";
+import { Action } from "./action.tsx";
+import { Entries } from "./entries.tsx";
+import { Check, Field } from "./fields.tsx";
+import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
+
+const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
+
+export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element {
+  return (
+    <Action
+      label="New queue"
+      isPrimary
+      title="Declare a queue"
+      verb="Declare"
+      run={async (form) => {
+        const type = form.text("type") === "default" ? {} : { "x-queue-type": form.text("type") };
+        await send("PUT", pathOf("queues", vhost, form.text("name")), {
+          durable: form.flag("durable"),
+          auto_delete: form.flag("auto_delete"),
+          arguments: { ...type, ...form.object("arguments") },
+        });
+        return `Declared the queue ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Field name="type" label="Type" options={["default", "classic", "quorum", "stream"]} />
+      <Check name="durable" label="Durable" isOn />
+      <Check name="auto_delete" label="Auto-delete when the last consumer leaves" />
+      <Entries name="arguments" label="Arguments" keys={QUEUE_ARGUMENTS} other="argument" />
+    </Action>
+  );
+}
+
+export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Element {
+  return (
+    <Action
+      label="New exchange"
+      isPrimary
+      title="Declare an exchange"
+      verb="Declare"
+      run={async (form) => {
+        await send("PUT", pathOf("exchanges", vhost, form.text("name")), {
+          type: form.text("type"),
+          durable: form.flag("durable"),
+          auto_delete: form.flag("auto_delete"),
+          internal: form.flag("internal"),
+          arguments: form.object("arguments"),
+        });
+        return `Declared the exchange ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Field name="type" label="Type" options={EXCHANGE_TYPES} />
+      <Check name="durable" label="Durable" isOn />
+      <Check name="auto_delete" label="Auto-delete when the last binding is removed" />
+      <Check name="internal" label="Internal" />
+      <Entries name="arguments" label="Arguments" keys={EXCHANGE_ARGUMENTS} other="argument" />
+    </Action>
+  );
+}
+
+/** One end of the binding is given, and the dialog asks for the other. */
+export function Bind({ vhost, source, queue }: { vhost: string; source?: string; queue?: string }): JSX.Element {
+  return (
+    <Action
+      label="Add binding"
+      title={queue === undefined ? `Bind to the exchange ${source}` : `Bind the queue ${queue}`}
+      verb="Bind"
+      run={async (form) => {
+        const kind = form.text("kind") === "exchange" ? "e" : "q";
+        const path = pathOf("bindings", vhost, "e", source ?? form.text("other"), kind, queue ?? form.text("other"));
+        await send("POST", path, { routing_key: form.text("key"), arguments: form.object("arguments") });
+        return "Added the binding.";
+      }}
+    >
+      {queue === undefined && <Field name="kind" label="Kind" options={["queue", "exchange"]} />}
+      <Field name="other" label={queue === undefined ? "Destination" : "Exchange"} isRequired />
+      <Field name="key" label="Binding key" />
+      <Entries name="arguments" label="Arguments" keys={BINDING_ARGUMENTS} other="argument" />
+    </Action>
+  );
+}
+
+export function Unbind({ vhost, binding }: { readonly vhost: string; readonly binding: Binding }): JSX.Element | null {
+  const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
+  if (source === "") return null;
+  return (
+    <Action
+      label="Unbind"
+      name={`Unbind ${destination} from ${source} for the key ${key}`}
+      title={`Unbind ${destination} from ${source}?`}
+      verb="Unbind"
+      isDestructive
+      run={async () => {
+        await send("DELETE", pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id));
+        return "Removed the binding.";
+      }}
+    >
+      <p>
+        The {type} will no longer receive messages through the binding key “{key}”.
+      </p>
+    </Action>
+  );
+}
+
+/** To an exchange, or through the default exchange to a queue. */
+export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: string; queue?: string }): JSX.Element {
+  return (
+    <Action
+      label="Publish"
+      isPrimary
+      title={`Publish to ${queue ?? exchange}`}
+      verb="Publish"
+      run={async (form) => {
+        const [headers, properties] = [form.object("headers"), form.object("properties")];
+        if ("headers" in properties) throw new Error("Enter headers in their own fields.");
+        const hasHeaders = Object.keys(headers).length > 0;
+        const response = await send("POST", pathOf("exchanges", vhost, exchange, "publish"), {
+          routing_key: queue ?? form.text("key"),
+          properties: { delivery_mode: 2, ...(hasHeaders && { headers }), ...properties },
+          payload: form.text("payload"),
+          payload_encoding: form.flag("base64") ? "base64" : "string",
+        });
+        const { routed } = (await response.json()) as { readonly routed: boolean };
+        if (!routed) throw new Error("The message was not routed to any queue.");
+        return "Published the message.";
+      }}
+    >
+      {queue === undefined && <Field name="key" label="Routing key" />}
+      <Field name="payload" label="Payload" rows={5} />
+      <Check name="base64" label="Decode from base64" />
+      <Entries name="properties" label="Properties" keys={MESSAGE_PROPERTIES} other="property" />
+      <Entries name="headers" label="Headers" other="header" />
+    </Action>
+  );
+}
+
+interface RemoveProps {
+  /** `the queue orders` */
+  readonly what: string;
+  readonly path: string;
+  /** What else is lost. */
+  readonly warning?: string;
+  readonly label?: string;
+  readonly next?: string;
+  readonly tag?: string;
+}
+
+/** Deletes whatever the API has at a path, after a confirmation. */
+export function Remove({ what, path, warning = "", label, ...others }: RemoveProps): JSX.Element {
+  return (
+    <Action
+      {...others}
+      label={label ?? "Delete"}
+      name={label ?? `Delete ${what}`}
+      title={`Delete ${what}?`}
+      verb="Delete"
+      isDestructive
+      run={async () => {
+        await send("DELETE", path);
+        return `Deleted ${what}.`;
+      }}
+    >
+      <p>{warning} This cannot be undone.</p>
+    </Action>
+  );
+}

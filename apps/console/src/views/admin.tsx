@@ -1,0 +1,248 @@
+/** The administrators' views: users and their permissions, virtual hosts, and definitions. */
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { checkIsNew, get, pathOf, send } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
+import { useLive } from "../api/live.ts";
+import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Checks, Field } from "../dialogs/fields.tsx";
+import { Remove } from "../dialogs/topology-actions.tsx";
+import { download } from "../download.ts";
+import { linkTo } from "../route.ts";
+import { Limits, TopicPermissions } from "./restrictions.tsx";
+
+interface User {
+  readonly name: string;
+  readonly tags: readonly string[];
+}
+
+type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], string>>;
+
+const RIGHTS = ["configure", "write", "read"] as const;
+
+const TAGS: ReadonlyMap<string, string> = new Map([
+  ["management", "may log in to this page"],
+  ["policymaker", "may also set policies and shovels"],
+  ["monitoring", "may log in, and see all connections and the storage"],
+  ["administrator", "may do all of that, and manage users and Service Bus"],
+  ["impersonator", "may publish with another user's id"],
+]);
+
+export function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  if (useCapabilities().users) return <StoredUsers vhosts={vhosts} />;
+  return (
+    <p class="card">
+      This broker has no stored users. Start the gateway with <code>AMQP_USER=NAME:PASSWORD</code> to manage users here.
+    </p>
+  );
+}
+
+function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  const users = useLive<readonly User[]>("users?columns=name,tags", 0);
+  const permissions = useLive<readonly Permission[]>("permissions", 0);
+  const hasProfile = useCapabilities().policies;
+  const names = users.data?.map(({ name }) => name) ?? [];
+  const userColumns: readonly Column<User>[] = [
+    { title: "Name", cell: ({ name }) => name },
+    { title: "Tags", cell: ({ tags }) => tags.join(", ") },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (user) => (
+        <div class="actions">
+          <EditUser user={user} />
+          <Remove what={`the user ${user.name}`} path={pathOf("users", user.name)} />
+        </div>
+      ),
+    },
+  ];
+  const permissionColumns: readonly Column<Permission>[] = [
+    { title: "User", cell: ({ user }) => user },
+    { title: "Virtual host", cell: ({ vhost }) => vhost },
+    { title: "Configure", cell: ({ configure }) => <code>{configure}</code> },
+    { title: "Write", cell: ({ write }) => <code>{write}</code> },
+    { title: "Read", cell: ({ read }) => <code>{read}</code> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (each) => (
+        <div class="actions">
+          <EditPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
+          <Remove
+            what={`the access of ${each.user} to ${each.vhost}`}
+            path={pathOf("permissions", each.vhost, each.user)}
+          />
+        </div>
+      ),
+    },
+  ];
+  return (
+    <>
+      <section>
+        <div class="tools">
+          <EditUser />
+        </div>
+        <Trouble error={users.error} />
+        <Table caption="Users" columns={userColumns} items={users.data ?? []} none={noneOf(users, "No users.")} />
+      </section>
+      <section>
+        <div class="tools">
+          <h2>Permissions</h2>
+          <EditPermission users={names} vhosts={vhosts} />
+        </div>
+        <Trouble error={permissions.error} />
+        <Table
+          caption="Permissions"
+          columns={permissionColumns}
+          items={permissions.data ?? []}
+          none={noneOf(permissions, "No permissions have been granted.")}
+        />
+      </section>
+      {hasProfile && <TopicPermissions users={names} vhosts={vhosts} />}
+      <Limits kind="user" owners={names} />
+    </>
+  );
+}
+
+function EditUser({ user }: { readonly user?: User }): JSX.Element {
+  const title = user === undefined ? "New user" : `Edit the user ${user.name}`;
+  return (
+    <Action
+      label={user === undefined ? title : "Edit"}
+      name={title}
+      isPrimary={user === undefined}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        if (user === undefined) await checkIsNew("users?columns=name", "user", form.text("name"));
+        const password = form.text("password") === "" ? {} : { password: form.text("password") };
+        await send("PUT", pathOf("users", form.text("name")), { tags: form.list("tags"), ...password });
+        return `Saved the user ${form.text("name")}.`;
+      }}
+    >
+      <Field name="name" label="Name" value={user?.name} isRequired isFixed={user !== undefined} />
+      <Field
+        name="password"
+        label="Password"
+        type="password"
+        isRequired={user === undefined}
+        hint={user && "Leave empty to keep the password."}
+      />
+      <Checks name="tags" label="Tags" options={TAGS} checked={user?.tags ?? []} />
+      <p>An application needs no tag, only access to a virtual host.</p>
+    </Action>
+  );
+}
+
+interface EditPermissionProps {
+  readonly users: readonly string[];
+  readonly vhosts: readonly string[];
+  readonly permission?: Permission;
+}
+
+function EditPermission({ users, vhosts, permission }: EditPermissionProps): JSX.Element {
+  const title =
+    permission === undefined ? "Grant access" : `Edit the access of ${permission.user} to ${permission.vhost}`;
+  return (
+    <Action
+      label={permission === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        const patterns = Object.fromEntries(RIGHTS.map((right) => [right, form.text(right)]));
+        await send("PUT", pathOf("permissions", form.text("vhost"), form.text("user")), patterns);
+        return `Saved the access of ${form.text("user")}.`;
+      }}
+    >
+      <Field name="user" label="User" options={users} />
+      <Field name="vhost" label="Virtual host" options={vhosts} />
+      <Field name="configure" label="Configure" value={permission?.configure ?? ".*"} />
+      <Field name="write" label="Write" value={permission?.write ?? ".*"} />
+      <Field
+        name="read"
+        label="Read"
+        value={permission?.read ?? ".*"}
+        hint=".* for all names, ^$ for none, or ^(orders|invoices)$"
+      />
+    </Action>
+  );
+}
+
+export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+  const isEditable = useCapabilities().policies;
+  const columns: readonly Column<string>[] = [
+    { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (name) =>
+        name !== "/" && (
+          <Remove
+            what={`the virtual host ${name}`}
+            path={pathOf("vhosts", name)}
+            warning="All its queues and messages will be deleted."
+          />
+        ),
+    },
+  ];
+  return (
+    <>
+      <div class="tools">
+        {isEditable && (
+          <Action
+            label="New virtual host"
+            isPrimary
+            title="New virtual host"
+            verb="Create"
+            run={async (form) => {
+              await send("PUT", pathOf("vhosts", form.text("name")));
+              return `Created the virtual host ${form.text("name")}.`;
+            }}
+          >
+            <Field name="name" label="Name" isRequired />
+          </Action>
+        )}
+      </div>
+      <Table caption="Virtual hosts" columns={isEditable ? columns : columns.slice(0, 1)} items={vhosts} none="" />
+      {isEditable && <Limits kind="vhost" owners={vhosts} />}
+    </>
+  );
+}
+
+export function Definitions(): JSX.Element {
+  const [error, setError] = useState<string>();
+  const save = async (): Promise<void> => {
+    download("definitions.json", JSON.stringify(await get("definitions"), undefined, 2));
+    setError(undefined);
+  };
+  return (
+    <section class="card">
+      <h2>Back up or copy the configuration</h2>
+      <p>
+        A definitions file contains the exchanges, queues, bindings, policies and users in RabbitMQ's format. It
+        contains no messages.
+      </p>
+      <div class="actions">
+        <button type="button" onClick={() => void save().catch(({ message }: Error) => setError(message))}>
+          Export
+        </button>
+        <Action
+          label="Import"
+          title="Import definitions"
+          verb="Import"
+          run={async (form) => {
+            const notes = (await send("POST", "definitions", form.file("file"))).headers.get("import-notes");
+            return `Imported the definitions.${notes === null ? "" : ` Notes: ${notes}`}`;
+          }}
+        >
+          <p>Users and policies of the same name are replaced. If any item is refused, nothing is imported.</p>
+          <Field name="file" label="File" type="file" isRequired />
+        </Action>
+      </div>
+      <Trouble error={error} />
+    </section>
+  );
+}

@@ -1,0 +1,200 @@
+/** The lists of connections and channels, and one connection with its channels. */
+
+import type { JSX } from "preact";
+import { type Channel, type Connection, pathOf, send } from "../api/api.ts";
+import { useLive } from "../api/live.ts";
+import { IN_AND_OUT, isOfAll, rateColumn, totalOf, vhostColumn } from "../components/columns.tsx";
+import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
+import { ConnectionLink } from "../components/links.tsx";
+import { type Column, Facts, List, noneOf, Table, Trouble, Waiting } from "../components/table.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { linkTo, type Route } from "../route.ts";
+import { count, duration } from "../words.ts";
+
+interface ListedProps {
+  readonly route: Route;
+  readonly vhost: string;
+}
+
+export function Connections({ route, vhost }: ListedProps): JSX.Element {
+  return (
+    <List
+      route={route}
+      path={isOfAll(route) ? "connections" : `vhosts/${pathOf(vhost)}/connections`}
+      what="connections"
+      columns={[
+        {
+          title: "Name",
+          sort: "name",
+          cell: ({ name, vhost, user_provided_name: given }: Connection) => (
+            <>
+              {given !== undefined && <div>{given}</div>}
+              <ConnectionLink vhost={vhost} name={name} />
+            </>
+          ),
+        },
+        ...vhostColumn(route),
+        ...CONNECTIONS,
+      ]}
+      none={`No client is connected${isOfAll(route) ? "" : ` to virtual host ${vhost}`}.`}
+    />
+  );
+}
+
+const STATE_BADGES = { running: "badge good", blocking: "badge warn", blocked: "badge bad" } as const;
+
+function State({ connection: { state, blocked_reason: reason } }: { readonly connection: Connection }): JSX.Element {
+  return (
+    <span>
+      <span class={STATE_BADGES[state]}>{state}</span> {reason !== undefined && <small class="words">{reason}</small>}
+    </span>
+  );
+}
+
+const CONNECTIONS: readonly Column<Connection>[] = [
+  { title: "State", sort: "state", cell: (connection) => <State connection={connection} /> },
+  { title: "User", sort: "user", cell: ({ user }) => user },
+  { title: "Protocol", sort: "protocol", cell: ({ protocol }) => <span class="whole">{protocol}</span> },
+  { title: "Client", cell: ({ client_properties: { product = "" } }) => <span class="words">{String(product)}</span> },
+  { title: "Channels", sort: "channels", isNumber: true, cell: ({ channels }) => count(channels) },
+  {
+    title: "Unacked",
+    sort: "messages_unacknowledged",
+    isNumber: true,
+    cell: (connection) => count(connection.messages_unacknowledged),
+  },
+  ...IN_AND_OUT,
+  {
+    title: "Connected for",
+    sort: "connected_at",
+    isNumber: true,
+    cell: ({ connected_at: since }) => duration(Date.now() - since),
+  },
+];
+
+export function Channels({ route, vhost }: ListedProps): JSX.Element {
+  return (
+    <List
+      route={route}
+      path={isOfAll(route) ? "channels" : `vhosts/${pathOf(vhost)}/channels`}
+      what="channels"
+      columns={[
+        {
+          title: "Name",
+          sort: "name",
+          cell: ({ name, vhost, user_provided_name: given, connection_details: connection }: Channel) => (
+            <>
+              {given !== undefined && <div>{given}</div>}
+              <ConnectionLink vhost={vhost} name={connection.name} text={name.replace(/ -> \S+/, "")} />
+            </>
+          ),
+        },
+        ...vhostColumn(route),
+        { title: "User", sort: "user", cell: ({ user }) => user },
+        ...CHANNEL,
+      ]}
+      none={`No channel is open${isOfAll(route) ? "" : ` in virtual host ${vhost}`}.`}
+    />
+  );
+}
+
+const most = (prefetch: number): string => (prefetch === 0 ? "unlimited" : count(prefetch));
+
+const CHANNEL: readonly Column<Channel>[] = [
+  { title: "Consumers", sort: "consumer_count", isNumber: true, cell: (channel) => count(channel.consumer_count) },
+  {
+    title: "Consumer prefetch",
+    sort: "prefetch_count",
+    isNumber: true,
+    cell: (channel) => most(channel.prefetch_count),
+  },
+  {
+    title: "Channel prefetch",
+    sort: "global_prefetch_count",
+    isNumber: true,
+    cell: (channel) => most(channel.global_prefetch_count),
+  },
+  {
+    title: "Unacked",
+    sort: "messages_unacknowledged",
+    isNumber: true,
+    cell: (channel) => count(channel.messages_unacknowledged),
+  },
+  {
+    title: "Unconfirmed",
+    sort: "messages_unconfirmed",
+    isNumber: true,
+    cell: (channel) => (channel.confirm ? count(channel.messages_unconfirmed) : ""),
+  },
+  ...IN_AND_OUT,
+  rateColumn("Acks/s", "ack"),
+  {
+    title: "Discarded",
+    sort: "message_stats.drop_unroutable",
+    isNumber: true,
+    cell: (channel) => count(totalOf(channel, "drop_unroutable")),
+  },
+];
+
+const LINES: readonly Line[] = [
+  { label: "Published", of: "publish", color: "--blue" },
+  { label: "Delivered", of: "deliver_get", color: "--green" },
+  ...UNROUTABLE,
+];
+
+export function ConnectionPage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+  const path = pathOf("connections", name);
+  const { data, error } = useLive<Connection>(path, 5_000);
+  const channels = useLive<readonly Channel[]>(`${path}/channels`, 2_000);
+  if (data === undefined) return <Waiting error={error} />;
+  const { user, protocol, node, connected_at: since, client_properties: properties } = data;
+  return (
+    <>
+      <Trouble error={error} />
+      <div class="tools">
+        <State connection={data} />
+        <div class="actions end">
+          <Action
+            label="Close connection"
+            title={`Close the connection of ${data.user_provided_name ?? user}?`}
+            verb="Close"
+            isDestructive
+            next={linkTo("connections", vhost)}
+            run={async () => {
+              await send("DELETE", path);
+              return "Closed the connection.";
+            }}
+          >
+            <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
+          </Action>
+        </div>
+      </div>
+      <Facts
+        title="Details"
+        facts={{
+          "Client name": data.user_provided_name,
+          Protocol: protocol,
+          User: user,
+          Gateway: node,
+          "Connected for": duration(Date.now() - since),
+          TLS: data.ssl_protocol && `${data.ssl_protocol}, ${data.ssl_cipher}`,
+          "Certificate subject": data.peer_cert_subject,
+          "Certificate issuer": data.peer_cert_issuer,
+          "Certificate validity": data.peer_cert_validity,
+        }}
+      />
+      <LiveRates lines={LINES} of={data} />
+      <section>
+        <h2>Channels</h2>
+        <Trouble error={channels.error} />
+        <Table
+          caption="Channels"
+          columns={[{ title: "Name", cell: ({ number }) => `Channel ${number}` }, ...CHANNEL]}
+          items={channels.data ?? []}
+          none={noneOf(channels, "This connection has no channels.")}
+        />
+      </section>
+      <Facts title="Client properties" facts={properties} />{" "}
+    </>
+  );
+}

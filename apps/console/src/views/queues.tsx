@@ -1,0 +1,269 @@
+/** The queues of a virtual host, and one of them with its history, messages, bindings and consumers. */
+
+import type { JSX } from "preact";
+import { type Binding, type Consumer, pathOf, type Queue, type QueueDetails, send } from "../api/api.ts";
+import { useLive } from "../api/live.ts";
+import { Badges } from "../components/badges.tsx";
+import { AGE, ChooseVhost, IN_AND_OUT, isOfAll, NameLink, SIZE, sizeOf, vhostColumn } from "../components/columns.tsx";
+import { Delayed } from "../components/delayed.tsx";
+import { TroubleMarks } from "../components/health.tsx";
+import { QueueHistory } from "../components/history.tsx";
+import { Holders } from "../components/holders.tsx";
+import { ConnectionLink, ExchangeLink, TargetExchange } from "../components/links.tsx";
+import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
+import { Tabs } from "../components/tabs.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Bind, DeclareQueue, Publish, Remove, Unbind } from "../dialogs/topology-actions.tsx";
+import { linkTo, type Route } from "../route.ts";
+import { count, duration, json, messages, named, yesOrNo } from "../words.ts";
+import { DiscardCounts, DiscardedLink, Discards, discardedOf } from "./discards.tsx";
+import { Messages } from "./messages.tsx";
+
+type Listed = Queue & { readonly message_age?: number };
+
+function age(seconds: number | null | undefined): string {
+  return typeof seconds === "number" ? duration(Date.now() - 1000 * seconds) : "";
+}
+
+export function Queues({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
+  const columns: readonly Column<Listed>[] = [
+    {
+      title: "Name",
+      sort: "name",
+      cell: (queue) => (
+        <>
+          <NameLink href={linkTo("queues", queue.vhost, queue.name)} name={queue.name} />
+          <TroubleMarks of={{ vhost: queue.vhost, queue: queue.name }} />
+        </>
+      ),
+    },
+    ...vhostColumn(route),
+    { title: "Ready", sort: "messages_ready", isNumber: true, cell: (queue) => count(queue.messages_ready) },
+    {
+      title: "Unacked",
+      sort: "messages_unacknowledged",
+      isNumber: true,
+      cell: (queue) => count(queue.messages_unacknowledged),
+    },
+    { title: "Consumers", sort: "consumers", isNumber: true, cell: ({ consumers }) => count(consumers) },
+    SIZE,
+    ...IN_AND_OUT,
+    {
+      title: "Discarded",
+      sort: "message_stats.discard",
+      isNumber: true,
+      cell: (queue) => <DiscardedLink total={discardedOf(queue)} base={["queues", queue.vhost, queue.name]} />,
+    },
+    AGE,
+    { title: "Features", isWide: true, cell: (queue) => <Features queue={queue} /> },
+  ];
+  return (
+    <List
+      route={route}
+      path={isOfAll(route) ? "queues" : pathOf("queues", vhost)}
+      what="queues"
+      columns={columns}
+      fields={FIELDS}
+      none={`There are no queues${isOfAll(route) ? "" : ` in virtual host ${vhost}`} yet.`}
+    >
+      {isOfAll(route) ? <ChooseVhost /> : <DeclareQueue vhost={vhost} />}
+    </List>
+  );
+}
+
+const FIELDS =
+  "name,vhost,type,durable,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition,overruled_settings,messages_ready,messages_unacknowledged,consumers,message_stats,message_age,message_bytes,discards";
+
+/** The declared arguments and the values that a policy gives the queue: those that apply, or the others. */
+function settingsOf(queue: Queue, isApplied: boolean = true): readonly (readonly [string, unknown])[] {
+  const { arguments: args, effective_policy_definition: policy, overruled_settings: overruled = [] } = queue;
+  return Object.entries({ ...args, ...policy }).filter(
+    ([name, value]) => (name !== "x-queue-type" || value !== "classic") && overruled.includes(name) !== isApplied,
+  );
+}
+
+function Features({ queue }: { readonly queue: Queue }): JSX.Element {
+  const { durable, exclusive, auto_delete: autoDelete, policy, operator_policy: operatorPolicy } = queue;
+  const flags = {
+    ...{ transient: !durable, exclusive, "auto-delete": autoDelete },
+    ...{ [`policy ${policy}`]: policy !== null, [`operator policy ${operatorPolicy}`]: operatorPolicy !== null },
+  };
+  return <Badges flags={flags} values={Object.fromEntries(settingsOf(queue))} />;
+}
+
+export function QueuePage({ route, vhost, name }: { route: Route; vhost: string; name: string }): JSX.Element {
+  const path = pathOf("queues", vhost, name);
+  const { data, error } = useLive<QueueDetails>(path, 2_000);
+  const bindings = useLive<readonly Binding[]>(`${path}/bindings`, 10_000);
+  if (data === undefined) return <Waiting error={error} />;
+  const [settings, overruled] = [settingsOf(data), settingsOf(data, false)];
+  const policies = [data.policy, data.operator_policy].filter((policy) => policy !== null);
+  const numbers: readonly (readonly [string, string])[] = [
+    ["Ready", count(data.messages_ready)],
+    ["Unacknowledged", count(data.messages_unacknowledged)],
+    ["Consumers", count(data.consumers)],
+    ["Size", sizeOf(data)],
+    ["Oldest message", age(data.head_message_timestamp) || "none"],
+    ["Discarded", count(discardedOf(data))],
+  ];
+  const overview = (
+    <>
+      <Totals totals={numbers} />
+      <QueueHistory path={path} />
+      <Facts
+        title="Details"
+        facts={{
+          Type: data.type,
+          "Virtual host": vhost,
+          "Owning gateway": data.owner_gateway,
+          Features: settings.length > 0 ? <Features queue={data} /> : undefined,
+        }}
+      />
+    </>
+  );
+  const queued = (
+    <>
+      <Messages
+        route={route}
+        source={{
+          path,
+          isServiceBus: false,
+          unacked: data.messages_unacknowledged,
+          isFixed: data.type === "stream",
+          linkToOrigin: (origin) => linkTo("queues", vhost, origin),
+        }}
+      />
+      <Delayed path={path} />
+    </>
+  );
+  const consumers = (
+    <>
+      <Table
+        caption="Consumers"
+        columns={consumerColumns(vhost)}
+        items={data.consumer_details}
+        none="This queue has no consumers."
+      />
+      {data.holders.length > 0 && <Holders vhost={vhost} holders={data.holders} />}
+    </>
+  );
+  const routing = (
+    <section>
+      <div class="tools">
+        <h2>Bindings</h2>
+        <Bind vhost={vhost} queue={name} />
+      </div>
+      <Trouble error={bindings.error} />
+      <Table
+        caption="Bindings"
+        columns={bindingColumns(vhost)}
+        items={bindings.data ?? []}
+        none={noneOf(bindings, "This queue has no bindings.")}
+      />
+    </section>
+  );
+  const declaration = (
+    <>
+      <Facts
+        title="Properties"
+        facts={{
+          Type: data.type,
+          Durable: yesOrNo(data.durable),
+          Exclusive: yesOrNo(data.exclusive),
+          "Auto-delete": yesOrNo(data.auto_delete),
+          Policy: policies.length > 0 ? <a href={linkTo("policies", vhost)}>{policies.join(", ")}</a> : "none",
+        }}
+      />
+      <Facts
+        title="Effective arguments and policy"
+        facts={Object.fromEntries(
+          settings.map(([key, value]) => [
+            key,
+            /^(x-)?dead-letter-exchange$/.test(key) ? (
+              <TargetExchange key={key} vhost={vhost} name={String(value)} />
+            ) : (
+              value
+            ),
+          ]),
+        )}
+      />
+      {overruled.length > 0 && <p class="faint">Overridden: {named(Object.fromEntries(overruled))}</p>}
+    </>
+  );
+  return (
+    <>
+      <Trouble error={error} />
+      <Tabs
+        route={route}
+        base={["queues", vhost, name]}
+        tabs={{
+          overview: { content: overview },
+          messages: { count: data.messages_ready, content: queued },
+          consumers: { count: data.consumers, content: consumers },
+          routing: { count: bindings.data?.length, content: routing },
+          discarded: {
+            count: discardedOf(data),
+            content: (
+              <>
+                <DiscardCounts of={data} />
+                <Discards route={route} vhost={vhost} of={{ queue: name }} />
+              </>
+            ),
+          },
+          settings: { content: declaration },
+        }}
+      >
+        <Publish vhost={vhost} exchange="amq.default" queue={name} />
+        {data.type !== "stream" && (
+          <Action
+            label="Purge"
+            title={`Purge the queue ${name}?`}
+            verb="Purge"
+            isDestructive
+            run={async () => {
+              await send("DELETE", `${path}/contents`);
+              return `Purged the queue ${name}.`;
+            }}
+          >
+            <p>This deletes all ready messages (currently {count(data.messages_ready)}) and cannot be undone.</p>
+          </Action>
+        )}
+        <Remove
+          label="Delete queue"
+          what={`the queue ${name}`}
+          path={path}
+          warning={`Its bindings and ${data.messages_ready === null ? "messages" : messages(data.messages_ready + data.messages_unacknowledged)} will be deleted.`}
+          next={linkTo("queues", vhost)}
+        />
+      </Tabs>
+    </>
+  );
+}
+
+function bindingColumns(vhost: string): readonly Column<Binding>[] {
+  return [
+    { title: "Exchange", cell: ({ source }) => <ExchangeLink vhost={vhost} name={source} /> },
+    { title: "Key", cell: (binding) => <code>{binding.routing_key}</code> },
+    { title: "Arguments", cell: (binding) => json(binding.arguments) },
+    { title: "Actions", isAction: true, cell: (binding) => <Unbind vhost={vhost} binding={binding} /> },
+  ];
+}
+
+function consumerColumns(vhost: string): readonly Column<Consumer>[] {
+  return [
+    {
+      title: "Client",
+      cell: ({ channel_details: { connection_name: name, user_provided_name: given } }) => (
+        <>
+          {given !== undefined && <div>{given}</div>}
+          {name.startsWith("shovel:") ? "Shovel" : <ConnectionLink vhost={vhost} name={name} />}
+        </>
+      ),
+    },
+    { title: "Consumer tag", cell: (consumer) => consumer.consumer_tag },
+    { title: "User", cell: ({ channel_details: channel }) => channel.user },
+    { title: "Unacknowledged", isNumber: true, cell: (consumer) => count(consumer.messages_unacknowledged) },
+    { title: "Prefetch", isNumber: true, cell: ({ prefetch_count: most }) => (most === 0 ? "unlimited" : count(most)) },
+    { title: "Acknowledgement", cell: ({ ack_required: acknowledges }) => (acknowledges ? "manual" : "automatic") },
+  ];
+}

@@ -1,0 +1,187 @@
+/** The administrators' tables and forms for limits and topic permissions. */
+import type { JSX } from "preact";
+import { pathOf, send } from "../api/api.ts";
+import { useLive } from "../api/live.ts";
+import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Field } from "../dialogs/fields.tsx";
+import { Remove } from "../dialogs/topology-actions.tsx";
+import { count } from "../words.ts";
+
+const LIMITS = {
+  vhost: { title: "Virtual host", names: ["max-connections", "max-queues"] },
+  user: { title: "User", names: ["max-connections", "max-channels"] },
+} as const;
+
+type Kind = keyof typeof LIMITS;
+
+interface Limit {
+  readonly owner: string;
+  readonly name: string;
+  readonly value: number;
+}
+
+interface LimitsProps {
+  readonly kind: Kind;
+  readonly owners: readonly string[];
+}
+
+export function Limits({ kind, owners }: LimitsProps): JSX.Element {
+  const { title } = LIMITS[kind];
+  const live = useLive<readonly (Record<Kind, string> & { value: Record<string, number> })[]>(`${kind}-limits`, 0);
+  const limits = live.data?.flatMap((each) =>
+    Object.entries(each.value).map(([name, value]) => ({ owner: each[kind], name, value })),
+  );
+  const columns: readonly Column<Limit>[] = [
+    { title, cell: ({ owner }) => owner },
+    { title: "Limit", cell: ({ name }) => name },
+    { title: "Value", isNumber: true, cell: ({ value }) => count(value) },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: (limit) => (
+        <div class="actions">
+          <EditLimit kind={kind} owners={[limit.owner]} limit={limit} />
+          <Remove what={`${limit.name} of ${limit.owner}`} path={pathOf(`${kind}-limits`, limit.owner, limit.name)} />
+        </div>
+      ),
+    },
+  ];
+  return (
+    <section>
+      <div class="tools">
+        <h2>{title} limits</h2>
+        <EditLimit kind={kind} owners={owners} />
+      </div>
+      <Trouble error={live.error} />
+      <Table
+        caption={`${title} limits`}
+        columns={columns}
+        items={limits ?? []}
+        none={noneOf(live, "No limits are set.")}
+      />
+    </section>
+  );
+}
+
+function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Limit }): JSX.Element {
+  const { title: owner, names } = LIMITS[kind];
+  const title = limit === undefined ? `Limit a ${owner.toLowerCase()}` : `Edit ${limit.name} of ${limit.owner}`;
+  return (
+    <Action
+      label={limit === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        await send("PUT", pathOf(`${kind}-limits`, form.text("owner"), form.text("name")), {
+          value: Number(form.text("value")),
+        });
+        return `Saved ${form.text("name")} of ${form.text("owner")}.`;
+      }}
+    >
+      <Field name="owner" label={owner} options={owners} />
+      <Field name="name" label="Limit" options={limit === undefined ? names : [limit.name]} />
+      <Field
+        name="value"
+        label="Value"
+        type="number"
+        value={limit?.value.toString()}
+        hint="0 allows none, and -1 removes the limit."
+        isRequired
+      />
+    </Action>
+  );
+}
+
+type TopicPermission = Readonly<Record<"user" | "vhost" | "exchange" | "write" | "read", string>>;
+type TopicProps = Readonly<Record<"users" | "vhosts", readonly string[]>>;
+
+const describe = ({ user, exchange, vhost }: TopicPermission): string =>
+  `the topic permission of ${user} for ${exchange} in ${vhost}`;
+
+const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
+  { title: "User", cell: ({ user }) => user },
+  { title: "Virtual host", cell: ({ vhost }) => vhost },
+  { title: "Exchange", cell: ({ exchange }) => exchange },
+  { title: "Write", cell: ({ write }) => <code>{write}</code> },
+  { title: "Read", cell: ({ read }) => <code>{read}</code> },
+  {
+    title: "Actions",
+    isAction: true,
+    // Without an exchange, the path would name all of the user's topic permissions.
+    cell: (each) =>
+      each.exchange !== "" && (
+        <div class="actions">
+          <EditTopicPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
+          <Remove
+            what={describe(each)}
+            path={pathOf("topic-permissions", each.vhost, each.user, each.exchange)}
+            warning="The user may then use every routing key on this exchange."
+          />
+        </div>
+      ),
+  },
+];
+
+export function TopicPermissions(props: TopicProps): JSX.Element {
+  const live = useLive<readonly TopicPermission[]>("topic-permissions", 0);
+  return (
+    <section>
+      <div class="tools">
+        <h2>Topic permissions</h2>
+        <EditTopicPermission {...props} />
+      </div>
+      <Trouble error={live.error} />
+      <Table
+        caption="Topic permissions"
+        columns={TOPIC_COLUMNS}
+        items={live.data ?? []}
+        none={noneOf(live, "No topic permissions are set, so every routing key is allowed.")}
+      />
+    </section>
+  );
+}
+
+function EditTopicPermission({
+  users,
+  vhosts,
+  permission,
+}: TopicProps & { readonly permission?: TopicPermission }): JSX.Element {
+  const title = permission === undefined ? "Restrict routing keys" : `Edit ${describe(permission)}`;
+  return (
+    <Action
+      label={permission === undefined ? title : "Edit"}
+      name={title}
+      title={title}
+      verb="Save"
+      run={async (form) => {
+        const body = { exchange: form.text("exchange"), write: form.text("write"), read: form.text("read") };
+        await send("PUT", pathOf("topic-permissions", form.text("vhost"), form.text("user")), body);
+        return `Saved the topic permission of ${form.text("user")}.`;
+      }}
+    >
+      <Field name="user" label="User" options={users} />
+      <Field name="vhost" label="Virtual host" options={vhosts} />
+      <Field
+        name="exchange"
+        label="Topic exchange"
+        value={permission?.exchange}
+        isRequired
+        isFixed={permission !== undefined}
+      />
+      <Field
+        name="write"
+        label="Write"
+        value={permission?.write ?? ".*"}
+        hint="A regular expression for the keys that the user may publish with."
+      />
+      <Field
+        name="read"
+        label="Read"
+        value={permission?.read ?? ".*"}
+        hint="A regular expression for the keys that the user may bind with."
+      />
+    </Action>
+  );
+}

@@ -1,0 +1,172 @@
+/** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
+
+import type { JSX } from "preact";
+import { checkIsNew, pathOf, send } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
+import { useLive } from "../api/live.ts";
+import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
+import { type Column, Table, Trouble } from "../components/table.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Entries } from "../dialogs/entries.tsx";
+import { Field } from "../dialogs/fields.tsx";
+import { SHOVEL_KEYS } from "../dialogs/keys.ts";
+import { Remove } from "../dialogs/topology-actions.tsx";
+import type { Route } from "../route.ts";
+
+type Value = Readonly<Record<string, unknown>>;
+
+type Shovel = {
+  readonly vhost: string;
+  readonly name: string;
+  readonly state: string;
+  readonly reason?: string;
+  readonly forwarded?: number;
+} & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange"}`, string>>>;
+
+const TAG = "policymaker";
+const POLL_INTERVAL_MS = 2_000;
+
+export function Shovels({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
+  const { tags } = useCapabilities();
+  const pathIn = (...vhosts: readonly string[]): string => pathOf("parameters", "shovel", ...vhosts);
+  const chosen = isOfAll(route) ? [] : [vhost];
+  const mayEdit = tags.includes(TAG) || tags.includes("administrator");
+  const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", ...chosen), POLL_INTERVAL_MS);
+  const stored = useLive<readonly { readonly vhost: string; readonly name: string; readonly value: Value }[]>(
+    mayEdit ? pathIn(...chosen) : undefined,
+    POLL_INTERVAL_MS,
+  );
+  const columns: readonly Column<Shovel>[] = [
+    { title: "Name", cell: ({ name }) => name },
+    ...vhostColumn(route),
+    {
+      title: "State",
+      cell: ({ state, reason }) => (
+        <>
+          <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span> {reason}
+        </>
+      ),
+    },
+    { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
+    { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
+    { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
+    {
+      title: "Actions",
+      isAction: true,
+      cell: ({ name, vhost }) => {
+        const path = pathIn(vhost);
+        const value = stored.data?.find((each) => each.name === name && each.vhost === vhost)?.value;
+        return (
+          <div class="actions">
+            {value !== undefined && <EditShovel path={path} name={name} value={value} />}
+            <Restart vhost={vhost} name={name} />
+            <Remove what={`the shovel ${name}`} path={`${path}/${pathOf(name)}`} tag={TAG} />
+          </div>
+        );
+      },
+    },
+  ];
+  return (
+    <>
+      <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <NewShovel path={pathIn(vhost)} vhost={vhost} />}</div>
+      <Trouble error={error} />
+      <Table
+        caption="Shovels"
+        columns={columns}
+        items={data}
+        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one."
+      />
+    </>
+  );
+}
+
+function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "dest" }): JSX.Element {
+  const [queue, exchange] = [shovel[`${end}_queue`], shovel[`${end}_exchange`]];
+  const what =
+    queue !== undefined
+      ? `queue ${queue}`
+      : exchange !== undefined
+        ? `exchange ${exchange}`
+        : "each message's exchange";
+  return (
+    <span>
+      {what} at <code>{shovel[`${end}_uri`]}</code>
+    </span>
+  );
+}
+
+function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: string }): JSX.Element {
+  const local = `amqp:///${encodeURIComponent(vhost)}`;
+  return (
+    <Action
+      label="New shovel"
+      isPrimary
+      title="New shovel"
+      verb="Start"
+      tag={TAG}
+      run={async (form) => {
+        const name = form.text("name");
+        await checkIsNew(path, "shovel", name);
+        const entries = Object.entries(form.object("definition"));
+        const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !key.endsWith("-queue")));
+        await send("PUT", `${path}/${pathOf(name)}`, { value });
+        return `Saved the shovel ${name}.`;
+      }}
+    >
+      <Field name="name" label="Name" isRequired />
+      <Entries
+        name="definition"
+        label="Definition"
+        keys={SHOVEL_KEYS}
+        value={{ "src-uri": local, "src-queue": "", "dest-uri": local, "dest-queue": "" }}
+        other="key"
+      />
+    </Action>
+  );
+}
+
+function EditShovel({
+  path,
+  name,
+  value,
+}: {
+  readonly path: string;
+  readonly name: string;
+  readonly value: Value;
+}): JSX.Element {
+  const title = `Edit the shovel ${name}`;
+  return (
+    <Action
+      label="Edit"
+      name={title}
+      title={title}
+      verb="Save"
+      tag={TAG}
+      run={async (form) => {
+        await send("PUT", `${path}/${pathOf(name)}`, { value: form.object("definition") });
+        return `Saved the shovel ${name}.`;
+      }}
+    >
+      <Entries name="definition" label="Definition" keys={SHOVEL_KEYS} value={value} other="key" />
+      <p>An unchanged URI keeps its password.</p>
+    </Action>
+  );
+}
+
+function Restart({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+  return (
+    <Action
+      label="Restart"
+      name={`Restart the shovel ${name}`}
+      title={`Restart the shovel ${name}?`}
+      verb="Restart"
+      tag={TAG}
+      run={async () => {
+        await send("DELETE", pathOf("shovels", "vhost", vhost, name, "restart"));
+        return `Restarted the shovel ${name}.`;
+      }}
+    >
+      <p>The shovel requeues its unconfirmed messages and reconnects.</p>
+    </Action>
+  );
+}
