@@ -159,6 +159,9 @@ importers:
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../../packages/jetstream
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../../packages/util
       '@bomb.sh/tab':
         specifier: 0.0.23
         version: 0.0.23(cac@7.1.0)(commander@15.1.0)
@@ -284,6 +287,9 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../packages/translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../packages/util
       '@azure/identity':
         specifier: 4.13.1
         version: 4.13.1
@@ -407,12 +413,27 @@ importers:
       '@amqp/broker':
         specifier: workspace:*
         version: link:../broker
-      '@amqp/embedded-nats':
+      '@amqp/core':
         specifier: workspace:*
-        version: link:../embedded-nats
+        version: link:../core
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../jetstream
+      '@amqp/protocols':
+        specifier: workspace:*
+        version: link:../protocols
+      '@amqp/servicebus':
+        specifier: workspace:*
+        version: link:../servicebus
+      '@amqp/topology':
+        specifier: workspace:*
+        version: link:../topology
+      '@amqp/translator':
+        specifier: workspace:*
+        version: link:../translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@valibot/to-json-schema':
         specifier: 1.8.1
         version: 1.8.1(valibot@1.6.0)
@@ -465,6 +486,9 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
 
   packages/codec:
     devDependencies:
@@ -494,6 +518,9 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -510,12 +537,12 @@ importers:
 
   packages/embedded-nats:
     dependencies:
-      '@amqp/broker':
-        specifier: workspace:*
-        version: link:../broker
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../jetstream
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -551,6 +578,9 @@ importers:
       '@amqp/codec':
         specifier: workspace:^
         version: link:../codec
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -585,6 +615,9 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -621,6 +654,9 @@ importers:
       '@amqp/topology':
         specifier: workspace:^
         version: link:../topology
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -632,11 +668,14 @@ importers:
   packages/topology:
     dependencies:
       '@amqp/jetstream':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../jetstream
       '@amqp/translator':
         specifier: workspace:^
         version: link:../translator
+      '@amqp/util':
+        specifier: workspace:*
+        version: link:../util
       '@nats-io/nats-core':
         specifier: 3.4.0
         version: 3.4.0
@@ -652,6 +691,8 @@ importers:
         version: 3.4.0
 
   packages/translator: {}
+
+  packages/util: {}
 
 packages:
 

@@ -14,7 +14,7 @@ const notFast = [...defaultExclude, SLOW];
 
 /** The packages' part of `npm test`. Most of their other files start servers, and belong to `npm run test:integration`. */
 const QUICK_PACKAGES = [
-  "packages/{codec,codec10,engine10,selector,translator,jetstream,protocols,admin,embedded-nats}/test/**/*",
+  "packages/{codec,codec10,engine10,selector,translator,util,jetstream,protocols,admin,embedded-nats}/test/**/*",
   "packages/topology/test/{cache,manifest}",
   "packages/core/test/{rules,retention,util}/*",
   "packages/core/test/{reader,queue/checkpoint}",

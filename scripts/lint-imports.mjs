@@ -40,7 +40,7 @@ const sockets = forbid(
   "node:tls",
   "tls",
 );
-const timers = forbid("Wait with a Lifetime, or with the functions of @amqp/jetstream/util.", "node:timers/promises");
+const timers = forbid("Wait with a Lifetime, or with the functions of @amqp/util.", "node:timers/promises");
 const BROKER_RULES = [natsClient, jetStreamClient, sockets, timers];
 const corePorts = forbid(
   "This folder knows only the ports of core: import @amqp/core/ports.",
@@ -219,6 +219,15 @@ const gatewayFolders = layered("the gateway's", GATEWAY_LAYERS, (name, rules) =>
     : zone(name, rules, ...natsAdapters, ...(PROBES[name] ?? [])),
 );
 
+const PAGE_LAYERS = [["views"], ["dialogs"], ["components"], ["api"]];
+
+// These two files import the types of the API's answers and of the queues' settings.
+const page = zone(
+  "apps/console/src",
+  [],
+  ...layered("the page's", PAGE_LAYERS, (name, rules) => zone(name, rules, exempt("{api,keys}.ts", deepImport))),
+);
+
 const repository = zone(
   "**",
   [deepImport],
@@ -228,14 +237,12 @@ const repository = zone(
   zone("packages/engine10/src", [
     forbid("engine10 imports codec10 and nothing else: no I/O, no clock, no timer.", NOT_RELATIVE, "!@amqp/codec10"),
   ]),
+  zone("packages/util/src", [forbid("util imports only Node's modules.", NOT_RELATIVE, "!node:*", "!node:*/*")]),
   zone("packages/jetstream/src", [sockets]),
   zone(
     "packages/topology/src",
     [
-      forbid(
-        "topology accepts other versions of its dependencies, so it uses no internal entry point.",
-        "@amqp/*/internal",
-      ),
+      forbid("topology is a public library, and uses no internal entry point.", "@amqp/*/internal"),
       natsClient,
       jetStreamClient,
       sockets,
@@ -248,15 +255,15 @@ const repository = zone(
   zone("packages/broker/src", BROKER_RULES, exempt("{index,internal,deprecated}.ts", natsClient)),
   embeddedNats,
   admin,
+  page,
   // These tests use the rigs and the internals of the layers below them.
   exempt("packages/{protocols,servicebus,broker}/test", deepImport),
   exempt("apps/gateway/test", deepImport),
-  exempt("apps/console/{api,keys}.ts", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
   exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),
   exempt("e2e/faults/environments/aging.mjs", deepImport),
   exempt("e2e/harness/each-file.ts", deepImport),
-  zone("apps/*/src", GATEWAY_RULES, ...natsAdapters, ...gatewayFolders),
+  zone("apps/gateway/src", GATEWAY_RULES, ...natsAdapters, ...gatewayFolders),
 );
 
 /**

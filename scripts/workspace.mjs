@@ -23,7 +23,7 @@ export function packageFolders() {
 }
 
 /** The packages that promise no API of their own. The types that the broker and the gateway export from them are public. */
-export const LAYERS = ["core", "protocols", "servicebus", "embedded-nats", "admin"];
+export const LAYERS = ["util", "core", "protocols", "servicebus", "embedded-nats", "admin"];
 
 /**
  * `pnpm install` from the lockfile. Skipped while the lockfile, the manifests and the Node are those of the last

@@ -1,9 +1,10 @@
 /** An installation from git gets its version and dependencies from the root's package.json. */
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { RELEASES } from "../../e2e/operations/releases/releases.ts";
 import { root } from "../child.mjs";
-import { packageFolders } from "../workspace.mjs";
+import { LAYERS, packageFolders } from "../workspace.mjs";
 
 const KINDS = ["dependencies", "optionalDependencies"] as const;
 
@@ -28,4 +29,20 @@ it.each([
 
 it.each(RELEASES)("the changelog lists the release %s", (release) => {
   expect(readFileSync(new URL("apps/gateway/CHANGELOG.md", root), "utf8")).toContain(release);
+});
+
+it("a package requires the exact version of each package whose unstable exports it imports", () => {
+  const unstable = new RegExp(`from "(@amqp/(?:(?:${LAYERS.join("|")})(?=")|[\\w-]+(?=/)))`, "g");
+  for (const folder of packageFolders()) {
+    const files = globSync("src/**/*.ts", { cwd: fileURLToPath(folder) });
+    const source = files.map((file) => readFileSync(new URL(file, folder), "utf8")).join("");
+    const exact = Object.fromEntries([...source.matchAll(unstable)].map(([, name]) => [name, "workspace:*"]));
+    expect(manifest(folder).dependencies ?? {}, folder.pathname).toMatchObject(exact);
+  }
+});
+
+it("@amqp/broker/internal forwards no further names: import them from their packages", () => {
+  const source = readFileSync(new URL("packages/broker/src/internal.ts", root), "utf8");
+  const lists = source.match(/(?<=export \{)[^}]+(?=\} from "@amqp)/g) ?? [];
+  expect(lists.flatMap((list) => list.match(/\w[\w ]*/g))).toHaveLength(183);
 });

@@ -3,8 +3,8 @@
  * standard error, and exit code 1. Started by bin/amqp-gateway.js.
  */
 import process from "node:process";
-import { BootError } from "@amqp/embedded-nats/util";
 import { isUnanswered, limitIn } from "@amqp/jetstream/internal";
+import { BootError } from "@amqp/util";
 import { CommanderError } from "commander";
 import { printError } from "./cli/output.ts";
 import { program } from "./cli/program.ts";

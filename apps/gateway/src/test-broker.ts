@@ -6,7 +6,7 @@ import { fork } from "node:child_process";
 import { request } from "node:http";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Addresses } from "./boot/addresses.ts";
 
 /** Options of {@link startTestBroker}. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findNatsServer } from "@amqp/embedded-nats/install";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { freePorts } from "../../../e2e/harness/free-ports.ts";
 import { NatsCluster } from "../../../e2e/harness/nats-cluster.ts";

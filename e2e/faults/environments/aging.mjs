@@ -6,7 +6,7 @@ import process from "node:process";
 import promises from "node:timers/promises";
 import { getCallSites } from "node:util";
 import { queryObjects } from "node:v8";
-import { Lifetime } from "../../../packages/jetstream/src/util/lifetime.ts";
+import { Lifetime } from "@amqp/util";
 
 const PERIOD_MS = 40;
 const MIN_SHORTENED_MS = 200;

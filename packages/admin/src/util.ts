@@ -1,5 +1,6 @@
 /** `@amqp/admin/util`: helpers for files and ports that the gateway shares. Any release may change these exports. */
 
+export { isAddress, isLoopback, size, writeOnce } from "@amqp/util";
 export { decodeText, jsonContent } from "./input/encoding.ts";
 export {
   isObject,
@@ -12,8 +13,5 @@ export {
   unreadable,
 } from "./input/named-file.ts";
 export { nearest } from "./input/nearest.ts";
-export { isAddress, isLoopback } from "./util/hosts.ts";
 export { refuseListen } from "./util/listen-error.ts";
-export { size } from "./util/size.ts";
 export { hasTenants } from "./util/tenants.ts";
-export { writeOnce } from "./util/write-once.ts";

@@ -1,6 +1,6 @@
 // Which dropped messages raise a health warning, which remedy a loop gets, and which queues `migrate` warns of.
 import type { ReturnCause } from "@amqp/broker";
-import type { Inspector } from "@amqp/broker/internal";
+import type { Inspector } from "@amqp/core/ports";
 import { expect, it } from "vitest";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { loopRemedy, mainCause } from "../src/health/loops.ts";

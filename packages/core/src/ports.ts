@@ -1,5 +1,6 @@
 /** `@amqp/core/ports`: the interfaces, refusals and helpers through which a front end uses a virtual host. Any release may change these exports. */
 
+export { isLocal, isWithinDepth, KeyedMutex } from "@amqp/util";
 export { freeing } from "./free.ts";
 export { childLogger, type Log, type LogLine } from "./logger.ts";
 export { limitIn, toRefusal } from "./nats-limits.ts";
@@ -145,11 +146,8 @@ export {
 } from "./refusals.ts";
 export { Traffic, type TrafficCounts } from "./traffic.ts";
 export { ALARM_AFTER_MS, type Alarm, type AlarmLabels, AlarmWatch, followAlarms } from "./util/alarms.ts";
-export { isWithinDepth } from "./util/chain-depth.ts";
 export { watchClock } from "./util/clock-watch.ts";
-export { isLocal } from "./util/is-local.ts";
 export { type JsonFile, parseJsonFile } from "./util/json-file.ts";
-export { KeyedMutex } from "./util/keyed-mutex.ts";
 export { logWait } from "./util/log-wait.ts";
 export { type Flow, type FlowReport, flowOf, type Metered, readFlow } from "./util/meter.ts";
 export { type Receiver, Stalls } from "./util/stalls.ts";

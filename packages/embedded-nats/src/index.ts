@@ -5,6 +5,6 @@ export { flushTree } from "./disk/flush.ts";
 export { returnToOwner } from "./disk/ownership.ts";
 export { syncsBeforeConfirm } from "./disk/synced-store.ts";
 export { hasRunningGateway, isLockedElsewhere, isServerOf } from "./server/claim.ts";
-export { type EmbeddedOptions, EmbeddedServer, type SyncMode } from "./server/embedded.ts";
+export { type EmbeddedOptions, EmbeddedServer, RABBITMQ_MAX_PAYLOAD_BYTES, type SyncMode } from "./server/embedded.ts";
 export { createIssuerSeed, embeddedLogin } from "./server/logins.ts";
 export { portServedFrom } from "./server/process.ts";

@@ -1,5 +1,6 @@
 /** `@amqp/embedded-nats/install`: finds or downloads a nats-server. Any release may change these exports. */
 
+export { compareVersions } from "@amqp/util";
 export {
   FETCHERS,
   type Fetcher,
@@ -7,4 +8,4 @@ export {
   type FoundNatsServer,
   findNatsServer,
 } from "./install/nats-server.ts";
-export { compareVersions, MINIMUM_VERSION, newEnough } from "./install/version.ts";
+export { MINIMUM_VERSION, newEnough } from "./install/version.ts";

@@ -101,6 +101,13 @@ describe("a start", () => {
     });
   });
 
+  it.each([
+    [{ profile: "rabbitmq" }, 16.25 * 1024 * 1024],
+    [{ profile: "rabbitmq", maxPayloadBytes: 4096 }, 4096],
+  ] as const)("with %j limits a payload to %i bytes", async (options, bytes) => {
+    await withServer(await start(options), async ({ info }) => expect(info?.max_payload).toBe(bytes));
+  });
+
   it("serves JetStream on the loopback address with a payload of 8 MiB, and says when it syncs", async () => {
     const server = await start();
     const connection = await connect({ servers: server.url });

@@ -17,13 +17,14 @@ import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { versionRisks } from "@amqp/jetstream/internal";
+import { compareVersions } from "@amqp/util";
 import { zipSync } from "fflate";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { needs } from "../../../e2e/harness/platform.ts";
 import { aptSources } from "../src/install/debian.ts";
 import { FETCHERS, type Fetcher, type FindOptions, findNatsServer } from "../src/install/nats-server.ts";
 import { fetchRelease, RELEASE } from "../src/install/release.ts";
-import { compareVersions, newEnough } from "../src/install/version.ts";
+import { newEnough } from "../src/install/version.ts";
 
 let folder: string;
 let told: string[];

@@ -3,7 +3,8 @@
  * remove these names, so the broker depends on exactly its own version of this package.
  */
 
-export { BootError, bootRequests, retryUnanswered, toBootError } from "./api/boot.ts";
+export { BootError } from "@amqp/util";
+export { bootRequests, retryUnanswered, toBootError } from "./api/boot.ts";
 export { onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,

@@ -1,6 +1,6 @@
+import { backoffMs, retry } from "@amqp/util";
 import { expect, test, vi } from "vitest";
 import { backgroundFailures, TaskStatus, untilDone } from "../src/util/background.ts";
-import { backoffMs, retry } from "../src/util/retry.ts";
 
 const newTask = (name: string) => ({
   name,

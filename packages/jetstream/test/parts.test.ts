@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { Fifo } from "@amqp/util";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type AckFacts, readAckSubject, toAckSubject } from "../src/consume/delivery.ts";
@@ -10,7 +11,6 @@ import {
   PullBudget,
 } from "../src/consume/pull-request.ts";
 import { isStored } from "../src/publish/pub-ack.ts";
-import { Fifo } from "../src/util/fifo.ts";
 
 const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,20}$/);
 const number = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });

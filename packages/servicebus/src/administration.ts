@@ -2,8 +2,9 @@
 // XML. All replicas see a change at once, and links that are open follow it.
 
 import { Code, JetStreamError } from "@amqp/jetstream";
-import { atMost, natsNow, within } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import { SelectorError } from "@amqp/selector";
+import { atMost, within } from "@amqp/util";
 import { appliesTo, lacksRight } from "./auth/sas.ts";
 import {
   inNamespace,

@@ -4,7 +4,8 @@
 
 import type { Log, Pull } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import { type Backoff, backoffMs, TaskStatus, untilDone } from "@amqp/jetstream/util";
+import { TaskStatus, untilDone } from "@amqp/jetstream/util";
+import { type Backoff, backoffMs } from "@amqp/util";
 import { readMessage, withId } from "./message.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";

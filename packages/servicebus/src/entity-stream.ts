@@ -9,8 +9,8 @@ import {
   logWait,
   Stalls,
 } from "@amqp/core/ports";
-import { BootError } from "@amqp/jetstream/internal";
-import { Lifetime, natsNow, within } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
+import { BootError, Lifetime, within } from "@amqp/util";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./descriptions/addresses.ts";
 import { TooManyEntities } from "./descriptions/description-error.ts";

@@ -14,8 +14,9 @@ import {
   type Subscription,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { retry, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import { DeliveryEncoder } from "@amqp/protocols/shared";
+import { retry } from "@amqp/util";
 import { namespaceOf, pathOf } from "./descriptions/addresses.ts";
 import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";

@@ -2,7 +2,8 @@
 // sequences only when its first message expires. The range is read again then.
 
 import type { Log } from "@amqp/core/ports";
-import { type Lifetime, natsNow, TaskStatus, UsualDuration } from "@amqp/jetstream/util";
+import { natsNow, TaskStatus } from "@amqp/jetstream/util";
+import { type Lifetime, UsualDuration } from "@amqp/util";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { Listed } from "./nats/listing.ts";
 import type { Store } from "./nats/store.ts";

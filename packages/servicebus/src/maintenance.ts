@@ -1,7 +1,8 @@
 // Periodic background work: binds exchanges declared on other replicas, finishes large writes, recovers stranded messages and deletes idle entities.
 
 import type { Gateways } from "@amqp/core/ports";
-import { type Lifetime, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
+import type { Lifetime } from "@amqp/util";
 import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";

@@ -4,8 +4,8 @@
 import { decodePlacement, NAMESPACE_ROOT, type Placement, tenantStreamName } from "@amqp/core/nats";
 import { BOOT_WAIT_MS, childLogger, openEventually } from "@amqp/core/ports";
 import type { NatsConnections } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
 import type { Bucket, Watch } from "@amqp/topology";
+import { atMost } from "@amqp/util";
 import { pathFromToken, tokenOf } from "./descriptions/addresses.ts";
 import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
 

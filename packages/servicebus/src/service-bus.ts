@@ -33,9 +33,9 @@
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
 
-import { type Gateways, isLocal, type StreamState, type VirtualHost } from "@amqp/core/ports";
-import { Lifetime } from "@amqp/jetstream/util";
+import type { Gateways, StreamState, VirtualHost } from "@amqp/core/ports";
 import type { ConnectionNodes, NodeConnection, Nodes } from "@amqp/protocols/shared";
+import { isLocal, Lifetime } from "@amqp/util";
 import { Administration, type ServiceBusAdministration } from "./administration.ts";
 import { EntityKeys } from "./auth/entity-keys.ts";
 import type { Authorize } from "./auth/identities.ts";

@@ -1,5 +1,7 @@
 // When the sweeps for expired messages run, by a set clock.
-import { Lifetime, natsNow } from "@amqp/jetstream/util";
+
+import { natsNow } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Lines } from "../../core/test/nats/harness.ts";
 import type { Entities } from "../src/entities/entities.ts";

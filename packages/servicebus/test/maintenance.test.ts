@@ -1,4 +1,5 @@
-import { backgroundFailures, Lifetime } from "@amqp/jetstream/util";
+import { backgroundFailures } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Shared } from "../src/links/connection.ts";
 import { followExchanges, startMaintenance } from "../src/maintenance.ts";

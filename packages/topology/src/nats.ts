@@ -10,7 +10,7 @@ import {
   unless,
   type WriteOptions,
 } from "@amqp/jetstream";
-import { Limiter } from "@amqp/jetstream/util";
+import { Limiter } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Bucket, BucketListener, Entry, Watch, Written } from "./bucket.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./bucket-spec.ts";

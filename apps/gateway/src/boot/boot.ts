@@ -8,9 +8,15 @@ import { HealthWatch, loadDefinitions, report, runsShovels } from "@amqp/admin";
 import type { Reporting } from "@amqp/admin/ops";
 import { type BrokerOptions, openAccounts, openBroker, type Profile, type RunningBroker } from "@amqp/broker";
 import { serves } from "@amqp/broker/internal";
-import { createIssuerSeed, createStreamSync, EmbeddedServer, embeddedLogin } from "@amqp/embedded-nats";
+import {
+  createIssuerSeed,
+  createStreamSync,
+  EmbeddedServer,
+  embeddedLogin,
+  RABBITMQ_MAX_PAYLOAD_BYTES,
+} from "@amqp/embedded-nats";
 import { findNatsServer } from "@amqp/embedded-nats/install";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { readAccounts } from "../config/auth/accounts.ts";
 import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
@@ -298,7 +304,7 @@ async function startEmbedded(
         dataDir: nats.dataDir,
         sync: config.sync ?? "confirm",
         issuerSeed,
-        profile: config.profile,
+        maxPayloadBytes: serves(config.profile, "large-messages") ? RABBITMQ_MAX_PAYLOAD_BYTES : undefined,
         log,
       }),
     (embedded) => embedded.stop(),

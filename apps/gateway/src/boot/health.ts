@@ -1,6 +1,6 @@
 /** Derives the options of the health watch from the configuration. */
 import type { HealthOptions } from "@amqp/admin";
-import { isLoopback } from "@amqp/admin/util";
+import { isLoopback } from "@amqp/util";
 import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { probeServers } from "../nats/reachability.ts";

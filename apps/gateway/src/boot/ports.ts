@@ -7,7 +7,7 @@ import type { Reporting } from "@amqp/admin/ops";
 import { refuseListen } from "@amqp/admin/util";
 import type { Listening, ListenOptions, Profile, RunningBroker, TlsOptions } from "@amqp/broker";
 import { findFreePort, serves } from "@amqp/broker/internal";
-import { BootError, codeOf } from "@amqp/embedded-nats/util";
+import { BootError, codeOf } from "@amqp/util";
 import type { Config } from "../config/config.ts";
 import type { ManagementConfig } from "../config/listeners/management.ts";
 import type { TlsConfig } from "../config/listeners/tls-config.ts";

@@ -1,7 +1,7 @@
 /** The steps of a start that only the RabbitMQ profile has. */
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Config } from "../config/config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Steps } from "./steps.ts";

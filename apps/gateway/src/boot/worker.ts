@@ -5,7 +5,7 @@
  */
 import process from "node:process";
 import type { Detail } from "@amqp/admin";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { createLog, type Logger } from "../telemetry/log.ts";
 import { boot, type Gateway } from "./boot.ts";
 import { tuneHeap } from "./heap.ts";

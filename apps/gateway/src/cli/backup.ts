@@ -1,4 +1,5 @@
 /** `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, unless a gateway does. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -20,10 +21,12 @@ import {
   flushTree,
   hasRunningGateway,
   isLockedElsewhere,
+  RABBITMQ_MAX_PAYLOAD_BYTES,
   returnToOwner,
 } from "@amqp/embedded-nats";
 import { findNatsServer } from "@amqp/embedded-nats/install";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Command } from "commander";
 import { gatherSettings } from "../config/sources/gather.ts";
 import { addSettings, settingFlags } from "../config/sources/options.ts";
@@ -155,7 +158,7 @@ async function withServer<T>(place: Place, isRestore: boolean, use: (place: Plac
     // Closes the port, since the data may belong to a gateway with users.
     issuerSeed: createIssuerSeed(),
     // A backup may contain the profile's larger messages.
-    profile: isRestore ? "rabbitmq" : undefined,
+    maxPayloadBytes: isRestore ? RABBITMQ_MAX_PAYLOAD_BYTES : undefined,
     log: createErrorLog(logLevel),
   }).finally(() => returnToOwner(dataDir));
   try {

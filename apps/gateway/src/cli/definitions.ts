@@ -20,7 +20,7 @@ import {
 import { decodeText, jsonContent } from "@amqp/admin/util";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { readVersion } from "../version.ts";
 import { print, withProgress } from "./output.ts";
 import { writePrivateFile } from "./private-file.ts";

@@ -1,8 +1,8 @@
 /** `amqp-gateway dev`: serves with the defaults for a laptop, and prints the addresses that clients need. */
 
 import { CA_PATH } from "@amqp/admin";
-import { isLoopback } from "@amqp/admin/util";
 import { findNatsServer } from "@amqp/embedded-nats/install";
+import { isLoopback } from "@amqp/util";
 import { addressesOf, EMULATOR_KEY } from "../boot/addresses.ts";
 import type { Gateway } from "../boot/boot.ts";
 import type { Config } from "../config/config.ts";

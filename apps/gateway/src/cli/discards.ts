@@ -1,7 +1,8 @@
 /** `amqp-gateway discards`: searches the latest discarded messages, which the running gateways keep in memory. */
 import { DISCARD_REASONS, discardToJson } from "@amqp/admin/commands";
 import type { Management } from "@amqp/broker/internal";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { type Command, Option } from "commander";
 import { toCount } from "./count.ts";
 import { print, printJson, printTable, warn } from "./output.ts";

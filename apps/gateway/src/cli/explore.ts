@@ -15,7 +15,8 @@ import {
   readPage,
   repairMessage,
 } from "@amqp/broker/internal";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { toCount } from "./count.ts";
 import { payloadToJson } from "./message-lines.ts";

@@ -13,7 +13,7 @@ import {
   type MessageToPublish,
   toReadable,
 } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { fromJsonLine, type ShownMessage, splitLines, toJsonLine } from "./message-lines.ts";
 import { escapeLine, PROGRAM, print, printError, render } from "./output.ts";
 import { granted, outputFailure } from "./visit.ts";

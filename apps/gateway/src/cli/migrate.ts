@@ -1,7 +1,8 @@
 /** `amqp-gateway migrate`: its options and output. `@amqp/admin/migrate` does the work, and is imported on demand. */
 import process from "node:process";
 import type { MigrateOptions, Report } from "@amqp/admin/migrate";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, readPlace, stoppable, visit } from "./visit.ts";

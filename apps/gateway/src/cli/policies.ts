@@ -1,7 +1,8 @@
 /** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
 import process from "node:process";
 import type { JsonObject, Management, PolicyKind, SettingsChange } from "@amqp/broker/internal";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError } from "commander";
 import { printJson, printTable } from "./output.ts";
 import { addPlace, granted, manage } from "./visit.ts";

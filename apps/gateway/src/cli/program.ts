@@ -1,7 +1,8 @@
 /** The commands of `amqp-gateway`, their options and examples. The other files of this folder implement them. */
 import process from "node:process";
 import type { Management } from "@amqp/broker/internal";
-import { BootError, type Machine, thisMachine } from "@amqp/embedded-nats/util";
+import { type Machine, thisMachine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
 import { readLimits } from "../config/broker/limits.ts";

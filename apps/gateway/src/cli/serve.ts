@@ -5,7 +5,7 @@
 
 import process from "node:process";
 import { serves } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { boot, type Gateway } from "../boot/boot.ts";
 import { tuneHeap } from "../boot/heap.ts";
 import type { Config } from "../config/config.ts";

@@ -13,7 +13,8 @@ import {
 import { InvalidShovel } from "@amqp/admin/commands";
 import { decodeText, jsonContent } from "@amqp/admin/util";
 import type { Management } from "@amqp/broker/internal";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Command } from "commander";
 import { gatherSettings } from "../config/sources/gather.ts";
 import { settingFlags } from "../config/sources/options.ts";

@@ -1,7 +1,7 @@
 /** `amqp-gateway status`: what is wrong with a running broker now, and what to do about it. */
 import { type Health, ofServers, readHealth, type Trouble, unready } from "@amqp/admin";
 import { freeBytesIn, ofDisk } from "@amqp/admin/commands";
-import { size } from "@amqp/admin/util";
+import { size } from "@amqp/util";
 import { probeServers } from "../nats/reachability.ts";
 import { escapeLine, print, printJson } from "./output.ts";
 import { Interrupted, type Place, placesOf, visit } from "./visit.ts";

@@ -17,7 +17,8 @@ import {
   visitServiceBus,
 } from "@amqp/broker/internal";
 import { createStreamSync, embeddedLogin, isServerOf, portServedFrom, syncsBeforeConfirm } from "@amqp/embedded-nats";
-import { BootError, type Machine } from "@amqp/embedded-nats/util";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Command } from "commander";
 import { readAccounts } from "../config/auth/accounts.ts";
 import { readNats } from "../config/auth/auth-config.ts";

@@ -4,9 +4,7 @@
  */
 
 import { ARCHIVE_VERSION } from "@amqp/admin";
-import { size } from "@amqp/admin/util";
 import { deploymentStreams, type InspectOptions, inspectStorage } from "@amqp/broker/internal";
-import { compareVersions } from "@amqp/embedded-nats/install";
 import { StreamRequests } from "@amqp/jetstream";
 import {
   apiPrefix,
@@ -16,7 +14,7 @@ import {
   type StreamInfo,
   versionRisks,
 } from "@amqp/jetstream/internal";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { compareVersions, forEachConcurrently, size } from "@amqp/util";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
 import { findDifferingReplicas, hasCurrentReplicas } from "./replica-counts.ts";
 

@@ -10,9 +10,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { readNamedFile } from "@amqp/admin/util";
 import type { NatsLogin, NatsPair } from "@amqp/broker";
 import { MINIMUM_VERSION, newEnough } from "@amqp/embedded-nats/install";
-import { BootError, codeOf } from "@amqp/embedded-nats/util";
 import { Code, clientRequests, ignoreLateErrors, JetStreamError, limitIn } from "@amqp/jetstream/internal";
-import { within } from "@amqp/jetstream/util";
+import { BootError, codeOf, within } from "@amqp/util";
 import {
   type Authenticator,
   AuthorizationError,
@@ -202,8 +201,8 @@ async function untilJetStreamAnswers(
  */
 export function explain(error: unknown, servers: readonly string[], step?: string): unknown {
   if (error instanceof BootError) return error;
-  // The packages' boot errors, of their own class or plain, already contain a remedy.
-  if (error instanceof Error && ["BootError", "Error"].includes(error.name) && step !== undefined) {
+  // The packages' plain errors already contain a remedy.
+  if (error instanceof Error && error.name === "Error" && step !== undefined) {
     return new BootError(error.message, undefined, { cause: error });
   }
   const causes = chain(error);

@@ -1,7 +1,7 @@
 /** Finds out which NATS servers run. It uses connections of its own and no JetStream, so it works during an outage. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Reachability } from "@amqp/admin";
-import { codeOf } from "@amqp/embedded-nats/util";
+import { codeOf } from "@amqp/util";
 import { type NatsConnection, TimeoutError } from "@nats-io/nats-core";
 import { connectOnce, type NatsAddress } from "./nats.ts";
 

@@ -1,7 +1,7 @@
 /** TLS for the NATS connections: the client's options, and a one-line remedy for each certificate error. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readNamedFile } from "@amqp/admin/util";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { TlsOptions } from "@nats-io/nats-core";
 import type { NatsTls } from "../config/storage/nats-config.ts";
 

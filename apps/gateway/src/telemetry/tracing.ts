@@ -4,7 +4,7 @@
  * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
  */
 import type { Tracer } from "@amqp/broker";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import { readVersion } from "../version.ts";
 import type { Logger } from "./log.ts";
 

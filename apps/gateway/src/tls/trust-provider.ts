@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { isObject } from "@amqp/admin/util";
 import { requestJson, requestText } from "@amqp/broker/internal";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import type { TrustProvider } from "../config/listeners/trust-provider.ts";
 
 const PARALLEL_REQUESTS = 8;

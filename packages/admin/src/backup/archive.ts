@@ -4,9 +4,8 @@ import { createReadStream } from "node:fs";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Profile } from "@amqp/broker";
-import { compareVersions } from "@amqp/embedded-nats/install";
-import { BootError } from "@amqp/embedded-nats/util";
 import type { StreamDescription } from "@amqp/jetstream/internal";
+import { BootError, compareVersions } from "@amqp/util";
 import { ARCHIVE_VERSION } from "../storage/snapshots.ts";
 import { isEncodedSnapshot } from "./snapshot-format.ts";
 

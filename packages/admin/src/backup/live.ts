@@ -8,7 +8,7 @@
 
 import type { StreamInfo } from "@amqp/jetstream";
 import { Code, unless } from "@amqp/jetstream";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import type { ArchivedStream } from "./archive.ts";
 import type { Job } from "./job.ts";
 import { patiently, StreamCopy } from "./stream-copy.ts";

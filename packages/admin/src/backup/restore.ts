@@ -1,8 +1,8 @@
 /** Restores a verified backup into a NATS account without a deployment, and deletes the new streams after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { requiredSizeOf } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { requiredSizeOf } from "@amqp/core/nats";
 import { fitToAccount, type StreamConfig, type StreamLeadership, streamNames } from "@amqp/jetstream";
+import { BootError } from "@amqp/util";
 import { featuresIn, type Metadata, withFeatures } from "../storage/stored-features.ts";
 import { type ArchivedStream, type Manifest, readSnapshot, whyUnreadable } from "./archive.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS, tracked } from "./job.ts";

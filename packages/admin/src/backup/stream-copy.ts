@@ -4,10 +4,10 @@
  */
 import { appendFile, open, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isCheckpointSubject } from "@amqp/broker/internal";
+import { isCheckpointSubject } from "@amqp/core";
 import type { ArchivedMessage, ConsumerInfo, MessageRun, StreamConfig, StreamInfo } from "@amqp/jetstream/internal";
 import { mayHaveDeposedLeader } from "@amqp/jetstream/internal";
-import { retry } from "@amqp/jetstream/util";
+import { retry } from "@amqp/util";
 import { type ArchivedStream, writeSnapshot } from "./archive.ts";
 import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
 import { decodeEntries, type Entry, encodeEntry, encodeSnapshot } from "./snapshot-format.ts";

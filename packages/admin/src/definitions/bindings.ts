@@ -1,5 +1,5 @@
 /** Bindings to queues and to exchanges, by the field names of RabbitMQ's HTTP API. */
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 import type { BindingDefinition } from "./format.ts";
 
 /** All bindings except those of the default exchange, or only those of one queue. */

@@ -3,7 +3,7 @@
  * to no connection, and their bindings. Arguments that apply without being declared become policies again.
  */
 
-import { type JsonObject, type Management, queuePolicy } from "@amqp/broker/internal";
+import { type JsonObject, type Management, queuePolicy } from "@amqp/protocols";
 import { describeShovel, storedShovels } from "../shovels/store.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { listedBindings } from "./bindings.ts";

@@ -3,7 +3,8 @@
  * exchanges, queues and bindings. A file of one virtual host names none. All format errors are reported together.
  */
 import { isDeepStrictEqual } from "node:util";
-import { type JsonFile, type JsonObject, parseJsonFile } from "@amqp/broker/internal";
+import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
+import type { JsonObject } from "@amqp/protocols";
 import * as v from "valibot";
 import { describeIssue, text } from "../input/fields.ts";
 import { isObject } from "../input/named-file.ts";

@@ -3,15 +3,10 @@
  * is refused. It needs only `Management`, so any front end can use it.
  */
 
-import {
-  isPlacementKey,
-  isRefusal,
-  type JsonObject,
-  type Management,
-  type Preview,
-  type Users,
-} from "@amqp/broker/internal";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { isPlacementKey } from "@amqp/core";
+import { isRefusal } from "@amqp/core/ports";
+import type { JsonObject, Management, Preview, Users } from "@amqp/protocols";
+import { forEachConcurrently } from "@amqp/util";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";

@@ -1,6 +1,6 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { RunningBroker } from "@amqp/broker";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Logger } from "pino";
 import { jsonContent } from "../input/encoding.ts";
 import { jsonFilesOf, type NamedFile, readNamedFile } from "../input/named-file.ts";

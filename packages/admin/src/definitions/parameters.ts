@@ -1,6 +1,6 @@
 /** The parameters of a definitions file. Each is imported or refused, unless it is inert or its password is masked. */
 import { isDeepStrictEqual } from "node:util";
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 import { MaskedPassword } from "../shovels/definition.ts";
 import {
   describeEnds,

@@ -2,7 +2,9 @@
  * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching policy with
  * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
  */
-import { isPlacementKey, type JsonObject, queueSettings } from "@amqp/broker/internal";
+import { isPlacementKey } from "@amqp/core";
+import type { JsonObject } from "@amqp/protocols";
+import { queueSettings } from "@amqp/topology";
 import { matchNames } from "../util/patterns.ts";
 import type { PolicyDefinition } from "./format.ts";
 import { isFederationKey } from "./parameters.ts";

@@ -1,6 +1,8 @@
 /** The policies and virtual hosts of a definitions file, as changes to the settings of the RabbitMQ profile. */
 import { isDeepStrictEqual } from "node:util";
-import { checkSettingsChange, type JsonObject, type Management, type SettingsChange } from "@amqp/broker/internal";
+import { checkSettingsChange } from "@amqp/core";
+import type { SettingsChange } from "@amqp/core/ports";
+import type { JsonObject, Management } from "@amqp/protocols";
 import { fromVhostLimits, toVhostLimits } from "../vhosts/limits.ts";
 import type { Definitions } from "./format.ts";
 import { refusedStep, type Step } from "./step.ts";

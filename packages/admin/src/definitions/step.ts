@@ -1,5 +1,5 @@
 /** One declaration of an import. */
-import type { Refusal } from "@amqp/broker/internal";
+import type { Refusal } from "@amqp/core/ports";
 
 export interface Step {
   /** `queue invoices` */

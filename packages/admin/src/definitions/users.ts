@@ -9,7 +9,7 @@ import {
   type Users,
   withPermission,
   withTopicPermission,
-} from "@amqp/broker/internal";
+} from "@amqp/protocols";
 import { withUserLimits } from "../vhosts/limits.ts";
 import type { Definitions } from "./format.ts";
 import type { Step } from "./step.ts";

@@ -1,6 +1,6 @@
 /** Opens the virtual hosts that an import needs. */
 import type { RunningBroker } from "@amqp/broker";
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 
 /** Closes every virtual host that `use` opened with `manage`, once `use` has settled. */
 export async function withVirtualHosts<T>(

@@ -1,13 +1,8 @@
 /** Reads the queues of the virtual hosts that this gateway leads, for their {@link Backlog}s and {@link Losses}. The leader of `/` also has Service Bus. */
 import type { EntityUse, QueueReport, RunningBroker } from "@amqp/broker";
-import {
-  addCounts,
-  type ConnectionReport,
-  type Inspector,
-  type QueueSize,
-  type ServiceBusExplorer,
-  toName,
-} from "@amqp/broker/internal";
+import { addCounts, type ConnectionReport, type Inspector, type QueueSize } from "@amqp/core/ports";
+import type { ServiceBusExplorer } from "@amqp/servicebus";
+import { toName } from "@amqp/translator";
 import { Backlog, type Reading } from "./backlog.ts";
 import { toClient } from "./clients.ts";
 import { Losses } from "./losses.ts";

@@ -1,5 +1,5 @@
 /** Names clients in the texts and labels of health warnings. */
-import type { ConnectionDescription } from "@amqp/broker/internal";
+import type { ConnectionDescription } from "@amqp/core/ports";
 
 const MAX_NAME_LENGTH = 80;
 /** AMQP 1.0 libraries name a container at random unless they are given a name. */

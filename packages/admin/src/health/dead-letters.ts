@@ -1,6 +1,6 @@
 /** Follows the depth of the dead-letter queues in the virtual hosts that this gateway leads. The leader of `/` also has Service Bus. */
 import type { RunningBroker } from "@amqp/broker";
-import type { Inspector } from "@amqp/broker/internal";
+import type { Inspector } from "@amqp/core/ports";
 import { Rise } from "./rise.ts";
 import type { Trouble } from "./troubles.ts";
 

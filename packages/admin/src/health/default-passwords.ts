@@ -1,6 +1,6 @@
 /** Finds the users whose password is RabbitMQ's default, and who can log in from other machines. */
 import type { RunningBroker } from "@amqp/broker";
-import { matchesPassword } from "@amqp/broker/internal";
+import { matchesPassword } from "@amqp/protocols";
 import { type Trouble, trouble } from "./troubles.ts";
 
 export async function ofDefaultPasswords({ users, loopbackUsers = [] }: RunningBroker): Promise<readonly Trouble[]> {

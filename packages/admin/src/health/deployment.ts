@@ -1,7 +1,7 @@
 /** Finds the troubles of a whole deployment. It keeps no state, so a command gets the same answer as a gateway. */
 
 import type { BrokerStatistics, RunningBroker, StreamStorage } from "@amqp/broker";
-import type { GatewayReport, Gathered } from "@amqp/broker/internal";
+import type { GatewayReport, Gathered } from "@amqp/core/ports";
 import { SHOVEL, type ShovelStatus } from "../shovels/store.ts";
 import { readLargest } from "./largest.ts";
 import { isOfStorage, withStorageCauses } from "./storage-causes.ts";

@@ -1,6 +1,6 @@
 /** Describes discards for the management API and the commands. */
 import type { DiscardOutcome, DiscardReason } from "@amqp/broker";
-import type { DiscardReport } from "@amqp/broker/internal";
+import type { DiscardReport } from "@amqp/core/ports";
 import { toClient } from "./clients.ts";
 
 const REASONS: Readonly<Record<DiscardReason, string>> = {

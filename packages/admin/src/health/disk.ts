@@ -1,7 +1,7 @@
 /** The disk of the embedded NATS server. It is measured without NATS, which stops answering when the disk is full. */
 
 import { MIN_DISK_RESERVE_BYTES } from "@amqp/jetstream/internal";
-import { diskSpace } from "@amqp/jetstream/util";
+import { diskSpace } from "@amqp/util";
 import { type Trouble, trouble } from "./troubles.ts";
 
 /** Undefined without a folder, or if it cannot be measured. */

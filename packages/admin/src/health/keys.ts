@@ -1,7 +1,7 @@
 /** Warns before the distinct keys fill the memory of the embedded NATS server, and names their source. */
 
-import { toName } from "@amqp/broker/internal";
 import { type StreamRequests, SubjectBudget } from "@amqp/jetstream/internal";
+import { toName } from "@amqp/translator";
 import { type Trouble, trouble } from "./troubles.ts";
 
 const WARNING_RATIO = 0.7;

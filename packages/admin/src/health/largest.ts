@@ -1,7 +1,7 @@
 /** Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it leads, on request. */
 import type { RunningBroker, StreamStorage } from "@amqp/broker";
-import type { StorageUse } from "@amqp/broker/internal";
-import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
+import type { StorageUse } from "@amqp/core/ports";
+import { atMost, forEachConcurrently } from "@amqp/util";
 
 export const LARGEST_TOPIC = "largest";
 const MAX_RANKED = 20;

@@ -1,6 +1,7 @@
 /** Finds the discards of one virtual host that nobody can have intended. Limits and expiry can be intended, and are only counted. */
 import type { QueueReport } from "@amqp/broker";
-import { type DiscardCount, type Inspector, toName } from "@amqp/broker/internal";
+import type { DiscardCount, Inspector } from "@amqp/core/ports";
+import { toName } from "@amqp/translator";
 import { closestMatch } from "leven";
 import { nearest } from "../input/nearest.ts";
 import { describeClients, toClient } from "./clients.ts";

@@ -1,5 +1,5 @@
 import type { RunningBroker } from "@amqp/broker";
-import { within } from "@amqp/jetstream/util";
+import { within } from "@amqp/util";
 import { unready } from "./deployment.ts";
 import { type Trouble, trouble } from "./troubles.ts";
 

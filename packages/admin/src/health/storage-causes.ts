@@ -1,6 +1,6 @@
 /** Adds to troubles who takes the storage, and when it will be full. It does no I/O. */
 import type { StreamStorage } from "@amqp/broker";
-import { size } from "../util/size.ts";
+import { size } from "@amqp/util";
 import type { Keeper } from "./largest.ts";
 import { nameOf, STORAGE_REMEDY, type Trouble, toDuration } from "./troubles.ts";
 

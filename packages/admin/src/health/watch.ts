@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, BrokerStatistics, RunningBroker, TlsOptions } from "@amqp/broker";
 import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
-import { UsualDuration, within } from "@amqp/jetstream/util";
+import { UsualDuration, within } from "@amqp/util";
 import { Backlogs, ENTITY_USES_TOPIC } from "./backlogs.ts";
 import { BlockedPublishers } from "./blocked.ts";
 import { ofCertificate } from "./certificates.ts";

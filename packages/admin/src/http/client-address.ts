@@ -1,6 +1,6 @@
 /** Where the client of an HTTP request is, for every port, route and WebSocket. */
 import type { IncomingHttpHeaders } from "node:http";
-import { isLocal } from "@amqp/broker/internal";
+import { isLocal } from "@amqp/util";
 
 /**
  * A reverse proxy on this machine names its client in a header. The headers can only make a local peer a remote one, so a client

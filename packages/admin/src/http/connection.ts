@@ -9,7 +9,8 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Protocol, ProtocolConnection, Refusal, Services, SharedProtocol, Transport } from "@amqp/broker/internal";
+import type { Refusal } from "@amqp/core/ports";
+import type { Protocol, ProtocolConnection, Services, SharedProtocol, Transport } from "@amqp/protocols";
 import { clientAddress } from "./client-address.ts";
 import { createServer } from "./node-http.ts";
 import { TransportStream } from "./transport-stream.ts";

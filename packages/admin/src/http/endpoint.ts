@@ -1,7 +1,7 @@
 /** The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. */
 import { readFile } from "node:fs/promises";
 import { DEFAULT_LIMITS, type Limits, type RunningBroker } from "@amqp/broker";
-import type { SharedProtocol } from "@amqp/broker/internal";
+import type { SharedProtocol } from "@amqp/protocols";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { CA_PATH } from "./options.ts";
 import { AdministrationApi } from "./servicebus/administration.ts";

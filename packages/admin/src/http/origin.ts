@@ -2,7 +2,7 @@
  * Which web pages may open a WebSocket. Browsers let any page connect to any address, this machine's own ports among them, and
  * name the page in `Origin`; only the server can refuse it.
  */
-import { isAddress } from "../util/hosts.ts";
+import { isAddress } from "@amqp/util";
 
 /**
  * @param allowed origins such as `https://shop.example`, or `*`

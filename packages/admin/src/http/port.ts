@@ -7,8 +7,8 @@ import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import type { TlsOptions } from "@amqp/broker";
-import { clientCertificateFault, toSecureContext } from "@amqp/broker/internal";
-import { codeOf } from "@amqp/embedded-nats/util";
+import { clientCertificateFault, toSecureContext } from "@amqp/protocols";
+import { codeOf } from "@amqp/util";
 import { createServer } from "./node-http.ts";
 
 export interface HttpPortLimits {

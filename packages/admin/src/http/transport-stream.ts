@@ -1,6 +1,6 @@
 /** Wraps the broker's transport, which pushes bytes, as a Node stream, which Node's HTTP server takes in place of a socket. */
 import { Duplex } from "node:stream";
-import type { Transport } from "@amqp/broker/internal";
+import type { Transport } from "@amqp/protocols";
 
 /** The socket has a buffer already. A request that waits to be read inherits this size. */
 const READ_AHEAD_BYTES = 1_024;

@@ -3,7 +3,7 @@
  * subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
  */
 import type { IncomingMessage } from "node:http";
-import { CLOSE_LINGER_MS, type Protocol, type Transport } from "@amqp/broker/internal";
+import { CLOSE_LINGER_MS, type Protocol, type Transport } from "@amqp/protocols";
 import { type WebSocket, WebSocketServer } from "ws";
 import { clientAddress } from "./client-address.ts";
 import type { HttpConnection } from "./connection.ts";

@@ -1,5 +1,5 @@
 /** Decodes users' files: UTF-8 or UTF-16, with or without a byte order mark. Other encodings are refused, never guessed. */
-import { parseJsonFile } from "@amqp/broker/internal";
+import { parseJsonFile } from "@amqp/core/ports";
 
 const REPLACEMENT = "\uFFFD";
 

@@ -1,5 +1,5 @@
 /** The kinds of field in users' JSON, and the wording of their faults. A schema's message completes "must be …". */
-import type { JsonObject } from "@amqp/broker/internal";
+import type { JsonObject } from "@amqp/protocols";
 import * as v from "valibot";
 
 /** Users' JSON is refused. The message names the field, and never quotes its value, which may be a secret. */

@@ -2,8 +2,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { type JsonFile, parseJsonFile } from "@amqp/broker/internal";
-import { BootError, codeOf } from "@amqp/embedded-nats/util";
+import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
+import { BootError, codeOf } from "@amqp/util";
 import { type Content, decodeText, jsonContent } from "./encoding.ts";
 
 /** A file, and the setting that names it: `--tls-cert`, `AMQP_TLS_CERT` or `tls-cert in gateway.toml`. */

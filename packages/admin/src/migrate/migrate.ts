@@ -1,8 +1,8 @@
 /** Reports on a running RabbitMQ, imports its definitions, and follows its queues. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningBroker } from "@amqp/broker";
-import type { Management } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import type { Management } from "@amqp/protocols";
+import { BootError } from "@amqp/util";
 import type { Definitions } from "../definitions/format.ts";
 import { type Plan, phasesOf, planImport, runImport } from "../definitions/import.ts";
 import { NO_FEDERATION } from "../definitions/parameters.ts";

@@ -2,7 +2,8 @@
  * Moves the messages of RabbitMQ's queues into the queues of the same names here. It keeps no state: a message leaves RabbitMQ only
  * after it is stored here, so a new run resumes an interrupted one.
  */
-import { type BrokerManagement, type Management, Relay } from "@amqp/broker/internal";
+import type { BrokerManagement } from "@amqp/broker/internal";
+import { type Management, Relay } from "@amqp/protocols";
 import { RemoteConnection } from "../shovels/remote.ts";
 import type { AmqpUri } from "../shovels/uri.ts";
 import { QueueMover } from "./queue-mover.ts";

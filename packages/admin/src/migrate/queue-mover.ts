@@ -7,7 +7,8 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fromRequeuedCopy, isRefusal, type OutgoingMessage, type Relay } from "@amqp/broker/internal";
+import { isRefusal } from "@amqp/core/ports";
+import { fromRequeuedCopy, type OutgoingMessage, type Relay } from "@amqp/protocols";
 import { sizeOf, takeBatch, withRemedy } from "../shovels/endpoint.ts";
 import type { RemoteDelivery, RemoteEndpoint } from "../shovels/remote.ts";
 import type { LiveQueue } from "./rabbitmq.ts";

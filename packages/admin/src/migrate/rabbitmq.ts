@@ -1,6 +1,6 @@
 /** Reads a running RabbitMQ through its management API, and finds its AMQP port. It changes nothing there. */
-import type { JsonObject } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import type { JsonObject } from "@amqp/protocols";
+import { BootError } from "@amqp/util";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../definitions/format.ts";
 import { type AmqpUri, InvalidShovel, parseUri } from "../shovels/uri.ts";
 

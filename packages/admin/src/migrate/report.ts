@@ -1,6 +1,6 @@
 /** What would not work here, or cannot move as it is, by a snapshot of a running RabbitMQ. */
 import type { User } from "@amqp/broker";
-import { permissionIn } from "@amqp/broker/internal";
+import { permissionIn } from "@amqp/protocols";
 import type { Definitions, ParameterDefinition } from "../definitions/format.ts";
 import { isObject } from "../input/named-file.ts";
 import { findPlugin, SASL_MECHANISMS } from "../rabbitmq-plugins.ts";

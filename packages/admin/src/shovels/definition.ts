@@ -1,7 +1,7 @@
 /** Reads the value of a `shovel` parameter, by the keys of RabbitMQ's dynamic shovels. */
 
 import { isDeepStrictEqual } from "node:util";
-import { changeProperties, type JsonObject } from "@amqp/broker/internal";
+import { changeProperties, type JsonObject } from "@amqp/protocols";
 import * as v from "valibot";
 import { describeIssue, oneOf } from "../input/fields.ts";
 import { isObject } from "../input/named-file.ts";

@@ -1,16 +1,14 @@
 /** One end of a shovel or a migration, and its implementation for this broker. `remote.ts` has that for other brokers. */
+import { isRefusal, type Refusal, textIn } from "@amqp/core/ports";
 import {
-  isRefusal,
   type JsonObject,
   type Management,
   type OutgoingMessage,
-  type Refusal,
   Relay,
   type RelayConsumeOptions,
   type RelayedMessage,
   type RelayReceiver,
-  textIn,
-} from "@amqp/broker/internal";
+} from "@amqp/protocols";
 
 /** Its methods reject with an error that names the cause. */
 export interface Endpoint {

@@ -5,7 +5,7 @@
  * up the delivery limit of a quorum queue.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { OutgoingMessage, RelayedMessage, RelayReceiver } from "@amqp/broker/internal";
+import type { OutgoingMessage, RelayedMessage, RelayReceiver } from "@amqp/protocols";
 import { type Endpoint, takeBatch, withRemedy } from "./endpoint.ts";
 
 const STORE_RETRY_DELAY_MS = 1_000;

@@ -4,7 +4,7 @@
  *
  * This uses members that amqplib does not document, so its version is pinned and the tests of shovels compare the bytes.
  */
-import type { OutgoingMessage } from "@amqp/broker/internal";
+import type { OutgoingMessage } from "@amqp/protocols";
 import type { ChannelModel, ConfirmChannel, Message } from "amqplib";
 
 interface Frame {

@@ -9,7 +9,7 @@ import {
   type RelayedMessage,
   type RelayReceiver,
   toRequeuedCopy,
-} from "@amqp/broker/internal";
+} from "@amqp/protocols";
 import amqplib, { type ChannelModel, type ConfirmChannel, type Message } from "amqplib";
 import { type Endpoint, sizeOf } from "./endpoint.ts";
 import { keepRawProperties, makePausable, publishRaw, rawPropertiesOf } from "./raw-properties.ts";

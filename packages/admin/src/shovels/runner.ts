@@ -1,7 +1,8 @@
 /** Runs the stored shovels while this gateway is the topology leader of `/`. The next leader takes them over. */
 import { isDeepStrictEqual } from "node:util";
-import { type BrokerManagement, changeProperties, isLoginRefused, type Management } from "@amqp/broker/internal";
-import { Lifetime } from "@amqp/jetstream/util";
+import type { BrokerManagement } from "@amqp/broker/internal";
+import { changeProperties, isLoginRefused, type Management } from "@amqp/protocols";
+import { Lifetime } from "@amqp/util";
 import type { Logger } from "pino";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";

@@ -1,7 +1,7 @@
 /** The stored shovels, which are parameters in the settings of `/`, and their states. */
 
 import { isDeepStrictEqual } from "node:util";
-import type { JsonObject, Management } from "@amqp/broker/internal";
+import type { JsonObject, Management } from "@amqp/protocols";
 import { hasTenants } from "../util/tenants.ts";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
 import type { PumpStatus } from "./pump.ts";

@@ -1,5 +1,5 @@
 /** The requests of backup and restore that know a deployment's streams. */
-import { deploymentStreams } from "@amqp/broker/internal";
+import { deploymentStreams } from "@amqp/core/nats";
 import type { Deployment, StreamInfo } from "@amqp/jetstream/internal";
 import { isFromStreamLeader, Snapshots } from "@amqp/jetstream/internal";
 

@@ -1,5 +1,5 @@
 /** Turns the system's error for a port that cannot be opened into one line with a remedy. */
-import { BootError, codeOf } from "@amqp/embedded-nats/util";
+import { BootError, codeOf } from "@amqp/util";
 
 /** A port that could not be opened, and the remedies. */
 export interface WantedPort {

@@ -3,7 +3,7 @@
  * the process meanwhile, so a pause in proportion follows each one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { allMatches } from "@amqp/broker/internal";
+import { allMatches } from "@amqp/core";
 
 export interface Pattern {
   readonly source: string;

@@ -1,5 +1,7 @@
 /** A virtual host's flags, which are stored as parameters of `/`. `tracing` is only reported back: nothing is traced. */
-import type { Management, SettingsChange } from "@amqp/broker/internal";
+
+import type { SettingsChange } from "@amqp/core/ports";
+import type { Management } from "@amqp/protocols";
 
 type VhostFlag = "deletion-protection" | "tracing";
 

@@ -1,5 +1,5 @@
 /** A queue's bytes by RabbitMQ's names, for the management API and the commands. */
-import type { QueueSize } from "@amqp/broker/internal";
+import type { QueueSize } from "@amqp/core/ports";
 
 /** Empty for a queue that is not measured yet. */
 export function toByteFields(size: QueueSize | undefined): Readonly<Record<string, number>> {

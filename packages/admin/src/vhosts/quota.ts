@@ -1,6 +1,6 @@
 /** The limits of a namespace and of the deployment, for queues and bindings that are created over HTTP or imported. */
 import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 
 export type NamespaceLimits = Partial<Pick<Limits, "namespaceQueues" | "namespaceBindings">>;
 

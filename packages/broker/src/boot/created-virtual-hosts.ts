@@ -2,8 +2,8 @@
 
 import type { LocalVirtualHost } from "@amqp/core";
 import { type Log, openEventually } from "@amqp/core/ports";
-import { Lifetime } from "@amqp/jetstream/util";
 import type { FindVirtualHost } from "@amqp/protocols";
+import { Lifetime } from "@amqp/util";
 import type { OtherVirtualHosts } from "./open-management.ts";
 
 const FOLLOW_INTERVAL_MS = 1_000;

@@ -15,10 +15,11 @@ import {
   type TrafficCounts,
 } from "@amqp/core/ports";
 import { fullSpaces, LATENCY_BOUNDS, Latencies, type LatencyCounts } from "@amqp/jetstream/internal";
-import { backgroundFailures, within } from "@amqp/jetstream/util";
+import { backgroundFailures } from "@amqp/jetstream/util";
 import type { ConnectionStatistics, ProtocolName, Server } from "@amqp/protocols";
 import type { EntityStatus, EntityStream, ServiceBus } from "@amqp/servicebus";
 import { toName } from "@amqp/translator";
+import { within } from "@amqp/util";
 
 /** This process's counters, which are cheap to read. */
 export interface BrokerStatistics extends ConnectionStatistics {

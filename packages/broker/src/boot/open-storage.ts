@@ -20,10 +20,11 @@ import {
   withSyncedWrites,
 } from "@amqp/core/nats";
 import { JetStreamUnavailable, type Log, ReplicatedQueues, serves } from "@amqp/core/ports";
-import { BootError, type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
+import { type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
 import type { NatsPair } from "@amqp/protocols";
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
+import { BootError } from "@amqp/util";
 import { closeOnFailure, type Storage, type VirtualHostOptions } from "./open-virtual-host.ts";
 import type { BrokerOptions, OpenOptions } from "./options.ts";
 

@@ -3,11 +3,11 @@
 import { type LocalVirtualHost, type Namespace, type TenantLeases, toNamespace, withOwnStream } from "@amqp/core";
 import { type Placement, type Tenancy, type TenantStream, tenantStreamName } from "@amqp/core/nats";
 import { BOOT_WAIT_MS, childLogger, openEventually } from "@amqp/core/ports";
-import { BootError, retryUnanswered } from "@amqp/jetstream/internal";
-import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
+import { retryUnanswered } from "@amqp/jetstream/internal";
 import { RefCounted, TENANT_LINGER_MS, type Tenant } from "@amqp/protocols";
 import { TENANT_STREAM_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
+import { atMost, BootError, forEachConcurrently } from "@amqp/util";
 import type { OtherVirtualHosts } from "./open-management.ts";
 import { connectTenant, openStorage } from "./open-storage.ts";
 import {

@@ -6,7 +6,6 @@
 import { type LocalVirtualHost, toNamespace } from "@amqp/core";
 import { AuthCallout, NatsPermissions } from "@amqp/core/nats";
 import { JetStreamUnavailable, type Need, serves } from "@amqp/core/ports";
-import { BootError } from "@amqp/jetstream/internal";
 import {
   type Authenticator,
   GuardedVirtualHost,
@@ -28,6 +27,7 @@ import {
   UsersAuthenticator,
   userPermissions,
 } from "@amqp/protocols";
+import { BootError } from "@amqp/util";
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import type { OpenTenant } from "./open-tenants.ts";

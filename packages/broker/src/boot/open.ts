@@ -10,7 +10,7 @@ import {
   serves,
   watchClock,
 } from "@amqp/core/ports";
-import { BootError, retryUnanswered, WINDOW_OCTETS } from "@amqp/jetstream/internal";
+import { retryUnanswered, WINDOW_OCTETS } from "@amqp/jetstream/internal";
 import {
   ANONYMOUS_LOGIN,
   AnonymousAuthenticator,
@@ -43,6 +43,7 @@ import {
   type ServiceBusAdministration,
   type SharedAccessKey,
 } from "@amqp/servicebus";
+import { BootError } from "@amqp/util";
 import { type Counters, toCounters, upgradeLimits, upgradeOptions } from "../deprecated.ts";
 import { withCreated } from "./created-virtual-hosts.ts";
 import {

@@ -10,8 +10,8 @@
 
 import type { JetStreamListeners } from "@amqp/core";
 import type { Log } from "@amqp/core/ports";
-import { sleep } from "@amqp/jetstream/util";
 import type { Account, KnownAccount } from "@amqp/protocols";
+import { sleep } from "@amqp/util";
 import type { OpenVirtualHost } from "./open-virtual-host.ts";
 
 /** An account while it is being served. */

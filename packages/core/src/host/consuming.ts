@@ -1,7 +1,8 @@
 /** Reads of queues by the clients of this replica, whose permissions are checked: subscribe, get, browse and requeue. */
-import { atMost, nextTurn } from "@amqp/jetstream/util";
+
 import type { Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
+import { atMost, KeyedMutex, nextTurn } from "@amqp/util";
 import { queueLock } from "../leader/context.ts";
 import { canExclude } from "../leader/exclusion.ts";
 import type { Delivery } from "../ports/message.ts";
@@ -10,7 +11,6 @@ import type { QueueSubscription } from "../queue/client/local-queue.ts";
 import { readLooping } from "../queue/client/looping.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { retryLater } from "../streams/retry.ts";
-import { KeyedMutex } from "../util/keyed-mutex.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
 import { toAsker, useQueue } from "./use-queue.ts";

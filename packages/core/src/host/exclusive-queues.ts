@@ -1,7 +1,7 @@
 /** Deletes the exclusive queues of this replica's connections when those close. While the replica lives, no other one does. */
 
-import type { Lifetime } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import type { Lifetime } from "@amqp/util";
 
 /** The delay before a deletion is retried. */
 const RETRY_DELAY_MS = 2_000;

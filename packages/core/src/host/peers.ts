@@ -1,7 +1,8 @@
 /** What the queues need of the other replicas and of the leader (`queue/queue-context.ts`). */
 
-import { atMost, natsNow, sleep } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import type { Handover, Topology } from "@amqp/topology";
+import { atMost, sleep } from "@amqp/util";
 import type { Range } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { Peers } from "../queue/queue-context.ts";

@@ -4,9 +4,9 @@
  * It creates the parts, passes events to them, stops them in order, and resumes under a new lease after a lapse.
  */
 
-import { atMost, Lifetime, settledOr } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, isClosing, type Queue, Topology, type TopologyListener } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
+import { atMost, KeyedMutex, Lifetime, settledOr } from "@amqp/util";
 import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { Discards } from "../monitoring/discards.ts";
@@ -53,7 +53,6 @@ import { DueMessages } from "../streams/due.ts";
 import { retryLater } from "../streams/retry.ts";
 import { StreamQueues } from "../streams/stream-queues.ts";
 import { AlarmWatch } from "../util/alarms.ts";
-import { KeyedMutex } from "../util/keyed-mutex.ts";
 import { logWait } from "../util/log-wait.ts";
 import { Stalls } from "../util/stalls.ts";
 import { answer } from "./answers.ts";

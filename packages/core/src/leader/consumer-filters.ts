@@ -3,8 +3,8 @@
  * compare-and-set, so only the leader sends one, under the queue's mutex.
  */
 
-import { sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import { sleep } from "@amqp/util";
 import { type ConsumerSpec, type ConsumerState, type CreatedConsumer, isTimeout } from "../ports/jetstream.ts";
 import { findConsumer, type ServerWatch } from "../storage/consumer-state.ts";
 import { isSame, uncovered } from "../storage/stream-search.ts";

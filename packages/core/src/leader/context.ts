@@ -4,9 +4,10 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Lifetime, RetriedTask } from "@amqp/jetstream/util";
+import type { RetriedTask } from "@amqp/jetstream/util";
 import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
+import type { KeyedMutex, Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { DiscardRecorder } from "../ports/discards.ts";
 import type { JetStream } from "../ports/jetstream.ts";
@@ -21,7 +22,6 @@ import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
-import type { KeyedMutex } from "../util/keyed-mutex.ts";
 
 export interface LeaderContext {
   readonly jetstream: JetStream;

@@ -7,8 +7,10 @@
  * The consumer is replaced only behind an exact checkpoint, and the epoch is removed only when the new consumer has all of that
  * checkpoint's settlements. Each step may be repeated, also by the next leader.
  */
-import { forEachConcurrently, TaskStatus } from "@amqp/jetstream/util";
+
+import { TaskStatus } from "@amqp/jetstream/util";
 import { type Queue, queueKey } from "@amqp/topology";
+import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import { type QueueKind, usesReader } from "../ports/specs.ts";
 import { newEpoch } from "../storage/checkpoints.ts";

@@ -1,5 +1,6 @@
-import { atMost, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import { atMost } from "@amqp/util";
 import { serves } from "../ports/behaviours.ts";
 import {
   type ConsumerState,

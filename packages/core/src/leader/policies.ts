@@ -4,9 +4,10 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { atMost, forEachConcurrently, nextTurn, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
 import { type ExchangeRecord, type Queue, type QueueRecord, SETTINGS_KEY } from "@amqp/topology";
 import { toName } from "@amqp/translator";
+import { atMost, forEachConcurrently, nextTurn } from "@amqp/util";
 import { applyChange, checkSettingsChange } from "../policies/changes.ts";
 import { declaredPolicy, dropHeadLimit, effectiveOfExchange, effectiveOfQueue } from "../policies/effective.ts";
 import { compilePattern, firstMatch, PatternTooSlow, runInTime } from "../policies/patterns.ts";

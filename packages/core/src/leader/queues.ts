@@ -5,9 +5,9 @@
  * replicas.
  */
 
-import { forEachConcurrently, sleep } from "@amqp/jetstream/util";
 import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
+import { forEachConcurrently, sleep } from "@amqp/util";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";

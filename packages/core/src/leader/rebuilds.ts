@@ -2,8 +2,10 @@
  * Checks consumers that NATS may have lost, a few at a time: first those of queues that are in use. The others can wait, because a queue
  * without a consumer keeps its messages, and a request for it moves it ahead.
  */
-import { Limiter, TaskStatus } from "@amqp/jetstream/util";
+
+import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import { Limiter } from "@amqp/util";
 import { NotLeading } from "../replicas/leader-election.ts";
 import { type LeaderContext, leaderTask } from "./context.ts";
 

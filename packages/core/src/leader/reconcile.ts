@@ -6,8 +6,9 @@
  * are left to `cleanup.ts`: the record may still come.
  */
 
-import { forEachConcurrently, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
+import { forEachConcurrently } from "@amqp/util";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile, usesReader } from "../ports/specs.ts";

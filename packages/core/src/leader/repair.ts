@@ -4,8 +4,9 @@
  * A stream that has lost its tail assigns those sequences again. A binding or a consumer that still points beyond the stream's
  * end would skip the new messages. Bindings are therefore moved back to the end, and a damaged consumer is rebuilt.
  */
-import { forEachConcurrently, sleep } from "@amqp/jetstream/util";
+
 import type { Interval, Queue } from "@amqp/topology";
+import { forEachConcurrently, sleep } from "@amqp/util";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
 import { isVolatile, usesReader } from "../ports/specs.ts";
 import { findConsumer } from "../storage/consumer-state.ts";

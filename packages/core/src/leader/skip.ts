@@ -8,8 +8,9 @@
  * The queue's owner pauses for this, and no takeover accepts a parked consumer. If the leader dies, the next one repairs it.
  */
 
-import { natsNow, sleep } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import { sleep } from "@amqp/util";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
 import { usesReader } from "../ports/specs.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";

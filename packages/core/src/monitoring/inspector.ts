@@ -7,9 +7,9 @@
  */
 
 import { hostname } from "node:os";
-import { atMost, forEachConcurrently } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import { atMost, forEachConcurrently } from "@amqp/util";
 import {
   addCounts,
   type DiscardCount,

@@ -1,6 +1,6 @@
 /** The memory and file limits of this process, as far as the system tells them. */
 import { readdirSync, readFileSync } from "node:fs";
-import { memoryLimit } from "@amqp/jetstream/util";
+import { memoryLimit } from "@amqp/util";
 
 /** Listing the files of a process with many sockets takes milliseconds. */
 const MAX_AGE_MS = 5_000;

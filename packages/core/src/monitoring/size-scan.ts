@@ -4,9 +4,10 @@
  * It lists each header once, and only while somebody asks for sizes. Bindings decide whose a message is, so a queue needs no
  * JetStream consumer. The scan has a budget of time, and may fall behind a busy stream.
  */
-import { atMost, type Lifetime } from "@amqp/jetstream/util";
+
 import type { Topology } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
+import { atMost, type Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { ConsumerState, StoredMessage, StreamReader, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";

@@ -23,8 +23,9 @@ import {
   StreamGuard,
   sharedBy,
 } from "@amqp/jetstream/internal";
-import { fittedName, sleep } from "@amqp/jetstream/util";
+import { fittedName } from "@amqp/jetstream/util";
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
+import { sleep } from "@amqp/util";
 import type { Subscription } from "@nats-io/nats-core";
 import type {
   ConsumerSpec,

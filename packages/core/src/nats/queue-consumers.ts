@@ -10,7 +10,8 @@ import {
   unless,
   untilCreated,
 } from "@amqp/jetstream/internal";
-import { fittedName, forEachConcurrently, isHashedName } from "@amqp/jetstream/util";
+import { fittedName, isHashedName } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer } from "../ports/jetstream.ts";
 
 /** HIP §2. */

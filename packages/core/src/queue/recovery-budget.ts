@@ -2,7 +2,7 @@
  * Limits the claims, takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each would be slow enough
  * to start over, and their requests would cost the gateway its lease.
  */
-import { Limiter } from "@amqp/jetstream/util";
+import { Limiter } from "@amqp/util";
 import { type Clock, within } from "./clock.ts";
 
 const MAX_TAKEOVERS = 64;

@@ -3,8 +3,9 @@
  *
  * Feeds at about the same position share a lane. Lanes merge when they meet, so usually there is one, at the stream's end.
  */
-import { atMost, Lifetime, Limiter } from "@amqp/jetstream/util";
+
 import { antichain, FilterIndex } from "@amqp/translator";
+import { atMost, Lifetime, Limiter } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
 import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";

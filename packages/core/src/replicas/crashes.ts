@@ -2,8 +2,10 @@
  * Records in `Fleet.suspect` the stream's end at the latest crash of a replica. Its last deliveries are in no checkpoint, and the
  * consumers in memory that know them may be lost at any later time. Every replica writes it, because the leader may be the one that crashed.
  */
-import { type Lifetime, untilDone } from "@amqp/jetstream/util";
+
+import { untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
+import type { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
 import type { Replicas } from "./replicas.ts";

@@ -4,8 +4,9 @@
  * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
  * Every operation may be repeated after an unknown outcome.
  */
-import { Deadline, Lifetime } from "@amqp/jetstream/util";
+
 import type { Topology } from "@amqp/topology";
+import { Deadline, Lifetime } from "@amqp/util";
 import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
 import type { CallAttempts } from "./late-calls.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";

@@ -7,8 +7,9 @@
  * took over.
  */
 
-import { Lifetime, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import { LEADER_KEY, type LeaseCheck, type Topology } from "@amqp/topology";
+import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { HeldLease, Leases, ReplicaLease } from "./replica-lease.ts";
 

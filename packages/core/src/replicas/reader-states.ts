@@ -2,8 +2,9 @@
  * The positions of the queues that have no consumer, in the form of consumers' states. Each gateway is asked once for those that it
  * owns, and the stored checkpoints stand for the others. A settled message stays settled, so an old or missing answer loses nothing.
  */
-import { forEachConcurrently } from "@amqp/jetstream/util";
+
 import type { Queue } from "@amqp/topology";
+import { forEachConcurrently } from "@amqp/util";
 import { NO_CHECKPOINT, type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState, JetStream } from "../ports/jetstream.ts";
 import type { Sorter } from "../reader/sorter.ts";

@@ -6,9 +6,10 @@
  *   taking → held → lapsed (taking a new one, taking over what the old one owned) → held … → released
  */
 import { randomBytes } from "node:crypto";
-import { atMostUntil, Lifetime, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
+import { atMostUntil, Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { isReplicated } from "../ports/specs.ts";

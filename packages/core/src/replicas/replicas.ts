@@ -2,8 +2,8 @@
  * Tracks which other replicas are alive, and calls them, as for the barrier (§6). A single replica makes no calls.
  */
 
-import { settledOr, sleep } from "@amqp/jetstream/util";
 import type { Owner, Queue, ReplicaRecord, Topology } from "@amqp/topology";
+import { settledOr, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { CallStamps } from "./late-calls.ts";

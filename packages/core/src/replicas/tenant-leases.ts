@@ -6,8 +6,9 @@
  * after an unanswered write or removal. Their long time to live only covers the case that no gateway of this release runs.
  */
 
-import { atMostUntil, Lifetime, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
+import { atMostUntil, Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
 

@@ -4,7 +4,8 @@
  * That takes a purge for each group of subjects, which `removable.ts` plans. The log names the queue that keeps the
  * most messages. docs/contributors/design-notes.md explains why no needed message is removed.
  */
-import { isLiteralSubject, UsualDuration } from "@amqp/jetstream/util";
+import { isLiteralSubject } from "@amqp/jetstream/util";
+import { UsualDuration } from "@amqp/util";
 import type { StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { consumerFields } from "../ports/shown-name.ts";
 import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";

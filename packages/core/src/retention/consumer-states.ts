@@ -6,9 +6,9 @@
  * its queues' filters. It does not know the filters of foreign consumers, so those are always read.
  */
 
-import { forEachConcurrently } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
+import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";

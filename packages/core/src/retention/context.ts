@@ -1,7 +1,7 @@
 /** What the trim and the compaction need of their replica. */
 
-import type { Lifetime } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
+import type { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";

@@ -10,8 +10,8 @@
  * such consumers again behind the fence.
  */
 
-import { atMostUntil } from "@amqp/jetstream/util";
 import { type Bucket, PURGE_KEY, type Topology } from "@amqp/topology";
+import { atMostUntil } from "@amqp/util";
 import { JetStreamUnavailable, type TrimmedStream } from "../ports/jetstream.ts";
 import type { Purge } from "./purge-guard.ts";
 

@@ -1,5 +1,5 @@
 /** Finds the messages above the floor that a compaction has to spare. */
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { recordFilter } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";

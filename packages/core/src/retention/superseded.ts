@@ -3,7 +3,7 @@
  * They are deleted singly, because a purge or a rollup makes every consumer with a backlog count it again.
  */
 
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import type { TrimmedStream } from "../ports/jetstream.ts";
 import { neededBy } from "./settled.ts";
 import type { RetentionView } from "./view.ts";

@@ -4,7 +4,7 @@
  * A trim blocks publishes. Its duration grows with the consumers and the removed subjects, but not with the removed
  * messages. So it waits until it can remove much, unless the stream is nearly full, idle, or crowded with subjects.
  */
-import { UsualDuration } from "@amqp/jetstream/util";
+import { UsualDuration } from "@amqp/util";
 import type { StreamState } from "../ports/jetstream.ts";
 import { Crowding } from "./crowding.ts";
 

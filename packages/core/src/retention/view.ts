@@ -4,8 +4,9 @@
  * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
  * docs/contributors/design-notes.md, "The trim".
  */
-import { fittedName, forEachConcurrently } from "@amqp/jetstream/util";
+import { fittedName } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
+import { forEachConcurrently } from "@amqp/util";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
 import { isVolatile, usesReader } from "../ports/specs.ts";

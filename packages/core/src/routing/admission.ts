@@ -4,8 +4,8 @@
  * room is a share, which later messages use too.
  */
 
-import { nextTurn, sleep } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
+import { nextTurn, sleep } from "@amqp/util";
 import type { Wait } from "./waiting-publishes.ts";
 
 export interface Load {

@@ -2,8 +2,10 @@
  * Tells the leader which queues get messages with a time to live of their own. Publishes bypass a queue's owner, so nobody would
  * notice such a message in a queue without consumers. See `leader/expiring-queues.ts`.
  */
-import { forEachConcurrently, type Lifetime, TaskStatus } from "@amqp/jetstream/util";
+
+import { TaskStatus } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
+import { forEachConcurrently, type Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 
 /** A longer delay spares more short-lived queues a write to the bucket, and lets a first message expire later. */

@@ -8,9 +8,10 @@
  * Under the RabbitMQ profile every change of routing ends with a barrier, so a gateway that holds its lease routes from its cache.
  */
 
-import { natsNow, sleep, TaskStatus } from "@amqp/jetstream/util";
+import { natsNow, TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { type Fault, isFault, toName, toSubject } from "@amqp/translator";
+import { sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { isLevelKey } from "../policies/priorities.ts";
 import { serves } from "../ports/behaviours.ts";

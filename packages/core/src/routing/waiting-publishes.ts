@@ -1,5 +1,5 @@
 /** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
-import { sleep } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 
 /** Above this size, front ends stop reading from publishers. */
 const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;

@@ -1,7 +1,8 @@
 /** Sweeps the bucket regularly, so that the markers of deleted records do not accumulate. Any gateway may do it. */
 
-import { atMost, type Lifetime, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import type { Bucket } from "@amqp/topology";
+import { atMost, type Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 
 /** Well below the hour after which the markers of earlier releases and of leases expire by themselves. */

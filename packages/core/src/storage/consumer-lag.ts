@@ -3,7 +3,7 @@
  * cluster, what only the last leader knew to be confirmed is applied after the next election.
  */
 
-import { sleep } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 import { JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 

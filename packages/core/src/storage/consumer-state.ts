@@ -1,5 +1,5 @@
-import { atMost } from "@amqp/jetstream/util";
 import type { Queue, ServerRun, Topology } from "@amqp/topology";
+import { atMost } from "@amqp/util";
 import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile } from "../ports/specs.ts";

@@ -5,8 +5,9 @@
  * read once instead, without bodies, for all filters together. No message appears in a part that has been read, so the scan continues
  * where it stopped. With few subjects a search is cheap, and reading every header would not be.
  */
-import { Limiter, sleep } from "@amqp/jetstream/util";
+
 import { FilterIndex } from "@amqp/translator";
+import { Limiter, sleep } from "@amqp/util";
 import {
   type ConsumerState,
   isRejection,

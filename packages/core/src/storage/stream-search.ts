@@ -6,9 +6,9 @@
  * states, 1 in 300 fetches): get, purge and count check them here.
  */
 
-import { sleep } from "@amqp/jetstream/util";
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
+import { sleep } from "@amqp/util";
 import { type Checkpoint, isInQueue, NO_CHECKPOINT } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable, type StoredMessage, type StreamReader } from "../ports/jetstream.ts";
 

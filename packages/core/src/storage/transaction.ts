@@ -11,8 +11,9 @@
  * stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent marker.
  */
 import { randomUUID } from "node:crypto";
-import { isLiteralSubject, nextTurn } from "@amqp/jetstream/util";
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
+import { nextTurn } from "@amqp/util";
 import type { CommitOutcome, Settlement } from "../ports/commit.ts";
 import type { LoginJetStream } from "../ports/jetstream.ts";
 import { MAX_TRANSACTION_MESSAGES, type Publication, splitConsumerName } from "../ports/jetstream.ts";

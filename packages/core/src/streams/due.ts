@@ -5,9 +5,10 @@
  * delivers it twice and never loses it. A message that a full queue rejects stays there, which takes no room, and is read again later.
  */
 
-import { atMost, natsNow, type RetriedTask, sleep, TaskStatus, untilDone } from "@amqp/jetstream/util";
+import { natsNow, type RetriedTask, TaskStatus, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import { atMost, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { DiscardRecorder } from "../ports/discards.ts";
 import { type DelayStream, isRejection, type JetStream, type PublishOutcome } from "../ports/jetstream.ts";

@@ -3,9 +3,10 @@
  * since every takeover of the queue requeues what no client holds.
  */
 
-import { natsNow, sleep } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toSubject } from "@amqp/translator";
+import { sleep } from "@amqp/util";
 import type { Delivery } from "../ports/message.ts";
 import type { Retry } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";

@@ -3,9 +3,9 @@
  * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
  */
 
-import { nextTurn } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
+import { nextTurn } from "@amqp/util";
 import { childLogger, type Log } from "../logger.ts";
 import type { Credit, CreditWaiter } from "../ports/credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";

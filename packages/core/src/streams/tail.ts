@@ -1,6 +1,6 @@
 /** Reads a side stream in order from a sequence on, a little ahead of its user, and follows its end. */
 
-import { Fifo, Lifetime, within } from "@amqp/jetstream/util";
+import { Fifo, Lifetime, within } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { type PulledMessage, Reader, type SideReader } from "../ports/jetstream.ts";
 

@@ -1,6 +1,6 @@
 /** Lasting faults that no client is told of. Each is logged when it begins and ends, and is a metric in between. */
 
-import { Lifetime } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 
 /** A fault that lasts at this moment. */

@@ -1,6 +1,6 @@
 /** Makes a long wait visible. */
 
-import { Lifetime } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 
 const INTERVAL_MS = 5_000;

@@ -1,6 +1,6 @@
 /** Finds the queues that deliver nothing although they have ready messages and a consumer with credit. */
 
-import { atMost } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/util";
 import { ALARM_AFTER_MS, type AlarmLabels } from "./alarms.ts";
 
 /** Each check is a request to NATS, so idle queues take turns, and so do those that seem stalled. */

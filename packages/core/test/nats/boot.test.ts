@@ -1,4 +1,4 @@
-import { BootError } from "@amqp/jetstream/internal";
+import { BootError } from "@amqp/util";
 import { afterEach, describe, expect, it } from "vitest";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { open } from "./harness.ts";

@@ -2,7 +2,7 @@
 import { closeSync, fdatasync, fsync, openSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf } from "@amqp/util";
 
 const syncData: (fd: number) => Promise<void> = promisify(fdatasync);
 const syncAll: (fd: number) => Promise<void> = promisify(fsync);

@@ -9,8 +9,7 @@
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { compareVersions } from "../install/version.ts";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf, compareVersions } from "@amqp/util";
 
 export const BLOCKS_FOLDER = "msgs";
 export const LINKS_FOLDER = "synced";

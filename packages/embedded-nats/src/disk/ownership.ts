@@ -1,7 +1,7 @@
 /** Keeps a data folder usable by its owner after root has run a command on it. */
 import { lchownSync, lstatSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf } from "@amqp/util";
 import { listFolder } from "./layout.ts";
 
 /** Gives root's files and folders in `folder` to the owner of `folder`. Follows no symbolic link within it. */

@@ -6,8 +6,8 @@ import { randomUUID } from "node:crypto";
 import { existsSync, linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { clientRequests, StreamRequests } from "@amqp/jetstream";
+import { codeOf } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { codeOf } from "../util/error-code.ts";
 import { flushFile, flushFolder } from "./flush.ts";
 import { blockPath, CONFIG_FILES, hasTestedLayout, listBlocks, readMessages, streamsFolder } from "./layout.ts";
 

@@ -9,7 +9,7 @@
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf } from "@amqp/util";
 import { flushFile, flushFolder } from "./flush.ts";
 import {
   BLOCKS_FOLDER,

@@ -6,13 +6,12 @@
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
-import { BootError } from "../util/boot-error.ts";
+import { BootError, compareVersions, makeFolder } from "@amqp/util";
 import { cacheFolder, thisMachine } from "../util/folders.ts";
-import { makeFolder } from "../util/make-folder.ts";
 import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
 import { fetchRelease, RELEASE } from "./release.ts";
-import { askVersion, compareVersions, OLDEST_EMBEDDED_VERSION, TESTED_VERSION } from "./version.ts";
+import { askVersion, OLDEST_EMBEDDED_VERSION, TESTED_VERSION } from "./version.ts";
 
 export { MINIMUM_VERSION } from "./version.ts";
 

@@ -1,5 +1,6 @@
-/** Parses and compares nats-server versions, and asks a binary for its version. */
+/** Names the supported nats-server versions, and asks a binary for its version. */
 import { execFile } from "node:child_process";
+import { compareVersions, parseVersion } from "@amqp/util";
 
 /**
  * The oldest external nats-server that serves: consumers with several filters came with 2.10, and filters that overlap in part
@@ -10,19 +11,6 @@ export const MINIMUM_VERSION = "2.12.5";
 export const OLDEST_EMBEDDED_VERSION = "2.15.1";
 /** The version that is tested and downloaded. The boot warns of the faults of earlier ones. */
 export const TESTED_VERSION = "2.15.4";
-
-/** A version's three numbers, or undefined where `text` holds none. A pre-release counts as its release. */
-function parseVersion(text: string): readonly [number, number, number] | undefined {
-  const found = /(\d+)\.(\d+)\.(\d+)/.exec(text);
-  return found === null ? undefined : [Number(found[1]), Number(found[2]), Number(found[3])];
-}
-
-/** Below 0 where `a` is older than `b`, above 0 where it is newer. An invalid version is older than all others. */
-export function compareVersions(a: string, b: string): number {
-  const left = parseVersion(a) ?? [-1, 0, 0];
-  const right = parseVersion(b) ?? [-1, 0, 0];
-  return left[0] - right[0] || left[1] - right[1] || left[2] - right[2];
-}
 
 /** Is a server of this version new enough? */
 export function newEnough(version: string): boolean {

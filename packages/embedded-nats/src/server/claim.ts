@@ -8,9 +8,8 @@
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { BootError, makeFolder } from "@amqp/util";
 import type { Logger } from "pino";
-import { BootError } from "../util/boot-error.ts";
-import { makeFolder } from "../util/make-folder.ts";
 import { identityOf, type ProcessIdentity, stillRuns } from "./identity.ts";
 import { tryLock } from "./lock.ts";
 import { connectEmbedded } from "./logins.ts";

@@ -11,13 +11,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Profile } from "@amqp/broker";
-import { serves } from "@amqp/broker/internal";
-import { diskSpace } from "@amqp/jetstream/util";
+import { BootError, diskSpace } from "@amqp/util";
 import type { Logger } from "pino";
 import { findFileSystemObstacle, findSyncObstacle } from "../disk/probe.ts";
 import { SyncedStore } from "../disk/synced-store.ts";
-import { BootError } from "../util/boot-error.ts";
 import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
 import { authorization, connectEmbedded } from "./logins.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
@@ -38,8 +35,10 @@ export interface EmbeddedOptions {
   readonly dataDir: string;
   /** `interval` by default. With `confirm` the store is prepared for a broker that syncs it, as the gateway's does. */
   readonly sync?: SyncMode | undefined;
-  /** `rabbitmq` raises the size limit of messages. */
-  readonly profile?: Profile | undefined;
+  /** The server's `max_payload`, which limits a message's body and properties together. The default is 8 MiB. */
+  readonly maxPayloadBytes?: number | undefined;
+  /** `rabbitmq` raises the default of `maxPayloadBytes`, so that a body of 16 MiB fits. */
+  readonly profile?: "hip" | "rabbitmq" | undefined;
   /** Set if the gateway has users: the server then requires a login. */
   readonly issuerSeed?: string | undefined;
   readonly log: Logger;
@@ -51,7 +50,7 @@ const HOST = "127.0.0.1";
 /** Limits body and properties together. The server's default is 1 MiB. */
 const MAX_PAYLOAD_BYTES = 8 * 1024 * 1024;
 /** RabbitMQ's default limit of a body, 16 MiB, and room for the properties. */
-const PROFILE_MAX_PAYLOAD_BYTES = (16 * 1024 + 256) * 1024;
+export const RABBITMQ_MAX_PAYLOAD_BYTES: number = (16 * 1024 + 256) * 1024;
 /** How often the store is synced to disk. What was confirmed since survives a killed process, not a power cut. */
 const SYNC_INTERVAL = "2m";
 const DURABILITY: Readonly<Record<SyncMode, string>> = {
@@ -249,7 +248,7 @@ async function configure(options: EmbeddedOptions, port: number): Promise<string
     `host: "${HOST}"`,
     `port: ${port === 0 ? -1 : port}`,
     `server_name: "${serverNameOf(dataDir)}"`,
-    `max_payload: ${serves(options.profile, "large-messages") ? PROFILE_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES}`,
+    `max_payload: ${options.maxPayloadBytes ?? (options.profile === "rabbitmq" ? RABBITMQ_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES)}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
     ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed)),

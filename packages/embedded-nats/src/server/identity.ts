@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf } from "@amqp/util";
 
 /** One process of this machine. */
 export interface ProcessIdentity {

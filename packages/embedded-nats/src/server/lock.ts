@@ -4,7 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";
-import { codeOf } from "../util/error-code.ts";
+import { codeOf } from "@amqp/util";
 
 /** Flags of `open` that lock the file: O_EXLOCK of macOS, and libuv's UV_FS_O_EXLOCK on Windows. */
 const LOCK_FLAGS: Partial<Record<NodeJS.Platform, number>> = {

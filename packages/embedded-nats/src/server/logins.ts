@@ -2,9 +2,9 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ignoreLateErrors } from "@amqp/jetstream/internal";
+import { BootError } from "@amqp/util";
 import { type NatsConnection, nkeyAuthenticator, nkeys } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { BootError } from "../util/boot-error.ts";
 
 const SEED_FILE = "gateway.nk";
 const CALLOUT_TIMEOUT_S = 5;

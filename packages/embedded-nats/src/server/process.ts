@@ -8,7 +8,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { memoryLimit } from "@amqp/jetstream/util";
+import { memoryLimit } from "@amqp/util";
 import type { Logger } from "pino";
 import { signalServer } from "./stop.ts";
 

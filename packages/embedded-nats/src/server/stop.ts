@@ -3,9 +3,9 @@
  * progress meanwhile, so the timeout grows with the number of consumers.
  */
 
+import { codeOf } from "@amqp/util";
 import type { Logger } from "pino";
 import { listConsumerFolders } from "../disk/layout.ts";
-import { codeOf } from "../util/error-code.ts";
 
 const BASE_TIMEOUT_MS = 8_000;
 /** nats-server sleeps about 10 ms for each consumer, and 100 ms at most. */

@@ -1,18 +1,14 @@
 /** Requests while a program starts. Nobody holds a lease yet, so everything is repeated; a failure names its remedy. */
+
+import { BootError, retry } from "@amqp/util";
 import { isNoResponders, isTimeout } from "../connection/client-errors.ts";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { Log } from "../log.ts";
-import { retry } from "../util/retry.ts";
 import { Code, hasCode, isJetStreamFailure, isLeaderless, isUnplaced, JetStreamError } from "./errors.ts";
 import { limitIn, UNMATCHED_TAGS } from "./limits.ts";
 import { Requests } from "./requests.ts";
 
 const ATTEMPT_MS = 2_500;
-
-/** The broker cannot start. The message is one line that names the remedy; the gateway prints it and exits (HIP §5). */
-export class BootError extends Error {
-  override readonly name: string = "BootError";
-}
 
 /** Requests that are repeated for `timeoutMs`, with a warning that says what they wait for. */
 export function bootRequests(

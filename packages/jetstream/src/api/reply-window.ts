@@ -2,7 +2,7 @@
  * Limits concurrent reads of stored messages, whose replies carry the body. Together they could exceed the server's
  * `max_pending`, at which it disconnects a client; that limit is unknown, but at least `max_payload`.
  */
-import { Fifo } from "../util/fifo.ts";
+import { Fifo } from "@amqp/util";
 
 const DECAY: number = 255 / 256;
 

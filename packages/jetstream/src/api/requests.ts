@@ -4,13 +4,12 @@
  * A read is repeated until its timeout. A write is repeated only if it was certainly not done.
  */
 
+import { atMost, atMostUntil, backoffMs, retry } from "@amqp/util";
 import type { Msg } from "@nats-io/nats-core";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { RequestOptions } from "../connection/reply-inbox.ts";
 import type { AccountLimits } from "../provision/rules.ts";
 import { heardNatsTime } from "../util/nats-time.ts";
-import { backoffMs, retry } from "../util/retry.ts";
-import { atMost, atMostUntil } from "../util/wait.ts";
 import type { RawMessage } from "./answers.ts";
 import { Code, hasCode, isUnanswered, isUnavailable, JetStreamError, pullLimitOf, toJetStreamError } from "./errors.ts";
 import { isBehindLeaf, requestWithinPayload } from "./leaf.ts";

@@ -3,11 +3,13 @@
  *
  * At boot each failed check is one line that names the remedy (HIP §5).
  */
+
+import { BootError } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Connection } from "../connection/connection.ts";
 import { SERVER_PING_SUBJECT } from "../connection/peers.ts";
 import type { Log } from "../log.ts";
-import { BootError, toBootError } from "./boot.ts";
+import { toBootError } from "./boot.ts";
 import { Code, hasCode } from "./errors.ts";
 import type { Requests } from "./requests.ts";
 

@@ -3,8 +3,8 @@
  * to cancel its wait. With its other overhead, that was a sixth of the gateway's time for declaring queues.
  */
 import { Buffer } from "node:buffer";
+import { Deadline } from "@amqp/util";
 import { createInbox, NoRespondersError, nuid, type PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
-import { Deadline } from "../util/deadline.ts";
 import { type Frame, readStatus } from "./frame.ts";
 import { requireSubject, type Wire, type WireSubscription } from "./wire.ts";
 

@@ -3,8 +3,8 @@
  * just never answered.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { atMost } from "@amqp/util";
 import { createInbox, type NatsConnection } from "@nats-io/nats-core";
-import { atMost } from "../util/wait.ts";
 
 const PROBE_TIMEOUT_MS = 1_000;
 

@@ -2,11 +2,11 @@
  * Sends ack, nak, term and in-progress, and proves that JetStream has processed them.
  */
 
+import { atMost } from "@amqp/util";
 import { JetStreamError } from "../api/errors.ts";
 import { isNoResponders } from "../connection/client-errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import type { StreamRequests } from "../stream/stream-requests.ts";
-import { atMost } from "../util/wait.ts";
 import { IN_PROGRESS, probeSubject, toAckSubject } from "./delivery.ts";
 
 const encoder = new TextEncoder();

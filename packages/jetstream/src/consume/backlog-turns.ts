@@ -1,4 +1,4 @@
-import { memoryLimit } from "../util/memory-limit.ts";
+import { memoryLimit } from "@amqp/util";
 
 const MEMORY_PER_TURN_BYTES: number = 128 * 1024 * 1024;
 const MEMORY_BYTES: number = memoryLimit();

@@ -1,5 +1,6 @@
 /** The consumers of one stream: durable ones, and temporary ones that count or read messages beside them. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { forEachConcurrently } from "@amqp/util";
 import { createInbox, type MsgHdrs, nuid } from "@nats-io/nats-core";
 import type { ConsumerConfig, ConsumerInfo } from "../api/answers.ts";
 import { untilCaughtUp } from "../api/cluster.ts";
@@ -7,7 +8,6 @@ import { Code, hasCode, isUnavailable, JetStreamError, unless } from "../api/err
 import { readNames } from "../api/paging.ts";
 import type { LeaseCheck, Requests, WriteOptions } from "../api/requests.ts";
 import { fittedName } from "../util/fitted-name.ts";
-import { forEachConcurrently } from "../util/limit.ts";
 import { IN_PROGRESS, parseAckSubject, probeSubject } from "./delivery.ts";
 
 const TEMPORARY_IDLE_NS: number = 30 * 1_000_000_000;

@@ -8,13 +8,13 @@
  */
 
 import { Buffer } from "node:buffer";
+import { Fifo } from "@amqp/util";
 import { type PullLimits, pullLimitOf } from "../api/errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import { type Frame, readHeader, readStatus } from "../connection/frame.ts";
 import type { WireSubscription } from "../connection/wire.ts";
 import type { Latency } from "../latency.ts";
 import type { Log } from "../log.ts";
-import { Fifo } from "../util/fifo.ts";
 import type { BacklogTurns } from "./backlog-turns.ts";
 import type { AckFacts } from "./delivery.ts";
 import { type Delivery, readAckSubject } from "./delivery.ts";

@@ -6,12 +6,11 @@
  * message.
  */
 
+import { Lifetime, sleep } from "@amqp/util";
 import { createInbox } from "@nats-io/nats-core";
 import type { PullLimits } from "../api/errors.ts";
 import type { StreamRequests } from "../stream/stream-requests.ts";
-import { Lifetime } from "../util/lifetime.ts";
 import { toNatsTime } from "../util/nats-time.ts";
-import { sleep } from "../util/wait.ts";
 import { LOCAL_SERVER_TURNS, type TurnTaker } from "./backlog-turns.ts";
 import type { Delivery } from "./delivery.ts";
 import type { PullsOptions } from "./pull-request.ts";

@@ -4,9 +4,10 @@
  * A cursor acknowledges nothing and has no replica. Whenever it may have lost a message, another one takes its place behind the last
  * message that arrived, so none is skipped or repeated. That is all that the loss of a server takes.
  */
+
+import { Lifetime } from "@amqp/util";
 import type { Log } from "../log.ts";
 import { untilDone } from "../util/background.ts";
-import { Lifetime } from "../util/lifetime.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Cursor, Pull } from "./pull.ts";
 

@@ -5,11 +5,10 @@
  * A publish that does not fit the window, or finds no connection or no leader, is held in order until the timeout.
  */
 
+import { Fifo, Lifetime } from "@amqp/util";
 import type { Latency } from "../latency.ts";
 import { RECORD_BYTES } from "../stream/space.ts";
 import type { Stream } from "../stream/stream.ts";
-import { Fifo } from "../util/fifo.ts";
-import { Lifetime } from "../util/lifetime.ts";
 import type { WriteOutcome, WriteSink } from "./in-flight.ts";
 import { InFlight, type Publish } from "./in-flight.ts";
 import { Sender, type SenderOptions } from "./sender.ts";

@@ -1,8 +1,9 @@
 // Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
 // and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
+
+import { atMost, sleep } from "@amqp/util";
 import { ATTEMPTS_BESIDE_MIRROR, type DirectBatch, type DirectMessage, getDirectBatch } from "../api/direct.ts";
 import { JetStreamError } from "../api/errors.ts";
-import { atMost, sleep } from "../util/wait.ts";
 import type { StoredMessage, StreamRequests } from "./stream-requests.ts";
 
 /** A stored message with its header block. */

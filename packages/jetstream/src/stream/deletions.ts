@@ -1,13 +1,14 @@
 // Deletes messages by sequence, one or many per request, with many requests in flight, on the delivering connection. Requests are
 // idempotent, so they are resent until answered or until the caller's timeout. Every settled message needs one, so a request has
 // no timer, header or NATS client object of its own.
+
+import { Lifetime } from "@amqp/util";
 import { createInbox } from "@nats-io/nats-core";
 import { Code, isGone, isLeaderless, JetStreamError } from "../api/errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import type { Frame } from "../connection/frame.ts";
 import type { WireSubscription } from "../connection/wire.ts";
 import type { Log } from "../log.ts";
-import { Lifetime } from "../util/lifetime.ts";
 import type { Stream } from "./stream.ts";
 
 /** The answer to a deletion. */

@@ -9,13 +9,13 @@
  * rollback: no record names its sequences, and its readers start over.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { atMost } from "@amqp/util";
 import { Code, hasCode } from "../api/errors.ts";
 import { Requests } from "../api/requests.ts";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { Delivery } from "../consume/delivery.ts";
 import type { Log } from "../log.ts";
 import { TaskStatus } from "../util/background.ts";
-import { atMost } from "../util/wait.ts";
 import type { SequenceGuard } from "./stream-requests.ts";
 import { StreamRequests } from "./stream-requests.ts";
 

@@ -1,4 +1,6 @@
 /** The JetStream requests of backup and restore. The NATS client has no API for snapshots. */
+
+import { forEachConcurrently } from "@amqp/util";
 import { createInbox, type Msg, type NatsConnection, type ServerInfo } from "@nats-io/nats-core";
 import type { ConsumerInfo, RawMessage, StreamConfig } from "../api/answers.ts";
 import { clientRequests } from "../api/client-requests.ts";
@@ -6,7 +8,6 @@ import { getDirectBatch } from "../api/direct.ts";
 import type { Requests } from "../api/requests.ts";
 import type { StreamSnapshot } from "../provision/rules.ts";
 import { parsePubAck } from "../publish/pub-ack.ts";
-import { forEachConcurrently } from "../util/limit.ts";
 import { StreamRequests } from "./stream-requests.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;

@@ -6,10 +6,10 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { diskSpace } from "@amqp/util";
 import { Code, hasCode } from "../api/errors.ts";
 import type { Log } from "../log.ts";
 import { quotaOf, type StreamSettings } from "../provision/rules.ts";
-import { diskSpace } from "../util/disk-space.ts";
 import { accountUsage, orUnlimited, type Room, roomOf } from "./room.ts";
 import type { StreamRequests } from "./stream-requests.ts";
 import { SUBJECT_LIMIT, SubjectBudget } from "./subjects.ts";

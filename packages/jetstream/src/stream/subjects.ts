@@ -1,5 +1,5 @@
 /** nats-server keeps every distinct subject of every stream in memory. This limits them for a server that shares this process's memory. */
-import { memoryLimit } from "../util/memory-limit.ts";
+import { memoryLimit } from "@amqp/util";
 import type { StreamRequests } from "./stream-requests.ts";
 
 /** A subject needs up to a third of this while the server starts. The rest is for the gateway, and for the server's caches. */

@@ -4,8 +4,9 @@
  * One failure is normal during an election and is logged at debug level. From the second in a row, failures are counted for the
  * metrics and logged as a warning, at most once a minute for each reason.
  */
+
+import { type Backoff, retry } from "@amqp/util";
 import type { Log } from "../log.ts";
-import { type Backoff, retry } from "./retry.ts";
 
 const WARNING_INTERVAL_MS = 60_000;
 

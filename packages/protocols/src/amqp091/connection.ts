@@ -35,7 +35,8 @@ import {
   UNCONFIRMED_LOSS,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { atMost, atMostUntil, free } from "@amqp/jetstream/util";
+import { free } from "@amqp/jetstream/util";
+import { atMost, atMostUntil } from "@amqp/util";
 import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";

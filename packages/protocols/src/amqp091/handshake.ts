@@ -9,7 +9,7 @@
 
 import { decodeTable, type FieldsOf, type FieldTable, type FieldValue, FRAME_MIN_SIZE, getField } from "@amqp/codec";
 import { type Refusal, refuse, serves, textIn } from "@amqp/core/ports";
-import { Deadline } from "@amqp/jetstream/util";
+import { Deadline } from "@amqp/util";
 import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
 import { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "../server/identity.ts";
 import { allowedMechanisms, type Login, NO_CERTIFICATE } from "../server/login.ts";

@@ -20,7 +20,7 @@ import {
   type VirtualHost,
 } from "@amqp/core/ports";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
-import { atMostUntil, Deadline, nextTurn } from "@amqp/jetstream/util";
+import { atMostUntil, Deadline, nextTurn } from "@amqp/util";
 import type { Credentials } from "../auth/authenticator.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";

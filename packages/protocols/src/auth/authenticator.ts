@@ -4,7 +4,7 @@
  * connection reaches nothing but the virtual host that it is given.
  */
 import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
-import { isLocal } from "@amqp/core/ports";
+import { isLocal } from "@amqp/util";
 import type { User } from "./users/user.ts";
 
 /** What a client logs in with. `password` is a secret: it is never logged and never sent back. */

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
 import { checkServerIdentity, getCACertificates } from "node:tls";
-import { isWithinDepth } from "@amqp/core/ports";
+import { isWithinDepth } from "@amqp/util";
 
 const MAX_DOCUMENT_BYTES = 1024 * 1024;
 

@@ -8,7 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import type { Health } from "@amqp/core";
 import type { FrontEnd, JetStreamFailure, Principal, VirtualHost } from "@amqp/core/ports";
 import { isAuthorizationError, PeerWatch, permissionViolationIn } from "@amqp/jetstream/internal";
-import { atMostUntil, Lifetime } from "@amqp/jetstream/util";
+import { atMostUntil, Lifetime } from "@amqp/util";
 import { createInbox, type NatsConnection } from "@nats-io/nats-core";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";

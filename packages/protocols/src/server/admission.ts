@@ -4,7 +4,7 @@
  *
  * Clients that have been admitted go first, so that each finishes its setup instead of all finishing at the end.
  */
-import { Fifo } from "@amqp/jetstream/util";
+import { Fifo } from "@amqp/util";
 
 const MAX_RUNNING = 32;
 /** Every so many turns go to a new client, even if admitted ones wait. */

@@ -7,7 +7,7 @@
  */
 
 import { type Log, type Refusal, type RefusalName, refuse, Traffic, type TrafficCounts } from "@amqp/core/ports";
-import { Lifetime } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 import type { Limits } from "./limits.ts";
 
 export interface RegisteredConnection {

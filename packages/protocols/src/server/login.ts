@@ -9,7 +9,7 @@
  */
 
 import { type FrontEnd, type Refusal, refuse, type VirtualHost } from "@amqp/core/ports";
-import { sleep } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 import {
   type AuthenticatedUser,
   type Authenticator,

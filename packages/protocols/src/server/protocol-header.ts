@@ -7,7 +7,7 @@
  */
 
 import type { Refusal } from "@amqp/core/ports";
-import { Deadline } from "@amqp/jetstream/util";
+import { Deadline } from "@amqp/util";
 import type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 

@@ -7,7 +7,8 @@
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { FrontEnd, Log, Profile, TrafficCounts } from "@amqp/core/ports";
-import { sleep, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 import {
   type AuthenticatedUser,
   type Authenticator,

@@ -8,7 +8,7 @@
 import { constants, randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, getCiphers, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
-import { isWithinDepth } from "@amqp/core/ports";
+import { isWithinDepth } from "@amqp/util";
 
 /** The certificate of a TLS port, and what it requires of clients. */
 export interface TlsOptions {

@@ -2,7 +2,7 @@
 // consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
 // gateway was killed, finishes the deletion, so a recreated entity is empty.
 
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { Store } from "../nats/store.ts";
 import { USED } from "./last-use.ts";

@@ -1,6 +1,6 @@
 // The links of this replica that keep a JMS entity: the link that created a temporary queue or topic, and the consumers of a
 // subscription. A temporary entity is deleted with its last keeper on any replica, or by idle.ts if that replica has died.
-import { KeyedMutex } from "@amqp/core/ports";
+import { KeyedMutex } from "@amqp/util";
 
 export class Keepers {
   /** Orders the creation and deletion of entities on this replica. */

@@ -1,6 +1,6 @@
 // Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a reset.
 // A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a client has deleted.
-import { BootError } from "@amqp/jetstream/internal";
+import { BootError } from "@amqp/util";
 import { inNamespace, namespaceOf, pathOf, tokenOf } from "../descriptions/addresses.ts";
 import type { EntityDescription } from "../descriptions/description.ts";
 import type { Store } from "../nats/store.ts";

@@ -2,11 +2,11 @@
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
 
-import { isUnanswered, KeyedMutex, type ReplicatedQueues } from "@amqp/core/ports";
+import { isUnanswered, type ReplicatedQueues } from "@amqp/core/ports";
 import { JetStreamError, type StoredMessage } from "@amqp/jetstream";
-import { atMost } from "@amqp/jetstream/util";
 import type { Subscription } from "@amqp/protocols/shared";
 import { compileSelector } from "@amqp/selector";
+import { atMost, KeyedMutex } from "@amqp/util";
 import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { AuthorizationRule } from "../descriptions/authorization-rules.ts";
 import { type EntityDescription, type EntityKind, type Properties, readOptions } from "../descriptions/description.ts";

@@ -1,8 +1,9 @@
 // The operator's view of Service Bus, for the management API and the command line. It covers every namespace and checks no keys.
 
 import { CodecError, type Message } from "@amqp/codec10";
-import { forEachConcurrently, natsNow } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import { ExplorerError, type QueueExplorer } from "@amqp/protocols/shared";
+import { forEachConcurrently } from "@amqp/util";
 import { namespaceOf, pathOf, TRANSFER_SUFFIX, tokenOf } from "../descriptions/addresses.ts";
 import { type EntityDescription, wholeProperties } from "../descriptions/description.ts";
 import { compileRule } from "../descriptions/rule.ts";

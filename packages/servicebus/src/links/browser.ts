@@ -3,8 +3,9 @@
 import type { Message } from "@amqp/codec10";
 import type { OutcomeEvent, Sender } from "@amqp/engine10";
 import type { StoredMessage } from "@amqp/jetstream";
-import { atMost, natsNow } from "@amqp/jetstream/util";
+import { natsNow } from "@amqp/jetstream/util";
 import { type NodeConnection, type OutgoingLink, readFilters, toError, toSelects } from "@amqp/protocols/shared";
+import { atMost } from "@amqp/util";
 import { readMessage } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import { show } from "../operations/peek.ts";

@@ -13,7 +13,6 @@ import {
   type StateInput,
 } from "@amqp/engine10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import { atMost } from "@amqp/jetstream/util";
 import {
   inTransaction,
   type NodeConnection,
@@ -21,6 +20,7 @@ import {
   type TransactionalState,
   toError,
 } from "@amqp/protocols/shared";
+import { atMost } from "@amqp/util";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";

@@ -4,7 +4,7 @@
 // Only a send that may exceed the limit waits, because a refusal must not rest on messages that were received since.
 
 import { RECORD_BYTES, type StreamSpace } from "@amqp/jetstream/internal";
-import { atMost, sleep, within } from "@amqp/jetstream/util";
+import { atMost, sleep, within } from "@amqp/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 import type { Sizes } from "./sizes.ts";

@@ -5,7 +5,7 @@
 // grace period: a pause of a few seconds ends a lease, but not the locks and links of that gateway's clients.
 import { randomBytes } from "node:crypto";
 import type { Gateways, Log } from "@amqp/core/ports";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
 
 /** The operations of Azure Service Bus's REST interface on a locked message. */

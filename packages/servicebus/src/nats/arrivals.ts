@@ -10,7 +10,8 @@ import {
   type StoredMessage,
   type Stream,
 } from "@amqp/jetstream/internal";
-import { Lifetime, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
+import { Lifetime } from "@amqp/util";
 
 /** The cursor stays at least this long after the last wait. A longer time saves new cursors, and reads more unneeded arrivals. */
 const FOLLOW_MS = 60_000;

@@ -15,7 +15,7 @@ import {
   type StreamWriter,
   toOutgoing,
 } from "@amqp/jetstream/internal";
-import { atMost, sleep } from "@amqp/jetstream/util";
+import { atMost, sleep } from "@amqp/util";
 
 /** A message to be stored. */
 export interface NewMessage {

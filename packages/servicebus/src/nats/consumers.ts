@@ -15,7 +15,7 @@ import {
   toFilters,
   warnOfRollup,
 } from "@amqp/jetstream/internal";
-import { forEachConcurrently } from "@amqp/jetstream/util";
+import { forEachConcurrently } from "@amqp/util";
 
 /** The timeout of a request, and the expiry of a pull. */
 export const REQUEST_TIMEOUT_MS = 2_500;

@@ -3,7 +3,7 @@
 
 import type { Gateways } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
-import { atMost, atMostUntil } from "@amqp/jetstream/util";
+import { atMost, atMostUntil } from "@amqp/util";
 
 /** A gateway that needs longer for a change stops routing, so that the change need not wait for it. */
 const APPLY_TIMEOUT_MS = 2_500;

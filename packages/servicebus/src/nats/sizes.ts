@@ -1,7 +1,9 @@
 // The payload bytes of each queue, subscription and dead-letter queue. NATS counts messages by subject, but no bytes. So each new
 // message is listed once, and the sums are kept for pages of sequences. The counts then show how many messages were deleted, though not
 // which. Pages are listed again, oldest first, until that leaves no size in doubt by more than 4 %.
-import { KeyedMutex, type StreamState } from "@amqp/core/ports";
+
+import type { StreamState } from "@amqp/core/ports";
+import { KeyedMutex } from "@amqp/util";
 import { tokenIn } from "../descriptions/addresses.ts";
 import { type Listed, type ListedRange, PAGE_MESSAGES } from "./listing.ts";
 

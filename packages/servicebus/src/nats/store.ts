@@ -23,7 +23,6 @@ import type {
 } from "@amqp/core/ports";
 import type { Deleted, Deployment, MessageQuery, StreamSpec } from "@amqp/jetstream/internal";
 import {
-  BootError,
   Browser,
   bootRequests,
   Code,
@@ -45,7 +44,8 @@ import {
   unguarded,
   warnOfRollup,
 } from "@amqp/jetstream/internal";
-import { isLiteralSubject, Lifetime, Limiter, reportRefusedPurge } from "@amqp/jetstream/util";
+import { isLiteralSubject, reportRefusedPurge } from "@amqp/jetstream/util";
+import { BootError, Lifetime, Limiter } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest, type QuestionTerms } from "./announcements.ts";

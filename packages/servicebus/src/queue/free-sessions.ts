@@ -2,7 +2,8 @@
 // so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
 // Arrivals wake the waiting clients. Nothing reports the end of another replica's lease, so leases are polled while candidates are held.
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
-import { atMost, isLiteralSubject } from "@amqp/jetstream/util";
+import { isLiteralSubject } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/util";
 import type { Store } from "../nats/store.ts";
 import type { Deferrals } from "./deferrals.ts";
 import type { Records } from "./records.ts";

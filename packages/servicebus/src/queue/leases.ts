@@ -3,9 +3,10 @@
 // Its payload is a token of its holder, by which a write whose answer was lost is recognised.
 
 import { randomBytes } from "node:crypto";
-import { isUnanswered, KeyedMutex } from "@amqp/core/ports";
+import { isUnanswered } from "@amqp/core/ports";
 import type { StoredMessage } from "@amqp/jetstream";
-import { backoffMs, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
+import { backoffMs, KeyedMutex } from "@amqp/util";
 import { type NewMessage, replacing, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 

@@ -3,9 +3,10 @@
 // the others ask before they pass on a redelivery. A session has a reader instead of a consumer.
 
 import type { Message } from "@amqp/codec10";
-import { KeyedMutex, type Log, type Receiver } from "@amqp/core/ports";
+import type { Log, Receiver } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { natsNow, toNatsTime } from "@amqp/jetstream/util";
+import { KeyedMutex } from "@amqp/util";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";

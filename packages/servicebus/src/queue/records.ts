@@ -7,7 +7,7 @@
 
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
 import { isUnanswered } from "@amqp/core/ports";
-import { sleep } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 import { type NewMessage, replacing, type Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 

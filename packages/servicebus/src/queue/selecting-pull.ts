@@ -5,7 +5,7 @@
 import type { Message } from "@amqp/codec10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { Fetch, MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
-import { Lifetime, sleep } from "@amqp/jetstream/util";
+import { Lifetime, sleep } from "@amqp/util";
 import { readMessage } from "../message.ts";
 import type { Store } from "../nats/store.ts";
 import { MAX_TRANSIT_MS, type Queue } from "./queue.ts";

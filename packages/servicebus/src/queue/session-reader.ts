@@ -1,7 +1,8 @@
 // Reads the messages of a held session from the stream, in order. It needs no consumer: every stored message is unsettled, and the
 // session's lease excludes other readers. A message is read when a client asks for it, so a removed one is not delivered.
 import { DEPOSED_LEADER_MS, type DeliverySink, type StoredMessage } from "@amqp/jetstream/internal";
-import { atMost, Lifetime, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
+import { atMost, Lifetime } from "@amqp/util";
 import { toDelivery } from "../nats/arrivals.ts";
 import type { Store } from "../nats/store.ts";
 import type { Deferrals } from "./deferrals.ts";

@@ -5,7 +5,7 @@
 import { type Entries, fields, type Message, type Outcome } from "@amqp/codec10";
 import type { DiscardReason, ReturnCause } from "@amqp/core/ports";
 import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
-import { atMost, sleep, within } from "@amqp/jetstream/util";
+import { atMost, sleep, within } from "@amqp/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import type { Store } from "../nats/store.ts";

@@ -17,7 +17,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Code, type Consumers, hasCode, parseAckSubject } from "@amqp/jetstream";
-import { isLiteralSubject, within } from "@amqp/jetstream/util";
+import { isLiteralSubject } from "@amqp/jetstream/util";
+import { within } from "@amqp/util";
 import {
   createInbox,
   type Msg,

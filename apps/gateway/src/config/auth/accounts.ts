@@ -6,7 +6,7 @@
  */
 
 import { isObject, type NamedFile, readEntries, toFile } from "@amqp/admin/util";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Login } from "../storage/nats-config.ts";
 
 const REMEDY = 'write { "<account>": { "user": …, "password": … } }, or creds, nkey or token in their place';

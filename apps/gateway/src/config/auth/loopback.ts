@@ -1,6 +1,6 @@
 /** Reads the users that may log in only from this machine. */
 
-import { isLoopback } from "@amqp/admin/util";
+import { isLoopback } from "@amqp/util";
 import type { Gathered } from "../sources/gather.ts";
 import { bad, list, read } from "../sources/values.ts";
 import type { AuthConfig } from "./auth-config.ts";

@@ -1,9 +1,9 @@
 /** Reads AMQP_MANAGEMENT_OAUTH, which holds the `management.oauth_` keys of rabbitmq.conf. */
 
 import type { SignOn } from "@amqp/admin";
-import { isLoopback } from "@amqp/admin/util";
 import type { OAuthOptions } from "@amqp/broker";
 import { discoveryUrlOf } from "@amqp/broker/internal";
+import { isLoopback } from "@amqp/util";
 import { type Conf, fromJson, take, takeAll, takeGroups } from "../rabbitmq/conf.ts";
 import type { Gathered, Given } from "../sources/gather.ts";
 import { toggle } from "../sources/values.ts";

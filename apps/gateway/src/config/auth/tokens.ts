@@ -1,8 +1,8 @@
 /** Reads the rules for accepting JWTs. */
 import { resolve } from "node:path";
-import { isLoopback } from "@amqp/admin/util";
 import type { ServiceBusTokens } from "@amqp/broker";
 import { TOKEN_ALGORITHMS } from "@amqp/broker/internal";
+import { isLoopback } from "@amqp/util";
 import type { Gathered, Given } from "../sources/gather.ts";
 import { bad, list, needed, quoted } from "../sources/values.ts";
 

@@ -1,8 +1,9 @@
 /** Reads the users of the settings, and the auth mode that users or Service Bus keys imply. */
 
-import { isLoopback, isObject } from "@amqp/admin/util";
+import { isObject } from "@amqp/admin/util";
 import { InvalidUser, readUser, type User } from "@amqp/broker";
 import { checkEnforceable, type Enforcer, withPermission } from "@amqp/broker/internal";
+import { isLoopback } from "@amqp/util";
 import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
 import { bad, profileHas, read, required } from "../sources/values.ts";
 

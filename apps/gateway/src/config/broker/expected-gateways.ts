@@ -1,7 +1,7 @@
 /** The number of gateways that should run, which a file can change without a restart. */
 
 import { readNamedFile } from "@amqp/admin/util";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { Config } from "../config.ts";
 
 /** @throws BootError */

@@ -12,8 +12,8 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { isLoopback } from "@amqp/admin/util";
 import type { Machine } from "@amqp/embedded-nats/util";
+import { isLoopback } from "@amqp/util";
 import { isJsonText } from "../servicebus/service-bus-config.ts";
 import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
 import { DEV, isChosen, withDefaults } from "../sources/presets.ts";

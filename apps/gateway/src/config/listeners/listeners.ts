@@ -1,7 +1,7 @@
 import type { OpsConfig } from "@amqp/admin";
-import { isLoopback } from "@amqp/admin/util";
 import { parseNetwork } from "@amqp/broker/internal";
 import type { Machine } from "@amqp/embedded-nats/util";
+import { isLoopback } from "@amqp/util";
 import type { AuthConfig } from "../auth/auth-config.ts";
 import { userWarnings } from "../auth/users.ts";
 import { hasServiceBus } from "../servicebus/service-bus-config.ts";

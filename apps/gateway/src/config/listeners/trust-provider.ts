@@ -1,6 +1,7 @@
 /** Reads the settings of the trust store's HTTP provider, which are named as the `trust_store` keys of rabbitmq.conf. */
 
-import { isLoopback, toFile } from "@amqp/admin/util";
+import { toFile } from "@amqp/admin/util";
+import { isLoopback } from "@amqp/util";
 import { fromJson, take } from "../rabbitmq/conf.ts";
 import { integer } from "../settings/setting-types.ts";
 import type { Given } from "../sources/gather.ts";

@@ -3,7 +3,7 @@
  * the file allows, unless one of the gateway's own settings names that port or address.
  */
 
-import { isLoopback } from "@amqp/admin/util";
+import { isLoopback } from "@amqp/util";
 import { TLS_OPTION } from "../listeners/tls-options.ts";
 import { choice } from "../settings/setting-types.ts";
 import type { SettingName } from "../settings/settings.ts";

@@ -3,7 +3,7 @@
  * access is applied, or stops the start. Without a row, an Erlang term stops the start too, and a key of rabbitmq.conf only warns.
  */
 
-import { isLoopback } from "@amqp/admin/util";
+import { isLoopback } from "@amqp/util";
 import leven from "leven";
 import type { Gathered, Given } from "../sources/gather.ts";
 import { bad, read, required } from "../sources/values.ts";

@@ -1,7 +1,7 @@
 /** Reads AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY, which gives every right to programs on this machine. */
 import { join, resolve } from "node:path";
-import { isLoopback } from "@amqp/admin/util";
 import { dataFolder, type Machine } from "@amqp/embedded-nats/util";
+import { isLoopback } from "@amqp/util";
 import type { Gathered } from "../sources/gather.ts";
 import { bad, required, toggle } from "../sources/values.ts";
 

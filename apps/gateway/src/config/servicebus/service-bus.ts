@@ -18,7 +18,7 @@ import {
   type ServiceBusTokens,
   type SharedAccessKey,
 } from "@amqp/broker";
-import { BootError } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
 import type { ServiceBusConfig } from "./service-bus-config.ts";
 
 const REMEDY = 'write { "<name>": { "key": "…", "rights": ["Listen", "Send"] } }';

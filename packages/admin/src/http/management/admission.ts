@@ -1,7 +1,7 @@
 /** Reads a request's body, but only after the user's rights allow the route, and only as much as the route can use. */
 import type { IncomingMessage } from "node:http";
-import type { Management } from "@amqp/broker/internal";
-import { checkRight } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
+import { checkRight } from "@amqp/protocols";
 import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
 import { type Body, parseBody, uploadedFile } from "./body.ts";

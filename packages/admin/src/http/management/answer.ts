@@ -1,5 +1,5 @@
 /** The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and `reason`. */
-import { isRefusal, type Refusal } from "@amqp/broker/internal";
+import { isRefusal, type Refusal } from "@amqp/core/ports";
 
 export interface Answer {
   /** Further fields of the request's audit line. */

@@ -7,13 +7,14 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type OAuthOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
-import { AdministrationError, ExplorerError, isLocal, NotStored, textIn } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { textIn } from "@amqp/core/ports";
 import { limitIn } from "@amqp/jetstream/internal";
+import { ExplorerError, NotStored } from "@amqp/protocols";
+import { AdministrationError } from "@amqp/servicebus";
+import { BootError, isLocal, isLoopback } from "@amqp/util";
 import type { Logger } from "pino";
 import { InvalidInput, parse } from "../../input/fields.ts";
 import type { NamedFile } from "../../input/named-file.ts";
-import { isLoopback } from "../../util/hosts.ts";
 import { refuseListen } from "../../util/listen-error.ts";
 import { reserveBody } from "../body.ts";
 import { clientAddress } from "../client-address.ts";

@@ -1,5 +1,5 @@
 /** Ends the requests that would wait for a NATS that is unavailable. A restart or an election is waited for. */
-import { within } from "@amqp/jetstream/util";
+import { within } from "@amqp/util";
 import { type Answer, Failure } from "./answer.ts";
 import type { Api } from "./request.ts";
 

@@ -2,7 +2,7 @@
  * A row of the management API's table. In its path, `:name` is one percent-encoded part, and `:name?` an optional one
  * at the end. The handler gets each by its name. A `:vhost` must exist, and is opened as `management`.
  */
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 import * as v from "valibot";
 import type { Access } from "./access.ts";
 import { type Answer, ok } from "./answer.ts";

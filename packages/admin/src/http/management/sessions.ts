@@ -4,13 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import {
-  type BrokerManagement,
-  type Credentials,
-  isLoginRefused,
-  type Management,
-  type ManagementUser,
-} from "@amqp/broker/internal";
+import type { BrokerManagement, ManagementUser } from "@amqp/broker/internal";
+import { type Credentials, isLoginRefused, type Management } from "@amqp/protocols";
 import { Failure, notFound } from "./answer.ts";
 
 /** How long a session is kept after its last request. */

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { OAuthOptions } from "@amqp/broker";
-import { postForm, requestJson } from "@amqp/broker/internal";
+import { postForm, requestJson } from "@amqp/protocols";
 import type { Logger } from "pino";
 import { isObject } from "../../input/named-file.ts";
 import { readBody } from "../body.ts";

@@ -10,7 +10,7 @@
  * It opens before anything else is started and closes last, so that a gateway that starts or stops says so.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { codeOf } from "@amqp/embedded-nats/util";
+import { codeOf } from "@amqp/util";
 import type { Logger } from "pino";
 import { refuseListen } from "../../util/listen-error.ts";
 import type { OpsConfig } from "../options.ts";

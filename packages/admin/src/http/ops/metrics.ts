@@ -12,7 +12,7 @@ import type {
   StreamStatus,
   TrafficCounts,
 } from "@amqp/broker";
-import { processResources } from "@amqp/broker/internal";
+import { processResources } from "@amqp/core";
 import { ofDiscards } from "./discard-metrics.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 

@@ -8,8 +8,8 @@ import type {
   StreamStatus,
   VirtualHostStatus,
 } from "@amqp/broker";
-import type { QueueSize } from "@amqp/broker/internal";
-import { within } from "@amqp/jetstream/util";
+import type { QueueSize } from "@amqp/core/ports";
+import { within } from "@amqp/util";
 import type { Registry } from "prom-client";
 import type { HealthWatch } from "../../health/watch.ts";
 import { readFreeStorage } from "../free-storage.ts";

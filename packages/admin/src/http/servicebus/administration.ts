@@ -9,6 +9,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { EntityKind, Properties, RuleDescription } from "@amqp/broker";
+import { limitIn } from "@amqp/jetstream/internal";
 import {
   type AdministeredEntity,
   AdministrationError,
@@ -17,8 +18,7 @@ import {
   type RuntimeCounts,
   type ServiceBusAdministration,
   splitSubscription,
-} from "@amqp/broker/internal";
-import { limitIn } from "@amqp/jetstream/internal";
+} from "@amqp/servicebus";
 import type { Element } from "@xmldom/xmldom";
 import { readBody } from "../body.ts";
 import type { HttpClient } from "../connection.ts";

@@ -1,7 +1,7 @@
 /** The authorization rules of a queue or topic as XML, and back. */
 import { randomBytes } from "node:crypto";
 import type { Right } from "@amqp/broker";
-import type { AuthorizationRule } from "@amqp/broker/internal";
+import type { AuthorizationRule } from "@amqp/servicebus";
 import type { Element } from "@xmldom/xmldom";
 import { childOf, childrenOf, type Node, node, textOf } from "./xml.ts";
 

@@ -3,7 +3,7 @@
  * them, which .NET's data contracts rely on.
  */
 import type { EntityKind, Properties } from "@amqp/broker";
-import type { AdministeredEntity, RuntimeCounts } from "@amqp/broker/internal";
+import type { AdministeredEntity, RuntimeCounts } from "@amqp/servicebus";
 import type { Element } from "@xmldom/xmldom";
 import { authorizationRuleNode } from "./authorization-xml.ts";
 import { childrenOf, type Node, node } from "./xml.ts";

@@ -4,8 +4,8 @@
  */
 import { createHmac } from "node:crypto";
 import type { Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
-import { SEND_DEFAULTS } from "@amqp/broker/internal";
-import { BootError } from "@amqp/embedded-nats/util";
+import { SEND_DEFAULTS } from "@amqp/servicebus";
+import { BootError } from "@amqp/util";
 import type { Element } from "@xmldom/xmldom";
 import { NAMESPACE } from "./atom.ts";
 import { readRule } from "./rule-xml.ts";

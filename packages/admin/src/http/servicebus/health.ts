@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from "node:http";
 import type { RunningBroker } from "@amqp/broker";
-import type { ServiceBusAdministration } from "@amqp/broker/internal";
+import type { ServiceBusAdministration } from "@amqp/servicebus";
 
 /** Checks within this time share one result, because anybody may request them at any rate. */
 const RESULT_CACHE_MS = 500;

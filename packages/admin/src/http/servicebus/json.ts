@@ -1,5 +1,5 @@
 /** Service Bus messages, entities and sessions in the JSON of the management API and the command line. */
-import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/broker/internal";
+import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/servicebus";
 import type { Entity, Session } from "../management/responses.ts";
 
 /** Each property with its name in Azure's `BrokerProperties`. */

@@ -15,8 +15,7 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import type { ServiceBusTokens } from "@amqp/broker";
-import { BootError, makeFolder } from "@amqp/embedded-nats/util";
-import { writeOnce } from "../../util/write-once.ts";
+import { BootError, makeFolder, writeOnce } from "@amqp/util";
 import { targetOf } from "../target.ts";
 
 const TOKEN_PATH = "/msi/token";

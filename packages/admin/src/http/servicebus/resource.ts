@@ -1,5 +1,5 @@
 /** Parses the path of an administration request. Queue and topic names may contain slashes, and all names are case-insensitive. */
-import { subscriptionPath } from "@amqp/broker/internal";
+import { subscriptionPath } from "@amqp/servicebus";
 
 export type Resource =
   | { readonly kind: "namespace" | "root" }

@@ -1,6 +1,6 @@
 /** The messages of Azure's REST interface as HTTP headers and JSON batches. */
 import { isUtf8 } from "node:buffer";
-import { RestError, type RestMessage, type RestValue } from "@amqp/broker/internal";
+import { RestError, type RestMessage, type RestValue } from "@amqp/servicebus";
 
 const BATCH_TYPE = "application/vnd.microsoft.servicebus.json";
 /** Headers that belong to HTTP or to proxies, and so never stand for a custom property, in either direction. */

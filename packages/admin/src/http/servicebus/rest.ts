@@ -1,7 +1,7 @@
 /** Azure's REST messaging: routes and authorizes the requests below `/<entity>/messages`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { unescape as percentDecode } from "node:querystring";
-import { AdministrationError, type LockAction, RestError, type ServiceBusAdministration } from "@amqp/broker/internal";
+import { AdministrationError, type LockAction, RestError, type ServiceBusAdministration } from "@amqp/servicebus";
 import { readBytes, reserveBody } from "../body.ts";
 import type { HttpClient } from "../connection.ts";
 import { targetOf } from "../target.ts";

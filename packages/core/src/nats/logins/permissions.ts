@@ -14,8 +14,9 @@ import {
   permissionViolationIn,
   probeSubject,
 } from "@amqp/jetstream/internal";
-import { fittedName, nextTurn, retry } from "@amqp/jetstream/util";
+import { fittedName } from "@amqp/jetstream/util";
 import { intersects, isSubset } from "@amqp/translator";
+import { nextTurn, retry } from "@amqp/util";
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import type { Permissions } from "../../ports/jetstream.ts";
 

@@ -7,7 +7,6 @@
 
 import {
   accountUsage,
-  BootError,
   Code,
   clientRequests,
   creationRefusal,
@@ -24,6 +23,7 @@ import {
   toBootError,
 } from "@amqp/jetstream/internal";
 import { ROOT } from "@amqp/translator";
+import { BootError } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
 import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";

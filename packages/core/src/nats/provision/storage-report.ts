@@ -2,7 +2,7 @@
 
 import type { StreamInfo } from "@amqp/jetstream/internal";
 import { accountUsage, clientRequests, type Deployment, orUnlimited } from "@amqp/jetstream/internal";
-import { diskSpace } from "@amqp/jetstream/util";
+import { diskSpace } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { queueOfSubject } from "../side/specs.ts";
 import { deploymentStreams } from "./deployment-streams.ts";

@@ -18,8 +18,9 @@ import {
   unless,
   warnOfRollup,
 } from "@amqp/jetstream/internal";
-import { Lifetime, untilDone } from "@amqp/jetstream/util";
+import { untilDone } from "@amqp/jetstream/util";
 import type { LeaseCheck, Queue } from "@amqp/topology";
+import { Lifetime } from "@amqp/util";
 import { nuid } from "@nats-io/nats-core";
 import type {
   DelayStream,

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { memoryLimit } from "@amqp/jetstream/util";
+import { memoryLimit } from "@amqp/util";
 
 /** The objects and the ack subject of one delivery. */
 export const DELIVERY_OVERHEAD_BYTES = 1_024;

@@ -7,9 +7,10 @@
  * With the strategy `at-least-once`, it is held until it has a target queue and all its target queues have taken it.
  */
 
-import { natsNow, sleep, untilDone } from "@amqp/jetstream/util";
+import { natsNow, untilDone } from "@amqp/jetstream/util";
 import type { DeadLetterPolicy, Queue, Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
+import { sleep } from "@amqp/util";
 import type { Log } from "../../logger.ts";
 import { keepsDeadLetters } from "../../policies/effective.ts";
 import type { DiscardOutcome, DiscardRecorder } from "../../ports/discards.ts";

@@ -1,5 +1,5 @@
 /** The sequences and body sizes of messages that are stored and have not arrived, in order. Only length limits need them. */
-import { Fifo } from "@amqp/jetstream/util";
+import { Fifo } from "@amqp/util";
 
 export class Backlog {
   bytes: number = 0;

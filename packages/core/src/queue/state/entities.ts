@@ -1,5 +1,5 @@
 /** What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them. */
-import { Fifo } from "@amqp/jetstream/util";
+import { Fifo } from "@amqp/util";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import type { ConsumerSpec, Message } from "../protocol.ts";
 import { Backlog } from "./backlog.ts";

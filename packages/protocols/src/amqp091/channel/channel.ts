@@ -26,7 +26,7 @@ import {
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { atMost } from "@amqp/jetstream/util";
+import { atMost } from "@amqp/util";
 import type { Admission } from "../../server/admission.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Quota } from "../../server/quota.ts";

@@ -31,7 +31,8 @@ import {
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { MIN_FREED_BYTES, sleep } from "@amqp/jetstream/util";
+import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
+import { sleep } from "@amqp/util";
 import { checkExpiration } from "../../message/expiration.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Outbox } from "../outbox.ts";

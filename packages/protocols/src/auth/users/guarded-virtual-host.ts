@@ -20,8 +20,8 @@ import {
   type UserRights,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { atMost } from "@amqp/jetstream/util";
 import { type Named, toName } from "@amqp/translator";
+import { atMost } from "@amqp/util";
 import type { Rights } from "./rights.ts";
 import type { Usage } from "./usage.ts";
 

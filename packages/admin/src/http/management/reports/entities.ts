@@ -1,14 +1,8 @@
 /** The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all gateways. */
 import type { EntityUse, RunningBroker } from "@amqp/broker";
-import {
-  addCounts,
-  type DiscardCount,
-  discardsByReason,
-  type ExploredEntity,
-  type Inspector,
-  type ServiceBusExplorer,
-} from "@amqp/broker/internal";
+import { addCounts, type DiscardCount, discardsByReason, type Inspector } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
+import type { ExploredEntity, ServiceBusExplorer } from "@amqp/servicebus";
 import { ENTITY_USES_TOPIC } from "../../../health/backlogs.ts";
 import { toClient } from "../../../health/clients.ts";
 import { entityToJson } from "../../servicebus/json.ts";

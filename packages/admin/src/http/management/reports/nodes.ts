@@ -1,6 +1,6 @@
 /** The gateways as RabbitMQ's nodes. A figure that is not measured is absent. */
 import { hostname } from "node:os";
-import type { GatewayReport } from "@amqp/broker/internal";
+import type { GatewayReport } from "@amqp/core/ports";
 import type { Session } from "../sessions.ts";
 
 type Process = Pick<GatewayReport, "host" | "pid">;

@@ -5,18 +5,16 @@
 
 import { unescape as unescapeQuery } from "node:querystring";
 import type { QueueReport } from "@amqp/broker";
+import { overruledSettings } from "@amqp/core";
 import {
   type ChannelReport,
   type ConnectionReport,
   type ConsumerReport,
   type GatewayReport,
-  type Management,
-  overruledSettings,
-  queuePolicy,
-  RABBITMQ_VERSION,
   textIn,
-} from "@amqp/broker/internal";
+} from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
+import { type Management, queuePolicy, RABBITMQ_VERSION } from "@amqp/protocols";
 import { listedBindings } from "../../../definitions/bindings.ts";
 import { fromMetadata } from "../../../definitions/settings.ts";
 import { toClient } from "../../../health/clients.ts";

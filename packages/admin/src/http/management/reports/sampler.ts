@@ -4,8 +4,8 @@
  */
 
 import type { RunningBroker } from "@amqp/broker";
-import type { Inspector } from "@amqp/broker/internal";
-import { UsualDuration } from "@amqp/jetstream/util";
+import type { Inspector } from "@amqp/core/ports";
+import { UsualDuration } from "@amqp/util";
 import type { Logger } from "pino";
 import { type AuthMode, hasTenants } from "../../../util/tenants.ts";
 import type { Point } from "../responses.ts";

@@ -1,7 +1,7 @@
 /** The totals of each virtual host, and their history over the last day, with which the charts of the overview open. */
 
 import type { TrafficCounts } from "@amqp/broker";
-import type { ExchangeTraffic, FlowReport, GatewayReport, Metered } from "@amqp/broker/internal";
+import type { ExchangeTraffic, FlowReport, GatewayReport, Metered } from "@amqp/core/ports";
 import type { MessageStats, Point } from "../responses.ts";
 import { Timeline, type TimelineShape } from "./timeline.ts";
 

@@ -1,6 +1,6 @@
 /** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
 
-import { type Management, RABBITMQ_VERSION } from "@amqp/broker/internal";
+import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
 import { exportDefinitions, globalParameters } from "../../../definitions/export.ts";
 import { BadDefinitions, type Definitions, parseDefinitions } from "../../../definitions/format.ts";

@@ -8,7 +8,7 @@ import {
   readPage,
   repairMessage,
   toReadable,
-} from "@amqp/broker/internal";
+} from "@amqp/protocols";
 import * as v from "valibot";
 import { flag, integer, oneOf, only, parse, text } from "../../../input/fields.ts";
 import { Content, decodePayload } from "../../../input/objects.ts";

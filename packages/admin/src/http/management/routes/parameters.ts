@@ -1,7 +1,7 @@
 /** The routes of the management API for shovels, other runtime parameters and the cluster's name. */
 
 import type { User } from "@amqp/broker";
-import { isUnrestricted, type JsonObject, type Management, permissionIn } from "@amqp/broker/internal";
+import { isUnrestricted, type JsonObject, type Management, permissionIn } from "@amqp/protocols";
 import * as v from "valibot";
 import { globalParameters } from "../../../definitions/export.ts";
 import { NO_FEDERATION } from "../../../definitions/parameters.ts";

@@ -1,6 +1,6 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
 
-import { type ServiceBusAdministration, splitSubscription } from "@amqp/broker/internal";
+import { type ServiceBusAdministration, splitSubscription } from "@amqp/servicebus";
 import * as v from "valibot";
 import { oneOf, only, parse, table, text } from "../../../input/fields.ts";
 import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";

@@ -1,12 +1,8 @@
 /** The routes of the management API for policies, virtual hosts and feature flags. */
-import {
-  checkSettingsChange,
-  type Management,
-  type PolicyKind,
-  permissionIn,
-  type SettingsChange,
-} from "@amqp/broker/internal";
+import { checkSettingsChange } from "@amqp/core";
+import type { PolicyKind, SettingsChange } from "@amqp/core/ports";
 import { limitIn } from "@amqp/jetstream/internal";
+import { type Management, permissionIn } from "@amqp/protocols";
 import * as v from "valibot";
 import { toMetadata, withInitialQueueType } from "../../../definitions/settings.ts";
 import { flag } from "../../../input/fields.ts";

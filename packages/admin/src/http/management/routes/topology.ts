@@ -1,5 +1,5 @@
 /** The routes for queues, exchanges and bindings. Each change is the AMQP operation, with the same refusals. */
-import type { Management } from "@amqp/broker/internal";
+import type { Management } from "@amqp/protocols";
 import * as v from "valibot";
 import { text } from "../../../input/fields.ts";
 import { Binding, Exchange, Queue } from "../../../input/objects.ts";

@@ -8,7 +8,7 @@ import {
   withoutTopicPermissions,
   withPermission,
   withTopicPermission,
-} from "@amqp/broker/internal";
+} from "@amqp/protocols";
 import * as v from "valibot";
 import { listPermissions, listTopicPermissions } from "../../../definitions/users.ts";
 import { text } from "../../../input/fields.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Limiter } from "../src/util.ts";
+import { Limiter } from "../src/index.ts";
 
 it("lets so many run at once, in order, and goes on after a failure", async () => {
   const window = new Limiter(3);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { UsualDuration } from "../src/util/usual-duration.ts";
+import { UsualDuration } from "../src/usual-duration.ts";
 
 it.for([
   ["plausible rounds count in full", [10, 100], [10, 100]],

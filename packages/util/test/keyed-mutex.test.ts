@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { KeyedMutex } from "../../src/util/keyed-mutex.ts";
+import { KeyedMutex } from "../src/keyed-mutex.ts";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

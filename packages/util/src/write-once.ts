@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { link, rm, writeFile } from "node:fs/promises";
-import { codeOf } from "@amqp/embedded-nats/util";
+import { codeOf } from "./error-code.ts";
 
 /** Creates a private file unless it exists. If several gateways start together, the first one's file wins. */
 export async function writeOnce(file: string, text: string): Promise<void> {

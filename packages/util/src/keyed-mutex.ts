@@ -4,7 +4,7 @@
  * Every change of a queue or an exchange runs under its key. Binds of one queue that wait beside each other are done in one
  * batch, since they need only one update of its consumer.
  */
-import { sleep } from "@amqp/jetstream/util";
+import { sleep } from "./wait.ts";
 
 /** The wait for the next batch to fill, as a share of the last batch's duration. */
 const GATHER_RATIO = 0.25;

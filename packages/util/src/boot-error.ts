@@ -9,8 +9,15 @@ export class BootError extends Error {
    * @param what the failure, in the user's terms
    * @param remedy how to fix it; omitted only if `what` already says so
    */
-  constructor(what: string, remedy?: string, options?: ErrorOptions) {
-    super(remedy === undefined ? oneLine(what) : `${oneLine(what)}: ${oneLine(remedy)}`, options);
+  constructor(what: string, remedy?: string, options?: ErrorOptions);
+  /** For a message that contains its remedy. */
+  constructor(message: string, options: ErrorOptions);
+  constructor(what: string, remedy?: string | ErrorOptions, options?: ErrorOptions) {
+    const hasRemedy = typeof remedy === "string";
+    super(
+      hasRemedy ? `${oneLine(what)}: ${oneLine(remedy)}` : oneLine(what),
+      hasRemedy ? options : (remedy ?? options),
+    );
   }
 }
 
