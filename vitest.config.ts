@@ -1,8 +1,11 @@
+import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defaultExclude, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { isFullRun } from "./e2e/harness/full-run.ts";
+import { changedFiles, isFullRun, SAMPLE } from "./e2e/harness/full-run.ts";
 import { PATIENCE } from "./e2e/harness/patience.ts";
+import { readCosts } from "./scripts/costs.ts";
+import { filtersFor, selectFiles } from "./scripts/quick.ts";
 
 // Tests read the packages' sources through the "@amqp/source" condition: no build is needed before them.
 const conditions = ["node", "@amqp/source"];
@@ -70,7 +73,22 @@ const UNDER_LOAD = [
   "e2e/random/{model/bindings,soak/soak}",
   "e2e/security/{attack-flood,hostile/stalled}",
 ].map((name) => `${name}.slow.test.ts`);
-const leftOut = [...defaultExclude, ...(isFullRun ? [] : UNDER_LOAD)];
+const leftOut = [
+  ...defaultExclude,
+  ...(isFullRun ? [] : UNDER_LOAD),
+  ...(process.env.AMQP_QUICK === "1" ? notQuick() : []),
+];
+
+/** Lists the slow files for which `.ci/run --quick` has no time. */
+function notQuick(): string[] {
+  const underLoad = isFullRun ? [] : globSync(UNDER_LOAD);
+  const all = globSync(SLOW, { exclude: (path) => path.endsWith("node_modules") });
+  const files = all.filter((file) => !underLoad.includes(file)).sort();
+  const changed = changedFiles();
+  const filters = filtersFor(changed, readFileSync("CONTRIBUTING.md", "utf8"));
+  const selected = selectFiles({ files, costs: readCosts("."), changed, filters, sample: SAMPLE });
+  return files.filter((file) => !selected.includes(file));
+}
 
 /** Long files start first, so that no worker is left with one at the end. */
 const LONG =
@@ -162,6 +180,7 @@ export default defineConfig({
         test: {
           name: "slow-last",
           include: LAST,
+          exclude: leftOut,
           setupFiles: "e2e/harness/low-priority.ts",
           testTimeout: 8 * PATIENCE,
           maxWorkers: 2,

@@ -5,6 +5,7 @@
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
 import { SAMPLE } from "../e2e/harness/full-run.ts";
+import { recordCosts } from "./costs.ts";
 
 /** So many of the most expensive files are named, where a run has more. AMQP_TEST_COSTS=1 names all. */
 const LISTED_FILES = 10;
@@ -33,6 +34,7 @@ export default class Totals implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
+    if (process.env.AMQP_TEST_COSTS === "1") record(modules);
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
     const lines = [...costs(modules), `AMQP_SAMPLE=${SAMPLE} repeats this run's sample of the expensive tests`];
     for (const error of unhandled as readonly UnhandledError[])
@@ -64,14 +66,28 @@ function printErrors(name: string, errors: readonly Partial<Error>[]): void {
   for (const { stack, message } of errors) console.log(`FAILURE in ${name}\n${stack ?? message}`);
 }
 
-function costs(modules: readonly TestModule[]): string[] {
-  const listsAll = process.env.AMQP_TEST_COSTS === "1";
-  if (!listsAll && modules.length <= LISTED_FILES) return [];
-  const files = modules.map((module) => ({
+function costOf(module: TestModule): Cost {
+  return {
     name: module.relativeModuleId,
     cpu: (module.meta() as { readonly cpuSeconds?: number }).cpuSeconds ?? 0,
     wall: module.diagnostic().duration / 1000,
-  }));
+  };
+}
+
+/** Records the costs of the slow files that passed. A failed or filtered file has not had its usual cost. */
+function record(modules: readonly TestModule[]): void {
+  const measured = modules
+    .filter((module) => module.state() === "passed" && module.project.globalConfig.testNamePattern === undefined)
+    .map(costOf)
+    .filter(({ name }) => name.endsWith(".slow.test.ts"));
+  if (measured.length > 0)
+    recordCosts(".", Object.fromEntries(measured.map(({ name, cpu, wall }) => [name, [cpu, wall]])));
+}
+
+function costs(modules: readonly TestModule[]): string[] {
+  const listsAll = process.env.AMQP_TEST_COSTS === "1";
+  if (!listsAll && modules.length <= LISTED_FILES) return [];
+  const files = modules.map(costOf);
   const folders = Map.groupBy(
     files,
     ({ name }) => `${name.split("/").slice(0, -1).slice(0, FOLDER_DEPTH).join("/") || "."}/`,

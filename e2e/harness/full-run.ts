@@ -1,4 +1,4 @@
-// `.ci/run` has 35 minutes on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
+// `.ci/run` has 45 minutes on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
 // `npm run test:all` and the nightly job do.
 import { spawnSync } from "node:child_process";
 
@@ -16,8 +16,27 @@ export function sample<T>(variants: readonly T[], count: number): readonly T[] {
   return isFullRun ? variants : variants.filter((_, index) => (index + SAMPLE) % variants.length < count);
 }
 
+/**
+ * Lists the uncommitted files, and those that have changed since the branch left AMQP_BASE, which is `main` by default. A branch
+ * without commits of its own counts its last commit. The list is empty outside a git checkout.
+ */
+export function changedFiles(): string[] {
+  const { AMQP_BASE: named } = process.env;
+  const [fork] = git("merge-base", "HEAD", named || "main");
+  if (named && fork === undefined) throw new Error(`AMQP_BASE: git knows no common commit with ${named}`);
+  const hasCommits = fork !== undefined && fork !== git("rev-parse", "HEAD")[0];
+  const [base = "HEAD"] = named || hasCommits ? [fork] : git("rev-parse", "--verify", "HEAD~");
+  return [...git("diff", "--name-only", base), ...git("ls-files", "--others", "--exclude-standard")];
+}
+
+/** Returns the lines of git's output, and none if it fails. */
+function git(...args: readonly string[]): string[] {
+  const { status, stdout } = spawnSync("git", args, { encoding: "utf8" });
+  return status === 0 ? stdout.split("\n").filter((line) => line !== "") : [];
+}
+
 /** Zero outside a git checkout. */
 function commitNumber(): number {
-  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" });
-  return status === 0 ? Number.parseInt(stdout.slice(0, 6), 16) : 0;
+  const [commit = "0"] = git("rev-parse", "HEAD");
+  return Number.parseInt(commit.slice(0, 6), 16);
 }
