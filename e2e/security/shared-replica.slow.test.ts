@@ -4,21 +4,21 @@ import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
+import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { app, consumer, DocumentedNats } from "../harness/documented-nats.ts";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 
 const twin = { user: "twin", password: "p" };
 let natsServer: DocumentedNats;
-let gateway: Gateway;
+let gateway: BootedGateway;
 const withTwin = (text: string) => text.replace("users: [", () => "users: [ { user: twin, password: p }");
 const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
 
 beforeAll(async () => {
   natsServer = await DocumentedNats.start();
   natsServer.edit(withTwin);
-  gateway = await startGateway({ env: { ...natsServer.env, AMQP_PROFILE: "rabbitmq" } });
+  gateway = await bootGateway({ env: { ...natsServer.env, AMQP_PROFILE: "rabbitmq" } });
 });
 afterAll(releaseAll);
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { NatsTap } from "./nats-tap.ts";
@@ -109,8 +109,8 @@ afterAll(releaseAll);
 beforeAll(async () => {
   const nats = await startNats();
   const tap = await NatsTap.start(nats.port);
-  const leader = await startGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
-  const follower = await startGateway({ env: { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" } });
+  const leader = await bootGateway({ env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq" } });
+  const follower = await bootGateway({ env: { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" } });
   const delayed: (() => void)[] = [];
   const armed = new Set<string>();
   tap.intercept = ({ command }, send) => {

@@ -8,32 +8,32 @@ import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { channelOn, gateway, server } from "../environments/site.ts";
 import { NatsTap } from "./nats-tap.ts";
+import { STOPPED_CLOCK_PROGRAM, stopQueueClock } from "./queue-clock.ts";
 
 const BACKLOG = 1_000;
-const GETS_PER_CHECK = 40;
+const GETS = 40;
 
-/**
- * Fills the queue `q`, and gets until messages are read ahead. Resolves to the number of the next one.
- * Reading ahead needs a run of quick gets, for which a busy machine can take several backlogs.
- */
+/** Fills the queue `q`, and gets until messages are read ahead. Resolves to the number of the next one. */
 async function startReadAhead(channel: ConfirmChannel, natsPort: number) {
   const observer = await connect({ port: natsPort });
   onTestFinished(() => observer.close());
   const { consumers } = await jetstreamManager(observer);
   await channel.assertQueue("q");
-  for (;;) {
-    for (let sent = 0; sent < BACKLOG; sent++) channel.sendToQueue("q", Buffer.from(`${sent}`), { persistent: true });
-    await channel.waitForConfirms();
-    for (let next = 0; next < BACKLOG; ) {
-      for (const end = next + GETS_PER_CHECK; next < end; next++) {
-        const got = await channel.get("q");
-        expect(got && [`${got.content}`, got.fields.messageCount]).toEqual([`${next}`, BACKLOG - next - 1]);
-        channel.ack(got as GetMessage);
-      }
-      expect((await channel.checkQueue("q")).messageCount).toBe(BACKLOG - next);
-      if (next < BACKLOG && (await consumers.info("AMQP", "q")).num_ack_pending > 0) return next;
+  for (let sent = 0; sent < BACKLOG; sent++) channel.sendToQueue("q", Buffer.from(`${sent}`), { persistent: true });
+  await channel.waitForConfirms();
+  const restoreClock = stopQueueClock();
+  try {
+    for (let next = 0; next < GETS; next++) {
+      const got = await channel.get("q");
+      expect(got && [`${got.content}`, got.fields.messageCount]).toEqual([`${next}`, BACKLOG - next - 1]);
+      channel.ack(got as GetMessage);
     }
+  } finally {
+    restoreClock();
   }
+  expect((await channel.checkQueue("q")).messageCount).toBe(BACKLOG - GETS);
+  expect((await consumers.info("AMQP", "q")).num_ack_pending).toBeGreaterThan(0);
+  return GETS;
 }
 
 async function drainNumbers(channel: ConfirmChannel) {
@@ -81,7 +81,7 @@ it.for(["first", "joined"] as const)("a joined gateway's requeue keeps its place
 
 it("they keep their order after the gateway is killed", async () => {
   const nats = await server("");
-  const doomed = await startGateway({ env: { NATS_URL: nats.url } });
+  const doomed = await startGateway({ program: STOPPED_CLOCK_PROGRAM, env: { NATS_URL: nats.url } });
   onTestFinished(() => doomed.stop());
   const next = await startReadAhead(await channelOn(doomed), nats.port);
   await doomed.kill("SIGKILL");

@@ -1,7 +1,7 @@
 // What declare-ok says of a queue's messages on three nats-servers, right after they were confirmed.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
@@ -11,7 +11,7 @@ let channel: ConfirmChannel;
 
 beforeAll(async () => {
   cluster = await NatsCluster.start();
-  const gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   connection = await amqplib.connect(gateway.url);
   channel = await connection.createConfirmChannel();
   await channel.assertExchange("tidings", "topic");

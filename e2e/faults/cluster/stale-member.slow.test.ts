@@ -3,7 +3,7 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
 import { until } from "../../harness/patience.ts";
 import { NatsTap } from "../answers/nats-tap.ts";
@@ -20,13 +20,13 @@ it("serves while the member that has the bucket's watch is stale", async () => {
   const outsider = cluster.server("n4");
   const env = { NATS_URL: outsider.url, AMQP_STREAM_REPLICAS: "3" };
   const ask = <T>(verb: string, body?: string) => until(async () => (await cluster.ask<T>(verb, body)) ?? false);
-  await (await startGateway({ env })).stop();
+  await (await bootGateway({ env })).stop();
   for (const stream of STREAMS) {
     const { config } = await ask<{ config: object }>(`STREAM.INFO.${stream}`);
     await cluster.ask(`STREAM.DELETE.${stream}`);
     await ask(`STREAM.CREATE.${stream}`, JSON.stringify({ ...config, placement: { tags: ["!n4"] } }));
   }
-  const gateway = await startGateway({ env });
+  const gateway = await bootGateway({ env });
   onTestFinished(() => gateway.stop());
   const channel = await channelOn(gateway);
   await channel.assertQueue("work");
@@ -49,7 +49,7 @@ it("serves while the member that has the bucket's watch is stale", async () => {
 it("binds during an election, and while a server without a leader refuses each request before the leader answers", async () => {
   const nats = await server("");
   const tap = await NatsTap.start(nats.port);
-  const gateway = await startGateway({ env: { NATS_URL: tap.url } });
+  const gateway = await bootGateway({ env: { NATS_URL: tap.url } });
   onTestFinished(() => gateway.stop());
   const channel = await channelOn(gateway);
   await channel.assertQueue("work");

@@ -1,8 +1,8 @@
 // AMQP_AUTH=nats with the nats.conf of docs/operators/nats-accounts.md, and Service Bus with the gateway user of docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
-import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -16,7 +16,7 @@ afterEach(releaseAll);
 async function start(edit = (configuration: string) => configuration) {
   const natsServer = await DocumentedNats.start();
   natsServer.edit(edit);
-  const gateway = await startGateway({ env: natsServer.env });
+  const gateway = await bootGateway({ env: natsServer.env });
   const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
   const admin = await open(app);
   await admin.assertExchange("orders", "fanout");
@@ -43,7 +43,7 @@ it("runs the scenario of all three protocols as the documented gateway user", as
   const namespace = await createNamespace("restricted-user", true);
   const nats = await startNats(namespace.nats);
   const env = { ...namespace.env, NATS_URL: nats.url, AMQP_SERVICEBUS_CONFIG: entityFile([]) };
-  const gateway = await startGateway({ env });
+  const gateway = await bootGateway({ env });
   await runScenario({ port: gateway.port });
   expect((await fetch(`http://127.0.0.1:${gateway.port}/$reset?namespace=run-1`, { method: "POST" })).status).toBe(200);
   expect(gateway.lines.filter(({ msg }) => /violation/i.test(msg))).toEqual([]);

@@ -3,8 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { app, DocumentedNats } from "../../harness/documented-nats.ts";
-import { failToStart, startGateway } from "../../harness/gateway.ts";
+import { failToStart } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -21,8 +22,8 @@ afterEach(releaseAll);
 it("gives a queue each message once while another gateway changes its bindings", async () => {
   const nats = await startNats();
   const tap = await NatsTap.start(nats.port);
-  const leader = await startGateway({ env: { ...PROFILE, NATS_URL: nats.url } });
-  const follower = await startGateway({ env: { ...PROFILE, NATS_URL: tap.url } });
+  const leader = await bootGateway({ env: { ...PROFILE, NATS_URL: nats.url } });
+  const follower = await bootGateway({ env: { ...PROFILE, NATS_URL: tap.url } });
   const [admin, channel] = [await open(leader), await open(follower)];
   const bind = (key: string) => admin.bindQueue("q", "amq.topic", key);
   const unbind = (key: string) => admin.unbindQueue("q", "amq.topic", key);
@@ -76,7 +77,7 @@ it("lets a NATS login reach only what it may publish to", async () => {
   natsServer.addUser(
     `{ user: narrow, password: narrow, permissions { publish { allow: ${JSON.stringify(allow)} } } }\n`,
   );
-  const gateway = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
+  const gateway = await bootGateway({ env: { ...natsServer.env, ...PROFILE } });
   const admin = await open(gateway, app);
   const narrow = () => open(gateway, { user: "narrow", password: "narrow" });
   for (const exchange of ["front", "back"]) await admin.assertExchange(exchange, "topic");
@@ -119,7 +120,7 @@ it("refuses a forbidden alternate exchange without the profile too", async () =>
   const natsServer = await DocumentedNats.start();
   const allow = JSON.stringify(["$KV.amqp.x.own", "$KV.amqp.x.spare", "$SYS.REQ.USER.INFO"]);
   natsServer.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
-  const gateway = await startGateway({ env: natsServer.env });
+  const gateway = await bootGateway({ env: natsServer.env });
   const declare = async (alternateExchange: string) => {
     const channel = await open(gateway, { user: "narrow", password: "narrow" });
     return await channel.assertExchange("own", "fanout", { alternateExchange });

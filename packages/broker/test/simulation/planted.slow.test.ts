@@ -1,5 +1,7 @@
 // Tests of the simulation itself.
+import { globSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { changedFiles, sample } from "../../../../e2e/harness/full-run.ts";
 import { simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 
@@ -10,7 +12,18 @@ it("a seed gives the same history alone and behind another seed", async () => {
   expect(behind.slice(-alone.length)).toEqual(alone);
 });
 
-it.for(Object.keys(PLANTED))("its scenario finds the planted fault %s", async (name) => {
+it("the source has the text that each planted fault replaces", () => {
+  const files = globSync("packages/*/src/**/*.ts");
+  const outdated = Object.values(PLANTED)
+    .flat()
+    .filter(([name, text]) => !files.some((file) => file.endsWith(name) && readFileSync(file, "utf8").includes(text)));
+  expect(outdated).toEqual([]);
+});
+
+const names = Object.keys(PLANTED);
+const hasChanged = changedFiles().some((file) => file.startsWith("packages/broker/test/simulation/"));
+
+it.for(hasChanged ? names : sample(names, 10))("its scenario finds the planted fault %s", async (name) => {
   expect(await simulate("1", "5", "--scenario", `^${name}:`, "--plant", name)).toMatch(
     new RegExp(`^seed \\d, "${name}:`),
   );

@@ -31,7 +31,7 @@ export function token({ key, kid, alg }: Signing, claims: Readonly<Record<string
     sub: "ada",
     org: "acme",
     iat: now(),
-    exp: now() + 60,
+    exp: now() + 3_600,
     ...claims,
   };
   for (const [name, value] of Object.entries(payload)) if (value === undefined) delete payload[name];
