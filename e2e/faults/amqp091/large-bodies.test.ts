@@ -1,4 +1,4 @@
-// The gateway frees a large body at its acknowledgement. That must not affect any other delivery.
+// Deliveries share the memory of a large body. The acknowledgement of one must not affect any other.
 import { randomBytes } from "node:crypto";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";

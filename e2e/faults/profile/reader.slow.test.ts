@@ -116,7 +116,7 @@ it("queues that were busy skip another queue's backlog together", async () => {
   expect(pulled(requests)).toBeLessThan(20_000);
 });
 
-it("a large message reaches each queue whole, although the first has freed its body", async () => {
+it("a large message reaches each queue whole, although the first has acknowledged it", async () => {
   const { channel } = await start();
   for (const queue of "abc") await channel.bindQueue((await channel.assertQueue(queue)).queue, "amq.fanout", "");
   await channel.checkQueue("b");

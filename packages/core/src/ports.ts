@@ -1,7 +1,6 @@
 /** `@amqp/core/ports`: the interfaces, refusals and helpers through which a front end uses a virtual host. Any release may change these exports. */
 
 export { isLocal, isWithinDepth, KeyedMutex } from "@amqp/util";
-export { freeing } from "./free.ts";
 export { childLogger, type Log, type LogLine } from "./logger.ts";
 export { limitIn, toRefusal } from "./nats-limits.ts";
 export { type Behaviour, serves } from "./ports/behaviours.ts";

@@ -43,14 +43,13 @@ const messageAt = (sequence: number, bytes: number) =>
     body: Buffer.alloc(bytes, "x"),
   });
 
-it("no queue gets a large body that another one may free", () => {
+it("a large body is kept until the last queue has taken it", () => {
   const recent = new RecentMessages(0);
   recent.add(messageAt(1, 100_000));
   for (const _ of "ab") recent.expect(1);
   for (const _ of "ab") {
     const { body } = recent.take(1) ?? expect.unreachable();
     expect(body.length).toBe(100_000);
-    (body.buffer as ArrayBuffer).transfer(0);
   }
   recent.expect(1);
   expect(recent.take(1)).toBeUndefined();

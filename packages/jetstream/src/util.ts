@@ -21,6 +21,5 @@ export {
 } from "@amqp/util";
 export { backgroundFailures, type RetriedTask, reportRefusedPurge, TaskStatus, untilDone } from "./util/background.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
-export { free, isFreeable, MIN_FREED_BYTES, markFreeable } from "./util/free.ts";
 export { natsNow, toNatsTime } from "./util/nats-time.ts";
 export { isLiteralSubject, purgedBy } from "./util/wildcards.ts";

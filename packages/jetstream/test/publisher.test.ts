@@ -2,7 +2,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Outgoing } from "../src/connection/wire.ts";
 import { Publisher } from "../src/publish/publisher.ts";
-import { free } from "../src/util/free.ts";
 
 it.for([1_000, 5_000, 30_000])("gives up an unanswered publish at most a fifth after a timeout of %i ms", (timeout) => {
   vi.useFakeTimers();
@@ -19,16 +18,15 @@ it.for([1_000, 5_000, 30_000])("gives up an unanswered publish at most a fifth a
   expect(published.mock.calls).toEqual([[7, "unknown", "a"]]);
 });
 
-it("repeats an unanswered publish from a copy, because a late answer lets the caller free the body", async () => {
+it("repeats an unanswered publish whose client cannot be told", async () => {
   const sent: Uint8Array[] = [];
   const wire = { subscribe: () => ({ unsubscribe() {} }), send: ({ body }: Outgoing) => sent.push(...body) };
   const options = { link: { wire, isUp: true }, stream: { settings: {} }, inboxPrefix: "_INBOX", timeout: 60_000 };
   const publisher = new Publisher(options as never);
   onTestFinished(() => publisher.close());
-  const body = Buffer.alloc(100_000, "x");
+  const body = Buffer.from("body");
   publisher.publish("a", new Uint8Array(0), [body], { published() {}, blocksWhenFull: true }, 1);
   publisher.down();
   await expect.poll(() => sent.length).toBe(2);
-  free(body);
-  expect(sent.map(({ length }) => length)).toEqual([0, 100_000]);
+  expect(sent).toEqual([body, body]);
 });

@@ -9,7 +9,6 @@
 import { Buffer } from "node:buffer";
 import type { AckFacts } from "@amqp/jetstream/internal";
 import { Delivery, type Frame, HEADER_LIMIT } from "@amqp/jetstream/internal";
-import { markFreeable } from "@amqp/jetstream/util";
 import type { PulledMessage, Routed, WatchedMessage } from "../ports/jetstream.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 
@@ -32,7 +31,6 @@ class Delivered extends Delivery implements PulledMessage {
     this.format = format;
     this.routed = routed;
     this.omittedBytes = this.body.length === 0 ? readOmittedBytes(frame.head) : undefined;
-    if (frame.ownsBuffer === true) markFreeable(this.body);
   }
 }
 
@@ -122,7 +120,7 @@ export class PropsHeader {
     if (routed !== undefined) return withRouted(encode(properties, format), routed);
     if (properties.length > MAX_CACHED_PROPERTIES_BYTES) return encode(properties, format);
     if (format !== this.#format || !equal(properties, this.#properties)) {
-      this.#properties = properties.slice();
+      this.#properties = new Uint8Array(properties);
       this.#format = format;
       this.#block = encode(properties, format);
     }
@@ -161,7 +159,7 @@ function spilledBytes(head: Buffer, payloadBytes: number): number {
 function readSpilled(head: Buffer, payload: Uint8Array): Pick<PulledMessage, "properties" | "body"> | undefined {
   const length = spilledBytes(head, payload.length);
   if (length === 0) return undefined;
-  // Copied, because the memory of a large body is freed when it is acknowledged.
+  // Copied, so that whoever keeps only the properties does not keep the body in memory.
   return { properties: Buffer.from(payload.subarray(0, length)), body: payload.subarray(length) };
 }
 

@@ -167,7 +167,7 @@ export interface Delivery {
   readonly isRetained?: true;
   /** Whether it can still be settled: false once it is settled, or its queue or this replica's lease is lost. */
   readonly isPending: boolean;
-  /** It is acknowledged, and no queue or other client has its body. The front end may free that once it is sent. */
+  /** @deprecated Never set: a body may be shared, and only the garbage collector frees it. */
   readonly ownsBody?: boolean;
   /** Why its settlement has had no effect: it `waits` for this replica's lease, or is `void` because the message was requeued meanwhile. */
   readonly lapse?: "waits" | "void" | undefined;

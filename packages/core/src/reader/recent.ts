@@ -1,7 +1,5 @@
 /** The latest messages that a lane has read. Queues that keep up take their bodies from here, so a stalled queue holds none. */
-import { MIN_FREED_BYTES, markFreeable } from "@amqp/jetstream/util";
 import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
-import { unpooledCopy } from "../util/own-bytes.ts";
 
 /** How long a lane keeps unused messages, and how many. Higher limits take memory, and save slow queues a second read. */
 const RECENT_TICKS = 5;
@@ -10,8 +8,10 @@ const MAX_BYTES: number = 32 * 1024 * 1024;
 /** While all lanes of the process together hold more than this, each is limited to `MIN_BYTES`. */
 const MAX_SHARED_BYTES: number = 96 * 1024 * 1024;
 const MIN_BYTES: number = 1024 * 1024;
-/** Marks a message whose body is not here: the lane read only its headers, or a queue took the large original and may have freed it. */
+/** Marks a message whose body is not here: the lane read only its headers, or it is large and every queue has taken it. */
 const NO_BODY = -1;
+const LARGE_MESSAGE_BYTES: number = 40 * 1024;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 let sharedBytes = 0;
 
@@ -25,7 +25,7 @@ export class RecentMessages {
   above: number;
   readonly #messages: PulledMessage[] = [];
   readonly #sizes: number[] = [];
-  /** How many queues want each large message. A connection frees such a body when it is acknowledged, so all but the last get a copy. */
+  /** How many queues want each large message. Its body is not kept after the last of them, so that V8 can collect it young. */
   readonly #takers: Map<number, number> = new Map();
   /** For each recent tick, the sequence up to which no queue took a message. */
   readonly #unusedUpTo: number[] = [];
@@ -50,7 +50,7 @@ export class RecentMessages {
     this.#bytes += bytes;
     sharedBytes += bytes;
     if (!hasBody) this.#takers.set(message.sequence, NO_BODY);
-    else if (bytes >= MIN_FREED_BYTES) this.#takers.set(message.sequence, 0);
+    else if (bytes >= LARGE_MESSAGE_BYTES) this.#takers.set(message.sequence, 0);
   }
 
   /** Records that one more queue is going to take the message. */
@@ -59,7 +59,7 @@ export class RecentMessages {
     if (takers !== NO_BODY) this.#takers.set(sequence, takers + 1);
   }
 
-  /** Returns the message without taking it. Its body may be freed as soon as the caller yields. */
+  /** Returns the message without taking it. */
   peek(sequence: number): PulledMessage | undefined {
     if (sequence <= this.above) return undefined;
     const message = this.#messages[this.#countUpTo(sequence) - 1];
@@ -72,10 +72,8 @@ export class RecentMessages {
     if (message !== undefined && sequence < this.#lowestTaken) this.#lowestTaken = sequence;
     if (message === undefined || takers === undefined) return message;
     this.#takers.set(sequence, takers > 1 ? takers - 1 : NO_BODY);
-    if (takers <= 1) return message;
-    const body = unpooledCopy(message.body);
-    markFreeable(body);
-    return toPulled({ ...message, body, properties: Buffer.from(message.properties) });
+    if (takers <= 1) this.#messages[this.#countUpTo(sequence) - 1] = toPulled({ ...message, body: NO_BYTES });
+    return message;
   }
 
   since(above: number): readonly Pick<PulledMessage, "sequence" | "subject">[] {

@@ -301,11 +301,6 @@ class StreamDelivery implements Delivery {
     return this.#settled !== undefined;
   }
 
-  /** Each consumer reads the stream for itself. */
-  get ownsBody(): boolean {
-    return this.isSettled;
-  }
-
   settle(): void {
     this.isSettled = true;
     this.#settled?.();

@@ -18,15 +18,9 @@ function unshared(view: Uint8Array): Uint8Array {
   if (view.buffer.byteLength <= view.length * 2) return view;
   let copy = copies.get(view);
   if (copy === undefined) {
-    copy = unpooledCopy(view);
+    copy = Buffer.allocUnsafeSlow(view.length);
+    copy.set(view);
     copies.set(view, copy);
   }
-  return copy;
-}
-
-/** Copies the bytes into a buffer that holds nothing else. */
-export function unpooledCopy(bytes: Uint8Array): Uint8Array {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  copy.set(bytes);
   return copy;
 }

@@ -23,8 +23,6 @@ export interface Frame {
   /** Whether the header block is that one. */
   hasHead(block: Buffer): boolean;
   readonly body: Uint8Array;
-  /** The frame was gathered into a buffer of its own. */
-  readonly ownsBuffer?: boolean;
   /** Bytes of subject, reply, headers and payload, which the server counts against a pull's max_bytes. */
   readonly weight: number;
   /** The decimal number at the end of the subject, from that character on. */
@@ -47,12 +45,10 @@ export class OctetFrame implements Frame {
   #lastSubject = "";
   /** The subscription's id. */
   sid = 0;
-  ownsBuffer: boolean = false;
 
   /** Reads the `MSG` or `HMSG` line at `at`; false if it is incomplete. */
   read(octets: Buffer, at: number): boolean {
     this.#octets = octets;
-    this.ownsBuffer = false;
     const hasHead = octets[at] === H;
     let start = at + (hasHead ? HMSG : MSG);
     let end = endOfWord(octets, start);

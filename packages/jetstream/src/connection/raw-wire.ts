@@ -13,7 +13,6 @@
 import { Buffer } from "node:buffer";
 import { type ByteSink, NULL_SINK, Slab } from "@amqp/codec";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { free } from "../util/free.ts";
 import { WriteGuard } from "../util/write-guard.ts";
 import { type FrameHandler, OctetFrame } from "./frame.ts";
 import { type Outgoing, requireSubject, type Wire, type WireSubscription } from "./wire.ts";
@@ -330,6 +329,8 @@ const H = 72;
 const M = 77;
 /** Bytes by which the buffer of an incomplete line grows. */
 const LINE_GROWTH_BYTES = 1_024;
+/** Smaller chunks are not worth freeing (docs/contributors/performance-notes.md). */
+const MIN_FREED_CHUNK_BYTES = 40 * 1024;
 
 export interface SplitterListener {
   /** The handler of that subscription; undefined if it is not one of ours. */
@@ -351,12 +352,18 @@ export class Splitter {
     this.#listener = listener;
   }
 
+  /** Splits a socket's chunk into frames. A large chunk is freed if all of it was copied, so the caller must not read it again. */
   push(chunk: Buffer): void {
+    const isCopied = this.#split(chunk);
+    const { buffer, length } = chunk;
+    if (isCopied && length >= MIN_FREED_CHUNK_BYTES && length === buffer.byteLength)
+      (buffer as ArrayBuffer).transfer(0);
+  }
+
+  /** Returns true if no frame is a view of the chunk. */
+  #split(chunk: Buffer): boolean {
     let at = this.#gathered === undefined ? 0 : this.#gather(chunk);
-    if (at === chunk.length) {
-      free(chunk);
-      return;
-    }
+    if (at === chunk.length) return true;
     const first = at;
     let from = at;
     while (at < chunk.length) {
@@ -364,9 +371,7 @@ export class Splitter {
       if (end === 0 || end > chunk.length) {
         this.#rest(chunk, from, at);
         this.#begin(chunk, at, end === 0 ? 0 : end - at);
-        // Between two large frames: all of it was copied.
-        if (at === first) free(chunk);
-        return;
+        return at === first;
       }
       const handler = isMessage(chunk, at) ? this.#listener.handlerOf(this.#frame.sid) : undefined;
       if (handler !== undefined) {
@@ -377,6 +382,7 @@ export class Splitter {
       at = end;
     }
     this.#rest(chunk, from, at);
+    return false;
   }
 
   /** Where the frame at `at` ends, which may be beyond the chunk; 0 if its line is incomplete. */
@@ -411,8 +417,6 @@ export class Splitter {
     const whole = (this.#gathered as Buffer).subarray(0, this.#length);
     this.#gathered = undefined;
     this.#endOf(whole, 0);
-    // A small buffer is part of Node's pool.
-    this.#frame.ownsBuffer = whole.buffer.byteLength === whole.length;
     const handler = isMessage(whole, 0) ? this.#listener.handlerOf(this.#frame.sid) : undefined;
     if (handler === undefined) this.#listener.rest(whole);
     else handler(this.#frame);

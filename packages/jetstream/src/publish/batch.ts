@@ -200,8 +200,7 @@ export class Batch {
       let lines = sequence === 1 && isOnce !== true ? `Nats-Msg-Id: ${this.#id}\r\n` : "";
       if (messages.length > 1) lines += `${this.#batchLines(sequence)}${isLast ? "Nats-Batch-Commit: 1\r\n" : ""}`;
       const headers = withLines(head, lines);
-      // A repeat is copied: it may still wait for the socket when an earlier attempt is answered and the bodies are freed.
-      const payload = body.length === 1 && this.#attempts === 1 ? (body[0] as Uint8Array) : Buffer.concat(body);
+      const payload = body.length === 1 ? (body[0] as Uint8Array) : Buffer.concat(body);
       if (isLast) return link.request(subject, payload, { headers, timeout, atOnce: true, choose });
       link.wire.publish(subject, "", payload, headers);
     }

@@ -317,8 +317,6 @@ export class Sender {
   #lost(below: number): void {
     for (const publish of this.#plainBelow(below)) {
       const isRepeated = publish.sink.blocksWhenFull === true;
-      // The repeat may still wait for the socket when the first attempt is answered after all, and the body is freed.
-      if (isRepeated) publish.body = [Buffer.concat(publish.body)];
       this.#endPlain(publish, isRepeated ? "repeat" : "unknown");
     }
   }

@@ -35,7 +35,6 @@ import {
   UNCONFIRMED_LOSS,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { free } from "@amqp/jetstream/util";
 import { atMost, atMostUntil } from "@amqp/util";
 import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
@@ -55,6 +54,8 @@ import { dispatch } from "./methods/table.ts";
 import { Outbox } from "./outbox.ts";
 import { type CloseReason, toCloseReason } from "./reply.ts";
 
+/** Smaller chunks are not worth freeing (docs/contributors/performance-notes.md). */
+const MIN_FREED_CHUNK_BYTES = 40 * 1024;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 /** What a TLS handshake begins with: a record of type 22, version 3. */
 const TLS: Buffer = Buffer.from([22, 3]);
@@ -156,7 +157,9 @@ export class Connection
       const isViewed = this.#decoder.push(chunk, (type, channel, payload) =>
         this.#receiveFrame(type, channel, payload),
       );
-      if (!isViewed) free(chunk);
+      // The decoder has copied the whole chunk, so no message refers to its memory.
+      if (!isViewed && chunk.length >= MIN_FREED_CHUNK_BYTES && chunk.length === chunk.buffer.byteLength)
+        (chunk.buffer as ArrayBuffer).transfer(0);
     } catch (error) {
       // The stream is lost; the answer to our connection.close may still be read from where the next chunk begins.
       this.#decoder = this.#newDecoder();

@@ -8,7 +8,6 @@ import { contentOf } from "../message/content.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
-import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
 
 /** Output beyond this size is written before the tick ends. */
@@ -20,7 +19,6 @@ export class Outbox {
   readonly #socket: SocketCredit;
   readonly #unsentMax: number;
   readonly #gate: DeliveryGate;
-  readonly #bodies: SentBodies;
   #reservedBytes = 0;
   #scheduled: boolean = false;
   #closed: boolean = false;
@@ -34,7 +32,6 @@ export class Outbox {
     this.#gate = new DeliveryGate(owner, () => this.flush());
     this.#socket = new SocketCredit(limits.unsentDeliveries);
     this.#unsentMax = limits.unsent;
-    this.#bodies = new SentBodies(transport);
   }
 
   /** Bounds every consumer of the connection. */
@@ -75,13 +72,7 @@ export class Outbox {
     this.#gate.requireLease();
     this.#writer.deliver(channel, consumerTag, tag, redelivered, exchange, routingKey, properties, body, this.frameMax);
     this.#socket.delivered(this.unsent);
-    this.#bodies.sending(delivery.body, this.#writer.bytesPending);
     this.#schedule();
-  }
-
-  /** Frees the body of an acknowledged delivery, unless others may still read it. */
-  acknowledged({ body, ownsBody }: Delivery): void {
-    if (ownsBody === true) this.#bodies.acknowledged(body);
   }
 
   getOk(channel: number, tag: number, delivery: Delivery, messages: number): void {
@@ -128,7 +119,6 @@ export class Outbox {
   /** The transport has taken everything. */
   drained(): void {
     this.#socket.moved(this.unsent);
-    this.#bodies.free();
   }
 
   /** Writes the pending output now. */
@@ -136,7 +126,6 @@ export class Outbox {
     if (this.#closed || this.#writer.bytesPending === 0) return;
     if (!this.#gate.mayWrite()) return;
     this.writes++;
-    this.#bodies.writing(this.#writer.bytesPending);
     this.#writer.flush(this.#transport);
     this.#socket.moved(this.unsent);
   }

@@ -332,12 +332,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     return Math.min(this.#services.limits.messageSize, this.virtualHost.maxMessageSize);
   }
 
-  delivered(body: Uint8Array | undefined): void {
-    this.#output.delivered(body);
-  }
-
-  acknowledged(body: Uint8Array): void {
-    this.#output.acknowledged(body);
+  delivered(): void {
+    this.#output.delivered();
   }
 
   ready(): Promise<void> {

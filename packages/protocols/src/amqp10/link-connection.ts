@@ -42,10 +42,8 @@ export interface LinkConnection {
   readonly isCongested: boolean;
   /** The largest message that the virtual host accepts, in bytes. */
   readonly messageSize: number;
-  /** A delivery was written, and needs the lease when it leaves. Its `body` is given if all of it is in the output. */
-  delivered(body: Uint8Array | undefined): void;
-  /** The delivery with this body is acknowledged, so the body can be freed. */
-  acknowledged(body: Uint8Array): void;
+  /** A delivery was written, and needs the lease when it leaves. */
+  delivered(): void;
   /** Resolves when the socket takes more deliveries. */
   ready(): Promise<void>;
   readonly input: HeldInput;

@@ -4,7 +4,6 @@ import type { Credit } from "@amqp/core/ports";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
-import { SentBodies } from "../server/sent-bodies.ts";
 import type { Transport } from "../server/transport.ts";
 
 /** Output beyond this size is written before the turn ends. */
@@ -23,7 +22,6 @@ export class Output {
   readonly #limits: Limits;
   readonly #socket: SocketCredit;
   readonly #gate: DeliveryGate;
-  readonly #bodies: SentBodies;
   /** Output that waits for the lease. */
   #held: readonly Uint8Array[] = [];
   #isScheduled: boolean = false;
@@ -35,7 +33,6 @@ export class Output {
     this.#owner = owner;
     this.#socket = new SocketCredit(limits.unsentDeliveries);
     this.#gate = new DeliveryGate(owner, () => this.flush());
-    this.#bodies = new SentBodies(transport);
   }
 
   /** Bounds every consumer of the connection. */
@@ -58,17 +55,11 @@ export class Output {
     });
   }
 
-  /** A delivery is among the output. Only a `body` that is given here is freed later. */
-  delivered(body: Uint8Array | undefined): void {
+  /** A delivery is among the output. */
+  delivered(): void {
     this.#gate.requireLease();
-    if (body !== undefined && this.#held.length === 0) this.#bodies.sending(body, this.#owner.bytesPending);
     this.#socket.delivered(this.#unsent);
     if (this.#owner.bytesPending > EARLY_FLUSH_BYTES) this.flush();
-  }
-
-  /** The delivery is acknowledged, so its body can be freed. */
-  acknowledged(body: Uint8Array): void {
-    this.#bodies.acknowledged(body);
   }
 
   /** Resolves when the client has read enough for more deliveries; at once where it has. */
@@ -79,7 +70,6 @@ export class Output {
   /** The transport has taken everything. */
   drained(): void {
     this.#moved();
-    this.#bodies.free();
   }
 
   flush(): void {
@@ -103,10 +93,7 @@ export class Output {
 
   #write(pieces: readonly Uint8Array[]): void {
     this.#transport.cork();
-    for (const piece of pieces) {
-      this.#bodies.writing(piece.length);
-      this.#transport.write(piece);
-    }
+    for (const piece of pieces) this.#transport.write(piece);
     this.#transport.uncork();
     this.#moved();
   }

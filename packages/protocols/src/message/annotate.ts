@@ -65,13 +65,13 @@ export function offsetWriter(): ReturnType<NonNullable<PropertyCodec["offsetWrit
   let latest: (Omit<Stored, "body"> & { readonly template: Buffer; readonly at: number }) | undefined;
   return (message, offset) => {
     const { properties, format } = message;
-    if (latest?.format !== format || (latest.properties !== properties && !isSame(latest.properties, properties))) {
+    if (latest?.format !== format || !isSame(latest.properties, properties)) {
       const encoded = withOffset(message, PLACEHOLDER);
       if (encoded === undefined || encoded.length > PROFILE_PROPERTIES_MAX_BYTES) return properties;
       const template = Buffer.from(encoded);
       const at = template.indexOf(PLACEHOLDER_BYTES);
       if (at !== template.lastIndexOf(PLACEHOLDER_BYTES)) return withOffset(message, BigInt(offset)) ?? properties;
-      latest = { properties, format, template, at };
+      latest = { properties: Buffer.from(properties), format, template, at };
     }
     const written = Buffer.from(latest.template);
     written.writeUInt32BE(Math.floor(offset / 2 ** 32), latest.at);

@@ -40,9 +40,6 @@ export class UnackedDelivery implements Delivery {
   /** Its part of the memory budget; 0 if it needs no acknowledgement. */
   memoryBytes: number;
   isAmended: boolean = false;
-  ownsBody: boolean = false;
-  /** The queue has delivered the message before, so another connection may still be sending the same bytes. */
-  readonly isRepeated: boolean;
   lapse: Delivery["lapse"];
   holder: Delivery["holder"];
   returnCause: Delivery["returnCause"];
@@ -60,7 +57,6 @@ export class UnackedDelivery implements Delivery {
       releases = 0,
       group,
       message,
-      isReturned = false,
     }: Pick<DeliverEvent, "level" | "consumer" | "failures" | "releases" | "group" | "message"> & Partial<DeliverEvent>,
     isRedelivered: boolean,
     { exchange, routingKey }: { readonly exchange: string; readonly routingKey: string },
@@ -77,7 +73,6 @@ export class UnackedDelivery implements Delivery {
     this.bodyBytes = message.body.length;
     this.deliveredAt = settler === undefined ? 0 : Math.trunc(performance.now());
     this.redelivered = isRedelivered;
-    this.isRepeated = isRedelivered || isReturned;
     this.deliveryCount = failures;
     this.releases = releases + (message.routed?.releases ?? 0);
     this.isDeadLetter = message.routed?.isDeadLetter === true;
@@ -181,7 +176,6 @@ export class UnackedDeliveries {
   /** False if the delivery is void. */
   acknowledge(held: UnackedDelivery): boolean {
     if (!this.#remove(held)) return false;
-    held.ownsBody = !held.isRepeated;
     this.#acks.add(held.sequence, this.size);
     this.unstored.add(held.sequence);
     return true;

@@ -19,7 +19,6 @@ import {
   checkSize,
   checkUserId,
   type Flow,
-  freeing,
   isRefusal,
   type PublishOutcome,
   permittedRoute,
@@ -31,7 +30,6 @@ import {
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
 import { sleep } from "@amqp/util";
 import { checkExpiration } from "../../message/expiration.ts";
 import type { Limits } from "../../server/limits.ts";
@@ -191,9 +189,7 @@ export class ChannelPublisher {
     const { confirms } = this.#channel;
     this.#count(route, isRouted ? "routed" : "unroutableDropped");
     if (!isRouted) this.#countDropped(route, properties);
-    const isFreed = (body[0]?.length ?? 0) >= MIN_FREED_BYTES && route.isReply !== true;
-    const sink = isFreed ? freeing(confirms, body) : confirms;
-    this.#virtualHost.publish(route, properties, body, sink, confirms.open());
+    this.#virtualHost.publish(route, properties, body, confirms, confirms.open());
     this.#connection.published();
   }
 

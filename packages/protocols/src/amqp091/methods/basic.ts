@@ -218,7 +218,6 @@ export function settle(channel: Channel, unacked: readonly UnackedDelivery[], ho
   if (how === "complete") {
     channel.traffic.acknowledged += unacked.length;
     channel.flow.acknowledged.add(unacked.length);
-    for (const { delivery } of unacked) channel.outbox.acknowledged(delivery);
   }
   // A consumer's deliveries are usually adjacent: return its credit once per run.
   let consumer: Consumer | undefined;

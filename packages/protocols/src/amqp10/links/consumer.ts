@@ -101,8 +101,7 @@ export class Consumer implements OutgoingLink, Subscriber {
       delivery.settle("release");
       return;
     }
-    // Once the session's window is full, the rest of the body may be written at any later time.
-    this.#connection.delivered(this.#link.fitsWindow(0) ? delivery.body : undefined);
+    this.#connection.delivered();
     delivery.holder = this.#holder;
     this.#flow.delivered.add();
     const { traffic } = this.#connection;
@@ -158,7 +157,6 @@ export class Consumer implements OutgoingLink, Subscriber {
     for (const delivery of deliveries) {
       const held = delivery.context as Delivery;
       held.settle(outcome, modifiedProperties(held, state, this.#connection));
-      if (outcome === "complete" && held.ownsBody === true) this.#connection.acknowledged(held.body);
       if (!settled) delivery.settle(state);
     }
   }

@@ -8,7 +8,6 @@ import {
   checkUserId,
   type Flow,
   flowOf,
-  freeing,
   isRefusal,
   permittedRoute,
   type Refusal,
@@ -19,7 +18,6 @@ import {
   textIn,
 } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
-import { MIN_FREED_BYTES } from "@amqp/jetstream/util";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
 import { toError } from "../errors.ts";
@@ -201,9 +199,14 @@ export class Publisher implements IncomingLink {
       else this.#confirms.reject(delivery, error);
       return;
     }
-    const isFreed = payload.length >= MIN_FREED_BYTES && route.isReply !== true;
-    const sink = isFreed ? freeing(this.#confirms, [delivery.message]) : this.#confirms;
-    this.#connection.virtualHost.publish(route, head, [payload], sink, this.#confirms.expect(delivery), "amqp-1.0");
+    this.#connection.virtualHost.publish(
+      route,
+      head,
+      [payload],
+      this.#confirms,
+      this.#confirms.expect(delivery),
+      "amqp-1.0",
+    );
     this.#connection.published();
   }
 
