@@ -46,6 +46,20 @@ it.each(["amqp", "AMQPWSB10"])("carries AMQP 1.0 as %s", async (subprotocol) => 
   expect(sender.is_open()).toBe(true);
 });
 
+it("accepts the links that an AMQP 1.0 client attaches together with its open", async () => {
+  const container = create_container();
+  const dial = container.websocket_connect(WebSocketOfNode as never);
+  const details = dial(`ws://127.0.0.1:${gateway.port}/`, ["amqp"] as never, {});
+  const login = { username: "guest", password: "guest", reconnect: false };
+  const connection = container.connect({ ...login, connection_details: details } as never);
+  const senders = Array.from({ length: 500 }, () => connection.open_sender("/exchanges/amq.direct/key"));
+  await new Promise((resolve, reject) => {
+    connection.on("sendable", () => senders.every((sender) => sender.sendable()) && resolve(undefined));
+    connection.on("disconnected", () => reject(new Error("disconnected")));
+  });
+  connection.close();
+});
+
 it.skipIf(missingOpenssl() !== undefined)("carries Azure's SDK", async () => {
   const authority = new Authority();
   const { cert, key } = authority.issue("gateway");

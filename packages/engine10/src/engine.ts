@@ -270,8 +270,10 @@ export class Engine {
     const read = !handshake.held && (this.peer === undefined || this.#opened) && this.#readHandshake();
     // Counts both consumed and incomplete octets, so the limit does not depend on how they were split into chunks.
     const held = this.#reader.bytesHeld;
-    if ((read ? this.#received - held : held) <= this.#limits.handshakeOctets) return read;
-    const limit = `more than ${this.#limits.handshakeOctets} octets before the connection is open`;
+    const isBehindOpen = !read && this.peer !== undefined;
+    const maxBytes = this.#limits.handshakeOctets + (isBehindOpen ? MAX_PIPELINED_BYTES : 0);
+    if ((read ? this.#received - held : held) <= maxBytes) return read;
+    const limit = `more than ${maxBytes} octets before the connection is open`;
     this.#fail(errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, limit));
     return true;
   }
@@ -424,3 +426,5 @@ export class Engine {
 
 /** The shortest interval between empty frames, however small the peer's idle-time-out. */
 const MIN_KEEPALIVE_INTERVAL_MS = 100;
+/** Frames that may wait behind the peer's open until the host answers it (AMQP 2.4.2). A host that stops reading meanwhile stays below this. */
+const MAX_PIPELINED_BYTES = 1024 * 1024;

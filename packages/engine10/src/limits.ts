@@ -7,7 +7,7 @@ export interface Limits {
   readonly frameSize: number;
   /** Octets of a frame before the connection is open: a login's token must fit (AMQP 5.3.1 itself allows 512). */
   readonly handshakeFrameSize: number;
-  /** Octets that are taken of a peer whose connection is not open. */
+  /** Octets up to and including the peer's open. Another 1 MiB may wait behind it until the host opens. */
   readonly handshakeOctets: number;
   /** Sessions of the connection. */
   readonly sessions: number;

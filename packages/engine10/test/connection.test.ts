@@ -148,6 +148,15 @@ describe("before the connection is open", () => {
     }
   });
 
+  test.each([
+    [100_000, []],
+    [2_000_000, ["close by engine amqp:resource-limit-exceeded"]],
+  ])("%i octets behind an unanswered open lead to %j", (bytes, events) => {
+    const server = fresh({ server: { mechanisms: [], saslOptional: true }, limits: { handshakeOctets: 1000 } });
+    server.feed(octetsOf([HEADER.amqp, OPEN, Buffer.alloc(bytes)]));
+    expect(server.told).toEqual(["open peer undefined", ...events]);
+  });
+
   test("a max-frame-size below 512 is refused", () => {
     const server = fresh({ server: { mechanisms: [], saslOptional: true } });
     server.feed(octetsOf([HEADER.amqp, { type: "open", containerId: "c", maxFrameSize: 511 }]));

@@ -1,6 +1,7 @@
 /** `@amqp/protocols/shared`: the links, transactions and message formats that Service Bus shares with AMQP 1.0. Any release may change these exports. */
 
 export { toError } from "./amqp10/errors.ts";
+export { HeldDeliveries } from "./amqp10/held-input.ts";
 export type { IncomingLink, OutgoingLink } from "./amqp10/link-connection.ts";
 export { ACCEPTED, Confirms, type NotStored, RELEASED } from "./amqp10/links/confirms.ts";
 export { DeliveryEncoder } from "./amqp10/links/delivered.ts";

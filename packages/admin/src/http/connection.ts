@@ -45,6 +45,7 @@ const MAX_HEADER_BYTES = 16 * 1024;
 const PRE_LOGIN_CHUNK_BYTES = 1024;
 /** The allowance for WebSocket framing around an AMQP handshake. */
 const HANDSHAKE_FRAMING_BYTES = 1024;
+const MAX_PIPELINED_BYTES = 1024 * 1024;
 
 export class HttpProtocol implements SharedProtocol {
   readonly #server: Server;
@@ -194,6 +195,11 @@ export class HttpConnection implements ProtocolConnection {
     });
     this.#upgraded = protocol.accept(transport, services);
     return this.#upgraded;
+  }
+
+  /** Accepts the frames that an authenticated AMQP 1.0 client sends behind its open. */
+  allowPipelining(): void {
+    this.#handshakeBytesLeft += MAX_PIPELINED_BYTES;
   }
 
   // ProtocolConnection.

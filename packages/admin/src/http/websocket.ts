@@ -105,6 +105,10 @@ class WebSocketTransport implements Transport {
     this.#socket.resume();
   }
 
+  authenticated(): void {
+    this.#connection.allowPipelining();
+  }
+
   end(afterPeer: boolean = false): void {
     const socket = this.#socket;
     socket.resume(); // so that the peer's end is seen

@@ -191,6 +191,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#pauses.received(chunk.length);
     this.#engine.feed(chunk);
     this.#handleEvents();
+    // Frames behind the client's open wait in the socket until the open is answered.
+    if (this.#opened === undefined && this.#engine.peer !== undefined && !this.#engine.closed)
+      this.#pauses.pause("login");
     this.#watchUnsent();
   }
 
@@ -458,6 +461,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       this.#services.log.warn({ ...this.#fields(), mechanism, reason: refused }, "login refused");
     // Clients retry after a temporary failure, but not after bad credentials.
     const failure = refused === LOGIN_UNAVAILABLE ? SaslCode.SYS_TEMP : SaslCode.AUTH;
+    if (refused === undefined) this.#transport.authenticated?.();
     this.#engine.authenticated(refused === undefined ? SaslCode.OK : failure);
     this.#handleEvents();
   }
@@ -542,6 +546,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
           : CAPABILITIES.filter((each) => each !== ANONYMOUS_RELAY || !this.#hasKey),
     });
     this.#services.log.info(this.#fields(), "connection opened");
+    this.#pauses.resume("login");
     this.#tick();
     this.#handleEvents();
   }
@@ -581,6 +586,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   /** The engine has closed, and all links have returned their deliveries. */
   #onEngineClosed({ by, error, cause }: CloseEvent): void {
+    this.#pauses.resume("login");
     if (cause !== undefined) this.broke(cause);
     if (error !== undefined) this.#reason = `${error.condition} ${error.description ?? ""}`;
     else if (by === "peer") this.#reason = "the client closed it";
@@ -606,6 +612,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#releaseContainer?.();
     this.#nodes?.closed();
     await Promise.all(this.#finishing);
+    this.input.close();
     try {
       await this.#opened?.virtualHost.closeClient(this.#opened.client);
     } catch (error) {

@@ -1,4 +1,5 @@
 // Bounds the messages and requests that links have read and still hold, outside the window of a virtual host's publishes.
+import type { IncomingDelivery } from "@amqp/engine10";
 import type { ReadPauses } from "../server/flow-control.ts";
 
 /** Two atomic batches, so that one client keeps NATS busy, and the writes of others wait for little. */
@@ -17,6 +18,7 @@ export class HeldInput {
   readonly #pauses: ReadPauses;
   readonly #total: HeldTotal;
   #bytes = 0;
+  #isClosed: boolean = false;
 
   constructor(pauses: ReadPauses, total: HeldTotal) {
     this.#pauses = pauses;
@@ -29,11 +31,48 @@ export class HeldInput {
     return () => this.#add(-bytes - OVERHEAD_BYTES);
   }
 
+  /** Releases all bytes, so that a connection that has ended cannot pause the others. */
+  close(): void {
+    this.#add(-this.#bytes);
+    this.#isClosed = true;
+  }
+
   #add(bytes: number): void {
+    if (this.#isClosed) return;
     this.#bytes += bytes;
     this.#total.bytes += bytes;
     const isFull = this.#bytes > MAX_CONNECTION_BYTES || (this.#bytes > 0 && this.#total.bytes > this.#total.maxBytes);
     if (isFull) this.#pauses.pause("held");
     else this.#pauses.resume("held");
+  }
+}
+
+/** Deliveries that wait in arrival order. A delivery's bytes are held exactly as long as it is in here. */
+export class HeldDeliveries {
+  readonly #input: Pick<HeldInput, "hold">;
+  readonly #entries: { readonly delivery: IncomingDelivery; readonly release: () => void }[] = [];
+
+  constructor(input: Pick<HeldInput, "hold">) {
+    this.#input = input;
+  }
+
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  push(delivery: IncomingDelivery): void {
+    this.#entries.push({ delivery, release: this.#input.hold(delivery.size) });
+  }
+
+  /** Returns the oldest deliveries without removing them. */
+  peek(count: number = this.length): IncomingDelivery[] {
+    return this.#entries.slice(0, count).map(({ delivery }) => delivery);
+  }
+
+  /** Removes and returns the oldest deliveries. */
+  take(count: number = this.length): IncomingDelivery[] {
+    const taken = this.#entries.splice(0, count);
+    for (const { release } of taken) release();
+    return taken.map(({ delivery }) => delivery);
   }
 }

@@ -27,6 +27,8 @@ export interface Transport extends ByteSink {
   /** Stops reading: nothing is received until {@link resume}, but for what was under way. */
   pause(): void;
   resume(): void;
+  /** The client has authenticated. A transport that limits the bytes before a login must now accept frames behind the open. */
+  authenticated?(): void;
   /**
    * Ends after what was written has gone out; the peer gets a moment to read it, then the transport is destroyed.
    * @param afterPeer the peer asked for the close, and first gets a moment to end the transport itself. Some clients,

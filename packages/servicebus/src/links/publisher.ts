@@ -7,6 +7,7 @@ import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver, type St
 import {
   ACCEPTED,
   Confirms,
+  HeldDeliveries,
   type IncomingLink,
   type NodeConnection,
   type NotStored,
@@ -59,7 +60,7 @@ export class Publisher implements IncomingLink, Revocable {
   /** Deliveries that wait for an atomic batch. Later deliveries must not overtake them. */
   #pendingBatches = 0;
   /** Deliveries that wait until the gateway's records are up to date. */
-  #unrouted: (readonly [IncomingDelivery, release: () => void])[] = [];
+  readonly #unrouted: HeldDeliveries;
 
   constructor(
     link: Receiver,
@@ -72,6 +73,7 @@ export class Publisher implements IncomingLink, Revocable {
     this.#transactions = transactions;
     this.#target = target;
     this.#store = store;
+    this.#unrouted = new HeldDeliveries(connection.input);
     this.#connection = connection;
     this.#flow = flowOf(connection.traffic, link.session);
     link.answersOversized = true;
@@ -86,28 +88,22 @@ export class Publisher implements IncomingLink, Revocable {
     // The messages of a transaction are routed at its commit.
     const isRouted = delivery.state?.type !== "transactional-state";
     const catchingUp = isRouted && isFirst ? this.#store.catchUp() : undefined;
-    if (isRouted && (!isFirst || catchingUp !== undefined))
-      this.#unrouted.push([delivery, this.#connection.input.hold(delivery.size)]);
+    if (isRouted && (!isFirst || catchingUp !== undefined)) this.#unrouted.push(delivery);
     else this.#accept(delivery);
     if (catchingUp !== undefined) this.#connection.finish(this.#acceptAfter(catchingUp));
   }
 
   /** Microsoft's clients wait for an outcome even after a detach. */
   revoke(error: ErrorInput): void {
-    for (const [delivery, release] of this.#unrouted.splice(0)) {
-      this.#confirms.reject(delivery, error);
-      release();
-    }
+    for (const delivery of this.#unrouted.take()) this.#confirms.reject(delivery, error);
   }
 
   async #acceptAfter(catchingUp: Promise<void>): Promise<void> {
     const [{ status }] = await Promise.allSettled([catchingUp]);
-    const unrouted = this.#unrouted.splice(0);
-    for (const [delivery] of unrouted) {
+    for (const delivery of this.#unrouted.take()) {
       if (status === "fulfilled" && this.isServed()) this.#accept(delivery);
       else this.#confirms.reject(delivery, UNCONFIRMED);
     }
-    for (const [, release] of unrouted) release();
   }
 
   #accept(delivery: IncomingDelivery): void {

@@ -57,7 +57,7 @@ export class UnackedDelivery implements Delivery {
       releases = 0,
       group,
       message,
-    }: Pick<DeliverEvent, "level" | "consumer" | "failures" | "releases" | "group" | "message"> & Partial<DeliverEvent>,
+    }: Pick<DeliverEvent, "level" | "consumer" | "failures" | "releases" | "group" | "message">,
     isRedelivered: boolean,
     { exchange, routingKey }: { readonly exchange: string; readonly routingKey: string },
     settler: Settler | undefined,

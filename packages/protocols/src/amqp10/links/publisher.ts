@@ -21,6 +21,7 @@ import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
 import { toError } from "../errors.ts";
+import { HeldDeliveries } from "../held-input.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
 import { createIfMissing } from "./auto-create.ts";
 import { ACCEPTED, Confirms, type NotStored, RELEASED } from "./confirms.ts";
@@ -48,9 +49,7 @@ export class Publisher implements IncomingLink {
   /** Undefined: the address of each message. */
   readonly #target: Address | undefined;
   /** Messages waiting for a topology sync, and all that arrived after them. */
-  #waiting: IncomingDelivery[] = [];
-  /** For each of them. */
-  readonly #releases: (() => void)[] = [];
+  readonly #waiting: HeldDeliveries;
   #isCatchingUp: boolean = false;
   #isStarted: boolean = false;
   #isOver: boolean = false;
@@ -64,6 +63,7 @@ export class Publisher implements IncomingLink {
     this.#connection = connection;
     this.#flow = flowOf(connection.traffic, link.session);
     this.#target = target;
+    this.#waiting = new HeldDeliveries(connection.input);
   }
 
   /** The link is attached: the client may send. */
@@ -76,7 +76,7 @@ export class Publisher implements IncomingLink {
   delivery(delivery: IncomingDelivery): void {
     const error = checkTransfer(delivery);
     if (error !== undefined) this.#confirms.reject(delivery, error);
-    else if (this.#isCatchingUp) this.#wait(delivery);
+    else if (this.#isCatchingUp) this.#waiting.push(delivery);
     else if (!this.#publish(delivery, false)) this.#connection.finish(this.#catchUp(delivery));
   }
 
@@ -86,16 +86,6 @@ export class Publisher implements IncomingLink {
     this.#isOver = true;
     if (this.#isStarted) this.#connection.traffic.publishers--;
     this.#confirms.forget();
-  }
-
-  #wait(delivery: IncomingDelivery): void {
-    this.#waiting.push(delivery);
-    this.#releases.push(this.#connection.input.hold(delivery.size));
-  }
-
-  #takeWaiting(count: number): readonly IncomingDelivery[] {
-    for (const release of this.#releases.splice(0, count)) release();
-    return this.#waiting.splice(0, count);
   }
 
   /** Returns false if the message must wait for a topology sync. `isCurrent`: a sync has happened since it arrived. */
@@ -278,28 +268,31 @@ export class Publisher implements IncomingLink {
   /** Publishes the waiting messages in order, each after a topology sync that began after it arrived. */
   async #catchUp(first: IncomingDelivery): Promise<void> {
     this.#isCatchingUp = true;
-    this.#wait(first);
+    this.#waiting.push(first);
     while (this.#waiting.length > 0) {
       const covered = this.#waiting.length;
       const refusals = new Map<IncomingDelivery, Refusal>();
       try {
         await this.#connection.virtualHost.sync();
         if (this.#connection.autoCreate && this.#target === undefined) {
-          for (const delivery of this.#waiting.slice(0, covered)) {
+          for (const delivery of this.#waiting.peek(covered)) {
             const refusal = await this.#createDestination(delivery);
             if (refusal !== undefined) refusals.set(delivery, refusal);
           }
         }
       } catch {
-        for (const delivery of this.#takeWaiting(covered)) this.#confirms.settle(delivery, RELEASED);
+        for (const delivery of this.#waiting.take(covered)) this.#confirms.settle(delivery, RELEASED);
         continue;
       }
-      for (const delivery of this.#takeWaiting(covered)) {
+      for (const delivery of this.#waiting.take(covered)) {
         const refusal = refusals.get(delivery);
         if (refusal === undefined) this.#publish(delivery, true);
         else this.#refuse(delivery, refusal);
       }
-      while (this.#waiting[0] !== undefined && this.#publish(this.#waiting[0], false)) this.#waiting.shift();
+      for (const delivery of this.#waiting.peek()) {
+        if (!this.#publish(delivery, false)) break;
+        this.#waiting.take(1);
+      }
     }
     this.#isCatchingUp = false;
   }
