@@ -13,6 +13,7 @@ export function missingWork(history: History, setup: Setup, seconds: number): st
     "a purge": history.operations.some(({ messages = 0 }) => messages > 0),
     "an exclusive queue": history.ownerships.length > 0,
     "a reply queue": setup.replyClients === 0 || history.replyQueues > 0,
+    "a compared message": history.compared > 0,
     "a no-ack delivery": setup.settle !== "mixed" || history.deliveries.some(({ settlement }) => settlement === "sent"),
     "a commit": setup.protocol === "0-9-1" || history.transactions.some(({ outcome }) => outcome === "committed"),
   };

@@ -14,6 +14,7 @@ import { UNCONFIRMED_QUEUE } from "./actors/unconfirmed.ts";
 import { DELETED, UNBOUND } from "./deletions.ts";
 import type { Processes } from "./faults/processes.ts";
 import { type Leftovers, now } from "./history.ts";
+import { NEIGHBOUR } from "./namespaces.ts";
 import type { Random } from "./random.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
 import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
@@ -166,7 +167,9 @@ export async function deleteAll(
 /** A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log names. */
 async function deleteReported(world: World, natsClient: NatsClient, processes: Processes): Promise<void> {
   const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
-  const reported = warnings.map(({ text }) => consumerOf(world, JSON.parse(text).queue));
+  const reported = warnings
+    .map(({ text }): string => JSON.parse(text).queue)
+    .flatMap((queue) => [consumerOf(world, queue), queue, `${NEIGHBOUR}@${queue}`]);
   for (const name of await natsClient.consumers())
     if (reported.includes(name)) await natsClient.manager.consumers.delete(natsClient.streamName, name);
 }
@@ -185,7 +188,7 @@ async function look(natsClient: NatsClient, live: number, tenant: string | undef
     messages: await natsClient.messages(),
     consumers: await natsClient.consumers(),
     keys: keys
-      .map((key) => key.replace(`o.${tenant}.`, ""))
+      .map((key) => key.replace(`o.${tenant}.`, "").replace(`o.${NEIGHBOUR}.`, ""))
       .filter(
         (key) =>
           !key.startsWith("r.") &&

@@ -195,6 +195,8 @@ export interface History {
   readonly drained: Map<string, number>;
   /** Number of reply queues that were declared. */
   replyQueues: number;
+  /** Number of deliveries whose sections and properties were compared. */
+  compared: number;
   /** The ids of the messages that another NATS user has deleted from the stream. They need not arrive. */
   readonly deleted?: ReadonlySet<string>;
   storageFailure?: StorageFailure;
@@ -220,5 +222,6 @@ export function emptyHistory(exchanges: History["exchanges"]): History {
     complaints: [],
     drained: new Map(),
     replyQueues: 0,
+    compared: 0,
   };
 }

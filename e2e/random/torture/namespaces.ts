@@ -10,12 +10,15 @@ import { GUEST, type Login } from "./actors/peer.ts";
 import type { Setup } from "./setup.ts";
 
 export const TENANT = "shop";
+export const NEIGHBOUR = "neighbour";
 const TOKEN_LIFETIME_SECONDS = 7 * 24 * 3_600;
 const OBSERVER = { user: "observer", pass: "observer" };
 const OBSERVER_ENTRY = `{ user: ${OBSERVER.user}, password: ${OBSERVER.pass} }`;
 
 export interface Namespace {
   readonly login: Login;
+  /** The login of another tenant on the same gateways. */
+  readonly neighbour?: Login;
   /** Added to the gateways' environment. */
   readonly env: Readonly<Record<string, string>>;
   /** The prefix of its consumers and records, if it has one. */
@@ -36,13 +39,21 @@ export async function createNamespace(kind: Setup["namespace"], hasServiceBus = 
       return { login: GUEST, env: { NATS_USER: "gateway", NATS_PASSWORD: "gateway" }, nats: { conf, login: OBSERVER } };
     }
     case "virtual-host":
-      return { login: { ...GUEST, virtualHost: TENANT }, env: { AMQP_VHOSTS: TENANT }, tenant: TENANT };
+      return {
+        login: { ...GUEST, virtualHost: TENANT },
+        neighbour: GUEST,
+        env: { AMQP_VHOSTS: TENANT },
+        tenant: TENANT,
+      };
     case "jwt-tenant": {
       const key = await signing("torture");
-      const password = await token(key, { org: TENANT, exp: now() + TOKEN_LIFETIME_SECONDS });
+      const loginOf = async (org: string): Promise<Login> => ({
+        ...GUEST,
+        password: await token(key, { org, exp: now() + TOKEN_LIFETIME_SECONDS }),
+      });
       const keys = jsonFile(JSON.stringify({ keys: [key.jwk] }));
       const env = { AMQP_AUTH: "jwt", AMQP_JWT_JWKS: keys, AMQP_JWT_ISSUER: ISSUER, AMQP_JWT_AUDIENCE: AUDIENCE };
-      return { login: { ...GUEST, password }, env, tenant: TENANT };
+      return { login: await loginOf(TENANT), neighbour: await loginOf(NEIGHBOUR), env, tenant: TENANT };
     }
     case "nats-account": {
       const file = documented("conf", "nats.conf");

@@ -15,6 +15,7 @@ import { Reader } from "./actors/reader.ts";
 import { replyClient } from "./actors/reply-client.ts";
 import { topologist } from "./actors/topologist.ts";
 import { UnconfirmedPublisher } from "./actors/unconfirmed.ts";
+import { VariedMessages } from "./actors/varied.ts";
 import { missingWork } from "./coverage.ts";
 import { deleteAndAge, nothingDeletedReturns } from "./deletions.ts";
 import { deleteAll, drain } from "./drain.ts";
@@ -77,6 +78,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   const processes = await Processes.start(gateways, natsServer, history.faults, env, program);
   const observer = await openNats(natsServer.urls, namespace.nats?.login, namespace.ownStream);
   const unconfirmed = new UnconfirmedPublisher(world, random("unconfirmed"));
+  const varied = new VariedMessages(world, random("varied"));
   const observed: Violation[] = [];
   let reader: Reader | undefined;
   const startReader = async (): Promise<void> => {
@@ -85,6 +87,7 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
   try {
     await prepare(world, random("prepare"), "parked", world.parked);
     await deleteAndAge(world, random("age"), observer, processes);
+    await varied.runAlone();
     await churnAlone(world, random, options.seconds);
     // A storage fault would leave gaps in the reader's sequences, so the reader starts after it.
     if (storage === undefined) await startReader();
@@ -106,7 +109,8 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
       while (missingWork(history, setup, options.seconds).length > 0 && now() < deadline) await sleep(500);
       world.stopping.abort();
     };
-    await Promise.all([...startActors(world, random, rate), unconfirmed.run(), schedule.then(stop)]);
+    await Promise.all([...startActors(world, random, rate), unconfirmed.run(), varied.run(), schedule.then(stop)]);
+    await varied.deleteQueues();
     if (reader !== undefined) history.reading = await reader.stop();
     await drain(world, random("drain"), observer);
     observed.push(
@@ -122,7 +126,11 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
     await processes.stop();
   }
   const logs = processes.logs();
-  return { history, violations: [...check(history), ...observed, ...nothingStalls(logs, history.faults)], logs };
+  return {
+    history,
+    violations: [...check(history), ...observed, ...varied.violations, ...nothingStalls(logs, history.faults)],
+    logs,
+  };
 }
 
 /**
@@ -221,6 +229,7 @@ export function summary(history: History): string {
     `${operations.length} operations (${unknown} unknown)`,
     `${drained.size} queues drained`,
     `${history.replyQueues} reply queues`,
+    `${history.compared} compared in full`,
     reading === undefined ? "no native reader" : `${reading.read} read natively during ${reading.trims} trims`,
     kinds.length === 0 ? "no faults" : kinds.join(", "),
   ].join("; ");

@@ -1,8 +1,10 @@
 // A client of AMQP 1.0 for the torture: one connection with one link, on the engine's client role.
+
 import { connect, type Socket } from "node:net";
 import { type AttachFields, Engine, type Event, type Receiver, type Sender } from "@amqp/engine10";
 import { until } from "../../../harness/patience.ts";
 import type { World } from "../world.ts";
+import type { Login } from "./peer.ts";
 
 /** How long a gateway may take to open a link: a stopped one's port still accepts. */
 const OPENING = 15_000;
@@ -28,14 +30,14 @@ export class Client10 {
   #isDrained: boolean = false;
   #end: (inOrder: boolean) => void = () => undefined;
 
-  private constructor(world: World, gateway: number, port: number, handle: (event: Event) => void) {
+  private constructor(world: World, gateway: number, port: number, login: Login, handle: (event: Event) => void) {
     this.gateway = gateway;
     this.#world = world;
     this.#handle = handle;
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
     });
-    const { user, password, virtualHost } = world.namespace.login;
+    const { user, password, virtualHost } = login;
     const client = { mechanism: "PLAIN", response: Buffer.from(`\0${user}\0${password}`) };
     this.#engine = new Engine({ containerId: "torture", client, wake: () => setImmediate(() => this.#turn()) });
     this.#socket = connect(port, "127.0.0.1");
@@ -55,10 +57,11 @@ export class Client10 {
     role: "sender" | "receiver",
     fields: AttachFields,
     handle: (event: Event) => void,
+    login: Login = world.namespace.login,
   ): Promise<Client10 | undefined> {
     const port = world.portOf(gateway);
     if (port === undefined) return undefined;
-    const client = new Client10(world, gateway, port, (event) => {
+    const client = new Client10(world, gateway, port, login, (event) => {
       if (event.type === "open") client.#engine.begin()[role]("link", fields);
       else handle(event);
     });

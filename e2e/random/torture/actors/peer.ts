@@ -1,6 +1,13 @@
 // A client of the torture: one connection whose answers, deliveries and confirms are sorted as they come, so that an
 // actor can ask, publish and be delivered to at once. On the harness's raw socket.
-import { type FieldsInput, type FieldsOf, fromPlain, type MethodName, PROTOCOL_HEADER } from "@amqp/codec";
+import {
+  type FieldsInput,
+  type FieldsOf,
+  fromPlain,
+  type MethodName,
+  PROTOCOL_HEADER,
+  type PropertiesInput,
+} from "@amqp/codec";
 import { AmqpSocket, type Received } from "../../../harness/socket.ts";
 
 export interface Login {
@@ -19,7 +26,7 @@ export type Answer =
 
 /** What a connection is told of without having asked. */
 export interface PeerListener {
-  delivered?(channel: number, fields: FieldsOf<"basic.deliver">, body: Buffer): void;
+  delivered?(channel: number, fields: FieldsOf<"basic.deliver">, body: Buffer, properties: Buffer): void;
   confirmed?(kind: "ack" | "nack", tag: number, multiple: boolean): void;
   returned?(body: Buffer): void;
   cancelled?(channel: number, consumerTag: string): void;
@@ -48,6 +55,7 @@ export class Peer {
   readonly #listener: PeerListener;
   readonly #pending: Pending[] = [];
   #content: { readonly name: Content; readonly channel: number; readonly fields: unknown } | undefined;
+  #properties: Buffer = Buffer.alloc(0);
   #left = 0;
   #pieces: Buffer[] = [];
   #open = true;
@@ -103,7 +111,16 @@ export class Peer {
   }
 
   publish(channel: number, to: Partial<FieldsInput<"basic.publish">>, body: Buffer, priority?: number): void {
-    if (this.#open) this.#socket.publish(channel, to, body, { deliveryMode: 2, priority });
+    this.publishWith(channel, to, body, { deliveryMode: 2, priority });
+  }
+
+  publishWith(
+    channel: number,
+    to: Partial<FieldsInput<"basic.publish">>,
+    body: Buffer,
+    properties: PropertiesInput,
+  ): void {
+    if (this.#open) this.#socket.publish(channel, to, body, properties);
   }
 
   /** Without a word, as a client that crashed. */
@@ -125,6 +142,7 @@ export class Peer {
   #take(received: Received): void {
     if (received.kind === "header") {
       this.#left = received.bodySize;
+      this.#properties = received.properties;
       this.#pieces = [];
       if (this.#left === 0) this.#whole();
     } else if (received.kind === "body") {
@@ -141,7 +159,7 @@ export class Peer {
     const body = Buffer.concat(this.#pieces);
     if (content.name === "basic.return") this.#listener.returned?.(body);
     else if (content.name === "basic.deliver")
-      this.#listener.delivered?.(content.channel, content.fields as FieldsOf<"basic.deliver">, body);
+      this.#listener.delivered?.(content.channel, content.fields as FieldsOf<"basic.deliver">, body, this.#properties);
     else {
       const fields = { ...(content.fields as FieldsOf<"basic.get-ok">), body };
       this.#answer(content.channel, { kind: "ok", name: "basic.get-ok", fields });
