@@ -165,8 +165,8 @@ const protocols = zone(
   ),
   zone("amqp10", frontEnd("amqp10")),
   zone("management", frontEnd("management")),
-  zone("{message,arguments}", [
-    forbid("message/ and arguments/ are below all front ends.", folders(...FRONT_ENDS, "server", "auth")),
+  zone("{message,arguments,publishing}", [
+    forbid("message/, arguments/ and publishing/ are below all front ends.", folders(...FRONT_ENDS, "server", "auth")),
     corePorts,
   ]),
   {

@@ -136,8 +136,8 @@ export class Transactor {
   }
 
   /** Sends octets that need be no message; resolves to their outcome. */
-  async sendOctets(link: Sender, octets: Uint8Array): Promise<DeliveryState> {
-    return await this.#deliver(link, octets);
+  async sendOctets(link: Sender, octets: Uint8Array, txnId?: Uint8Array): Promise<DeliveryState> {
+    return await this.#deliver(link, octets, txnId && { type: "transactional-state", txnId });
   }
 
   /** The next message, when it comes. */

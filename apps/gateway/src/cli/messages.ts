@@ -46,9 +46,14 @@ export interface PublishOptions {
   readonly transient?: true;
 }
 
+export interface PublishTarget {
+  readonly management: Management;
+  readonly limits: { readonly messageSize: number };
+}
+
 /** Publishes one message and waits until it is stored. Without a body it is read from standard input. */
 export async function publish(
-  management: Management,
+  target: PublishTarget,
   exchange: string,
   routingKey: string,
   { body, header = [], contentType, transient }: PublishOptions,
@@ -61,12 +66,12 @@ export async function publish(
   };
   if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
   const octets = body === undefined ? await buffer(process.stdin) : Buffer.from(body);
-  await store(management, { exchange, routingKey, properties, body: octets });
+  await store(target, { exchange, routingKey, properties, body: octets });
   print("stored");
 }
 
 /** Publishes a message for each JSON line of standard input, in order, and stops at the first that fails. */
-export async function publishLines(management: Management, exchange?: string, routingKey?: string): Promise<void> {
+export async function publishLines(target: PublishTarget, exchange?: string, routingKey?: string): Promise<void> {
   if (process.stdin.isTTY) printError("type a line of JSON for each message; Ctrl-D ends the input");
   let lineNumber = 0;
   let stored = 0;
@@ -75,7 +80,7 @@ export async function publishLines(management: Management, exchange?: string, ro
     try {
       const message = fromJsonLine(line, exchange, routingKey);
       if (message === undefined) continue;
-      await store(management, message);
+      await store(target, message);
       stored += 1;
     } catch (error) {
       throw new BootError(`stored ${stored}, then stopped at line ${lineNumber}`, (error as Error).message);
@@ -84,8 +89,8 @@ export async function publishLines(management: Management, exchange?: string, ro
   print(`stored ${stored}`);
 }
 
-async function store(management: Management, message: MessageToPublish): Promise<void> {
-  if (granted(await management.publish(message)).routed) return;
+async function store({ management, limits }: PublishTarget, message: MessageToPublish): Promise<void> {
+  if (granted(await management.publish(message, limits)).routed) return;
   const key = JSON.stringify(message.routingKey);
   throw new BootError(`the exchange routes the key ${key} to no queue`, `bind a queue, or see ${PROGRAM} topology`);
 }

@@ -33,7 +33,7 @@ import { addShovels } from "./shovels.ts";
 import { status } from "./status.ts";
 import { showQueues, showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
-import { addPlace, granted, manage, readPlace, visit } from "./visit.ts";
+import { addPlace, granted, manage, readMessageLimit, readPlace, visit } from "./visit.ts";
 
 const machine: Machine = thisMachine();
 
@@ -262,13 +262,14 @@ function addMessages(line: Command): void {
     )
     .action(
       (exchange: string | undefined, key: string | undefined, options: PublishOptions & Json, command: Command) => {
-        if (options.json) return on(command, (management) => publishLines(management, exchange, key));
+        const limits = readMessageLimit(command, machine);
+        if (options.json) return on(command, (management) => publishLines({ management, limits }, exchange, key));
         if (exchange === undefined || key === undefined)
           throw new BootError(
             `missing required argument '${exchange === undefined ? "exchange" : "key"}'`,
             "see publish --help",
           );
-        return on(command, (management) => publish(management, exchange, key, options));
+        return on(command, (management) => publish({ management, limits }, exchange, key, options));
       },
     );
   const lines = "print one line of JSON for each message";

@@ -94,6 +94,11 @@ export function readPlace(command: Command, machine: Machine): Place {
   return { ...locate(command, machine), audit: describeCommand(command) };
 }
 
+/** Reads the size limit from the command's own settings, because it publishes without a gateway. @throws BadSetting */
+export function readMessageLimit(command: Command, machine: Machine): { readonly messageSize: number } {
+  return { messageSize: read(gatherSettings(settingFlags(command), machine.env), "maxMessageSize") };
+}
+
 function locate(command: Command, machine: Machine): Place {
   for (const warning of unknownVariables(machine.env)) warn(warning);
   const gathered = withRabbitMqVolume(gatherSettings(settingFlags(command), machine.env));

@@ -116,6 +116,10 @@ export class Shovels {
 function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omit<PumpEnds, "halt"> {
   const shovel = parseShovel(value);
   const { source, destination, prefetch, deleteAfter } = shovel;
+  const staysInVirtualHost = source.uris.some(
+    (from) => from.host === "" && destination.uris.some((to) => to.host === "" && to.vhost === from.vhost),
+  );
+  let sourceQueue: string | undefined;
   const hop = {
     ...{ "shovelled-by": "amqp", "shovel-type": "dynamic", "shovel-name": name, "shovel-vhost": vhost },
     ...describeHop("src", source),
@@ -125,6 +129,7 @@ function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omi
     openSource: opener(source, name, options),
     prepareSource: async (endpoint, receiver) => {
       const queue = source.queue ?? (await endpoint.bindTemporaryQueue(source.exchange ?? "", source.key ?? ""));
+      if (staysInVirtualHost) sourceQueue = queue;
       const length = source.queue === undefined ? 0 : await endpoint.ensureQueue(queue, source.queueArguments);
       const total =
         deleteAfter === "never" ? Number.POSITIVE_INFINITY : deleteAfter === "queue-length" ? length : deleteAfter;
@@ -139,6 +144,7 @@ function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omi
       exchange: destination.queue === undefined ? (destination.exchange ?? exchange) : "",
       routingKey: destination.queue ?? destination.key ?? routingKey,
       mandatory: destination.queue !== undefined,
+      sourceQueue,
       properties: changeProperties(properties, {
         set: shovel.properties,
         hop: shovel.addsForwardHeaders ? hop : undefined,

@@ -104,9 +104,12 @@ function toManagementUser(user: AuthenticatedUser, hosts: VirtualHosts): Managem
         ? user.vhosts
         : (await hosts.names()).filter((name) => record === undefined || permissionIn(record, name) !== undefined),
     manage: async (name) => {
-      if ((name === "/" && record === undefined) || user.vhosts.includes(name)) return new Management(user.virtualHost);
+      if ((name === "/" && record === undefined) || user.vhosts.includes(name))
+        return new Management(user.virtualHost, undefined, undefined, user.user);
       const entered = await user.enter?.(name);
-      return entered === undefined ? undefined : new Management(entered.virtualHost, () => entered.leave());
+      return entered === undefined
+        ? undefined
+        : new Management(entered.virtualHost, () => entered.leave(), undefined, user.user);
     },
     leave: () => user.leave(),
   };

@@ -469,12 +469,7 @@ export class LocalVirtualHost implements VirtualHost {
     format?: MessageFormat,
     hiddenKeys?: readonly string[],
   ): void {
-    const replies = new Map(routes.filter(({ isReply }) => isReply).map((route) => [route.routingKey, route]));
-    for (const route of replies.values())
-      this.#reply(
-        { route, properties, format: format ?? "amqp-0-9-1", body },
-        route === routes[0] ? undefined : routes[0].routingKey,
-      );
+    this.#replyToAll(routes, { properties, format: format ?? "amqp-0-9-1", body });
     const told = this.#tracer === undefined ? sink : traced(this.#tracer, routes[0], properties, sink);
     this.#routing.publishToAll(routes, { properties, body, sink: told, tag, format, hiddenKeys });
   }
@@ -489,28 +484,36 @@ export class LocalVirtualHost implements VirtualHost {
 
   async commit(messages: readonly RoutedMessage[], settlements: readonly Settlement[]): Promise<CommitOutcome> {
     const areRoutable = (): boolean =>
-      messages.every((message) => !message.mandatory || this.routable(message.route, message));
+      messages.every(
+        (message) =>
+          !message.mandatory ||
+          this.routable(message.route, message, message.needsFirstRoute ? undefined : message.others),
+      );
     if (!(this.isCurrent && areRoutable())) {
       await this.sync();
       if (!areRoutable()) return "unroutable";
     }
     const { topology } = this.#replica.context;
-    const stored = messages.filter(({ route }) => route.isReply !== true);
+    const stored = messages.filter(({ route, others = [] }) => route.isReply !== true || others.length > 0);
     const place = { jetstream: this.#jetstream, topology, holdsLease: () => this.#replica.holdsLease };
     const outcome = await this.#routing.commit(stored, (publications) => commit(place, publications, settlements));
     if (outcome !== "stored") return outcome;
     for (const message of messages) {
-      const { route, mandatory, properties, format } = message;
-      if (route.isReply === true) this.#reply(message);
-      else if (!mandatory && !this.routable(route, message))
-        this.discards.record({
-          kind: "exchange",
-          name: route.exchange,
-          reason: "unroutable",
-          message: { subject: route.subject, properties, format },
-        });
+      const { route, others = [], mandatory } = message;
+      if (route.isReply === true || others.length > 0) this.#replyToAll([route, ...others], message);
+      message.committed?.(mandatory || this.routable(route, message, others) ? "routed" : "dropped");
     }
     return outcome;
+  }
+
+  /** Sends the message once to each reply address among the routes. */
+  #replyToAll(
+    routes: readonly [Route, ...Route[]],
+    content: Pick<RoutedMessage, "properties" | "format" | "body">,
+  ): void {
+    const replies = new Map(routes.filter(({ isReply }) => isReply).map((route) => [route.routingKey, route]));
+    for (const route of replies.values())
+      this.#reply({ ...content, route }, route === routes[0] ? undefined : routes[0].routingKey);
   }
 
   #reply({ route, properties, format, body }: Omit<RoutedMessage, "mandatory">, routingKey?: string): void {

@@ -25,12 +25,17 @@ export class OpenClient implements Client {
   /** Undefined for an in-process client. */
   readonly connection: DescribedConnection | undefined;
   readonly consumers: NonNullable<Client["consumers"]> = new Set();
+  readonly traffic: Traffic = new Traffic();
   readonly #clients: Clients;
   #commands: AbortController = new AbortController();
 
   constructor(clients: Clients, connection: DescribedConnection | undefined) {
     this.#clients = clients;
     this.connection = connection;
+  }
+
+  get counts(): TrafficCounts {
+    return this.connection?.traffic ?? this.traffic;
   }
 
   get signal(): AbortSignal {
@@ -111,8 +116,7 @@ export class Clients {
 
   /** Idempotent. */
   close(id: string): void {
-    const traffic = this.#open.get(id)?.connection?.traffic;
-
+    const traffic = this.#open.get(id)?.counts;
     this.#open.delete(id);
     if (traffic === undefined) return;
     this.#closedTraffic.add(traffic);
@@ -142,7 +146,7 @@ export class Clients {
   traffic(): TrafficCounts {
     const all = new Traffic();
     all.add(this.#closedTraffic);
-    for (const { connection } of this.connected()) all.add(connection.traffic);
+    for (const { counts } of this.#open.values()) all.add(counts);
     return all;
   }
 

@@ -9,6 +9,7 @@
 import type { Settings } from "@amqp/topology";
 import type { ExchangeKind, Named } from "@amqp/translator";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
+import type { Traffic } from "../traffic.ts";
 import type { CommitOutcome, Settlement } from "./commit.ts";
 import type { Credit } from "./credit.ts";
 import type { DiscardedMessage, DiscardRecorder } from "./discards.ts";
@@ -54,6 +55,8 @@ export interface Client {
   refused(refusal: Refusal | (Pick<Refusal, "code" | "text"> & { readonly name: string })): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
+  /** A client without a connection counts its messages here, for monitoring. */
+  readonly traffic?: Traffic | undefined;
   /** Counts a publish to the exchange of that route, for monitoring. */
   countPublish?(route: Pick<Route, "exchange">): void;
   /** Counts a publish that reached no queue. Without `dropped`, it was returned to the client. */
@@ -64,7 +67,19 @@ export interface Client {
 
 /** The same client with another signal. Its cleanup has none, because that must run after it has left. */
 export function withSignal(client: Client, signal?: AbortSignal): Client {
-  return { id: client.id, refused: (refusal) => client.refused(refusal), ...(signal && { signal }) };
+  // The type requires the optional members too, so that none is forgotten.
+  const members: Required<Omit<Client, "signal">> = {
+    id: client.id,
+    connection: client.connection,
+    traffic: client.traffic,
+    consumers: client.consumers ?? new Set(),
+    leave: () => client.leave?.(),
+    refused: (refusal) => client.refused(refusal),
+    publishBlocked: (target) => client.publishBlocked?.(target),
+    countPublish: (route) => client.countPublish?.(route),
+    countUnroutable: (route, dropped) => client.countUnroutable?.(route, dropped),
+  };
+  return { ...members, ...(signal && { signal }) };
 }
 
 /** How a queue was declared, and its bindings to exchanges other than the default one. */
@@ -109,7 +124,14 @@ export interface Route {
 export interface RoutedMessage {
   /** The transaction fails if no queue takes it. */
   readonly mandatory: boolean;
+  /** Only a queue of {@link route} satisfies {@link mandatory}. */
+  readonly needsFirstRoute?: boolean;
   readonly route: Route;
+  /** The routes of its further keys, and the keys that its properties do not name: see {@link VirtualHost.publishToAll}. */
+  readonly others?: readonly Route[] | undefined;
+  readonly hiddenKeys?: readonly string[] | undefined;
+  /** Called once it is stored, with whether a queue took it. */
+  readonly committed?: (fate: "routed" | "dropped") => void;
   readonly properties: Properties;
   readonly body: readonly Uint8Array[];
   readonly format: MessageFormat;

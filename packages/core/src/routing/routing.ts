@@ -304,13 +304,7 @@ export class Routing {
       return undefined;
     }
     const { origin = routes[0].subject, failures, releases } = publish.due ?? NOT_DUE;
-    const keysFor = publish.hiddenKeys?.length
-      ? keysByCopy(
-          publish.hiddenKeys,
-          routes,
-          (route) => this.#graph.reach([route], publish, publish.due?.hasWaited).queues,
-        )
-      : undefined;
+    const keysFor = this.#hiddenKeysByCopy(routes, publish);
     const isMarked = isDeadLetter || keysFor !== undefined || failures !== undefined;
     const formerFailures = (serves(this.#options.profile, "former-failures") && publish.formerFailures) || undefined;
     const { accepted } = publish;
@@ -382,8 +376,11 @@ export class Routing {
   #planAll(messages: readonly RoutedMessage[], arrival: number): readonly Publication[] | CommitOutcome | Wait {
     const publications: Publication[] = [];
     const loads = new Map<Admission, Load>();
-    for (const { route, ...message } of messages) {
-      const plan = this.#syncFor(route, arrival) ?? this.#plan([route], message, arrival);
+    for (const { route, others = NONE, ...message } of messages) {
+      const routes: Routes = [route, ...others];
+      // Further routes reach only the queues that the cache knows.
+      if (others.length > 0 && arrival > this.#syncedUpTo) return this.#sync();
+      const plan = this.#syncFor(route, arrival) ?? this.#plan(routes, message, arrival);
       if (plan instanceof Promise) return plan;
       if (plan.denied !== undefined) return "denied";
       if ((plan.streams?.length ?? 0) + (plan.delayed?.length ?? 0) > 0) return "not-atomic";
@@ -395,15 +392,29 @@ export class Routing {
         const before = loads.get(admission) ?? { messages: 0, bytes: 0 };
         loads.set(admission, { messages: before.messages + 1, bytes: before.bytes + bodySize(message) });
       }
-      const routed = message.routed ?? { origin: route.subject, isDeadLetter: false };
-      for (const subject of plan.subjects)
-        publications.push(
-          subject === route.subject
-            ? { ...message, subject }
-            : { ...message, subject, routed, isForLevel: this.#graph.isLevel(subject) },
-        );
+      publications.push(...this.#toPublications(routes, message, plan));
     }
     return admitAll(loads, arrival) ?? publications;
+  }
+
+  #toPublications(routes: Routes, message: Omit<RoutedMessage, "route">, plan: Plan): Publication[] {
+    const origin = routes[0].subject;
+    const shown = message.routed ?? { origin, isDeadLetter: false };
+    const keysFor = this.#hiddenKeysByCopy(routes, message);
+    return plan.subjects.map((subject, copy) => {
+      if (subject === origin && keysFor === undefined) return { ...message, subject };
+      const routed = keysFor === undefined ? shown : { ...shown, hiddenKeys: keysFor(targetsOf(plan, copy)) };
+      return { ...message, subject, routed, isForLevel: this.#graph.isLevel(subject) };
+    });
+  }
+
+  #hiddenKeysByCopy(routes: Routes, message: Message): ReturnType<typeof keysByCopy> | undefined {
+    if (!message.hiddenKeys?.length) return undefined;
+    return keysByCopy(
+      message.hiddenKeys,
+      routes,
+      (route) => this.#graph.reach([route], message, message.due?.hasWaited).queues,
+    );
   }
 
   /** Starts a sync if the cache may lack a confirmed binding that decides where the message is stored. */

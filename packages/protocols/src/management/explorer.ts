@@ -13,11 +13,8 @@ import { peekProperty } from "@amqp/codec";
 import {
   type Client,
   type CommitOutcome,
-  checkSize,
   type Delivery,
   isRefusal,
-  type PublishOutcome,
-  permittedRoute,
   type Refusal,
   type RoutedMessage,
   serves,
@@ -26,7 +23,6 @@ import {
 import { toName, toWord } from "@amqp/translator";
 import { contentOf } from "../message/content.ts";
 import type { MessageEdit } from "../message/edit.ts";
-import { checkExpiration } from "../message/expiration.ts";
 import {
   type BrowsedMessage,
   checkLoopingMove,
@@ -42,6 +38,7 @@ import {
 } from "../message/explorer.ts";
 import type { JsonObject } from "../message/json.ts";
 import { asMoved } from "../message/x-death.ts";
+import { PublishGate, storeSeparately } from "../publishing/gate.ts";
 import { applyEdit, type StoredContent } from "./edit.ts";
 import { propertiesToJson, typedHeadersOf } from "./properties.ts";
 import { shownRoute } from "./shown-route.ts";
@@ -86,11 +83,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
   readonly #virtualHost: VirtualHost;
   readonly #client: Client;
   readonly #queue: string;
+  readonly #gate: PublishGate;
 
   constructor(virtualHost: VirtualHost, client: Client, queue: string) {
     this.#virtualHost = virtualHost;
     this.#client = client;
     this.#queue = queue;
+    this.#gate = new PublishGate({ source: "move", virtualHost, client });
   }
 
   async *scan({ looping, sequences }: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
@@ -344,36 +343,26 @@ export class AmqpQueueExplorer implements QueueExplorer {
 
   /** For stream queues and delayed exchanges, which no transaction reaches. A kill can leave this batch in both places. */
   async #publishThenComplete(steps: readonly Step[], held: Set<Delivery>, tally: MoveTally): Promise<void> {
-    const outcomes: PublishOutcome[] = [];
-    await new Promise<void>((resolve) => {
-      const published = (tag: number, outcome: PublishOutcome): void => {
-        const { delivery } = steps[tag] as Step;
-        if (outcome === "stored") {
-          delivery.settle("complete");
-          held.delete(delivery);
-          tally.moved++;
-        }
-        if (outcomes.push(outcome) === steps.length) resolve();
-      };
-      const sink = { published };
-      for (const [tag, { copy }] of steps.entries()) {
-        const { route, properties, body, format } = copy as RoutedMessage;
-        this.#virtualHost.publish(route, properties, body, sink, tag, format);
-      }
+    const copies = steps.map(({ copy }) => copy as RoutedMessage);
+    const failed = await storeSeparately(this.#virtualHost, copies, (index) => {
+      const { delivery } = steps[index] as Step;
+      delivery.settle("complete");
+      held.delete(delivery);
+      tally.moved++;
     });
-    const failed = outcomes.find((outcome) => outcome !== "stored");
     if (failed !== undefined) throw notStored(failed);
   }
 
   #edited(delivery: Delivery, edit: MessageEdit): StoredContent {
     const edited = editing(() => applyEdit(delivery, edit));
     const { properties } = contentOf(edited);
-    const userId = peekProperty(properties, "userId");
-    const expiration = peekProperty(properties, "expiration");
-    if (expiration !== undefined) granted(checkExpiration(expiration));
     // Consumers trust that the named user wrote the content.
-    if (userId !== undefined && this.#virtualHost.rights?.checkUserId(userId) !== undefined)
+    const refusal = this.#gate.checkProperties(properties);
+    if (refusal?.name === "foreign-user") {
+      const userId = peekProperty(properties, "userId");
       throw new ExplorerError("forbidden", `an edited message cannot keep the user_id '${userId}': remove it`);
+    }
+    granted(refusal);
     return edited;
   }
 
@@ -384,17 +373,15 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const [exchange, key] =
       target.kind === "exchange" ? [target.name, target.routingKey ?? address.routingKey] : ["", queue];
     if (key === undefined) return "no x-death header names a queue to go back to";
-    const route = permittedRoute(this.#virtualHost, exchange, key);
-    if (isRefusal(route)) return route.text;
     const { properties: own, body, format = "amqp-0-9-1" } = edit ? this.#edited(delivery, edit) : delivery;
     const mayCycle =
       delivery.isDeadLetter === true && message.death !== undefined && message.death.reason !== "rejected";
     const properties = mayCycle ? asMoved({ properties: own, body, format }) : own;
-    const content = { properties, body: [body], format };
-    if (route.isReply === true || !this.#virtualHost.routable(route, content))
+    const copy = this.#gate.prepare({ exchange, routingKey: key, mandatory: true, properties, body, format });
+    if (isRefusal(copy)) return copy.text;
+    const { route } = copy;
+    if (route.isReply === true || !this.#virtualHost.routable(route, copy))
       return exchange === "" ? `there is no queue '${key}'` : `no queue is bound to '${exchange}' for the key '${key}'`;
-    const tooLarge = checkSize(this.#virtualHost, properties.length, body.length);
-    if (tooLarge !== undefined) return tooLarge.text;
     // Only the target queue gets the copy, but its consumers see the exchange and key that they dispatch on.
     const shown = target.kind === "exchange" ? route : shownRoute(this.#virtualHost, address, route);
     // A dead letter stays marked as one: its x-death keeps counting, and its absolute expiry time stays void.
@@ -403,7 +390,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
       isDeadLetter: delivery.isDeadLetter === true,
       hiddenKeys: delivery.hiddenKeys,
     };
-    return { delivery, copy: { ...content, route, routed, mandatory: true } };
+    return { delivery, copy: { ...copy, routed } };
   }
 }
 

@@ -9,7 +9,6 @@ import {
   type Client,
   Credit,
   changeExchangeBinding,
-  checkSize,
   type DelayedQuery,
   type DelayedReport,
   type Delivery,
@@ -22,7 +21,6 @@ import {
   isRefusal,
   type Published,
   type PublishOutcome,
-  permittedRoute,
   type QueueCounts,
   type QueueDetails,
   type QueueReport,
@@ -38,9 +36,9 @@ import {
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { contentOf } from "../message/content.ts";
-import { checkExpiration } from "../message/expiration.ts";
 import type { QueueExplorer } from "../message/explorer.ts";
 import { canonicalToJson, type JsonObject } from "../message/json.ts";
+import { PublishGate } from "../publishing/gate.ts";
 import {
   type BindingDeclaration,
   type ExchangeBindingDeclaration,
@@ -116,14 +114,17 @@ export class Management {
   readonly #virtualHost: VirtualHost;
   readonly #client: Client;
   readonly #leave: () => void;
+  readonly #user: string | undefined;
   readonly #consumptions: Set<Consumption> = new Set<Consumption>();
 
-  /** `leave` is called when it is closed. */
+  /** `leave` is called when it is closed. `user` is the name of the login, if there is one. */
   constructor(
     virtualHost: VirtualHost,
     leave: () => void = () => undefined,
     client: Client = virtualHost.openClient(),
+    user?: string,
   ) {
+    this.#user = user;
     this.#virtualHost = virtualHost;
     this.#client = client;
     this.#leave = leave;
@@ -132,7 +133,7 @@ export class Management {
 
   /** The same client for one request: once `signal` is aborted, changes that have not begun are discarded. It needs no close. */
   until(signal: AbortSignal): Management {
-    return new Management(this.#virtualHost, undefined, withSignal(this.#client, signal));
+    return new Management(this.#virtualHost, undefined, withSignal(this.#client, signal), this.#user);
   }
 
   /** Cancels its consumers and deletes its exclusive queues. */
@@ -262,26 +263,32 @@ export class Management {
     );
   }
 
-  /** Resolves when JetStream has stored it. `routed`: a queue takes it. @throws NotStored */
-  async publish(message: MessageToPublish): Promise<Refusal | { readonly routed: boolean }> {
+  /** Resolves when JetStream has stored it. `routed`: a queue takes it. `limits` are those of the port that received it. @throws NotStored */
+  async publish(
+    message: MessageToPublish,
+    limits: { readonly messageSize?: number | undefined } = {},
+  ): Promise<Refusal | { readonly routed: boolean }> {
     const { exchange = "", routingKey, properties = {}, body } = message;
     await this.#virtualHost.sync();
     this.#client.signal?.throwIfAborted();
-    const route = permittedRoute(this.#virtualHost, exchange, routingKey);
-    if (isRefusal(route)) return route;
-    const { user_id: userId } = properties;
-    const foreign = typeof userId === "string" ? this.#virtualHost.rights?.checkUserId(userId) : undefined;
-    if (foreign !== undefined) return foreign;
+    const gate = new PublishGate({
+      source: "client",
+      virtualHost: this.#virtualHost,
+      client: this.#client,
+      user: this.#user,
+      maxBodyBytes: limits.messageSize,
+    });
     const encoded = propertiesFromJson(properties, message.typedHeaders);
-    const invalid = typeof properties.expiration === "string" ? checkExpiration(properties.expiration) : undefined;
-    if (invalid !== undefined) return invalid;
-    const tooLarge = checkSize(this.#virtualHost, encoded.length, body.length);
-    if (tooLarge !== undefined) return tooLarge;
-    const routed = this.#virtualHost.routable(route, { properties: encoded, body: [body] });
-    if (!routed) return { routed };
+    const prepared = gate.prepare({ exchange, routingKey, mandatory: true, properties: encoded, body });
+    if (isRefusal(prepared)) return prepared;
+    const routed = this.#virtualHost.routable(prepared.route, prepared, prepared.others);
+    if (!routed) {
+      gate.count("returned", prepared.route, prepared.properties);
+      return { routed };
+    }
     const [outcome, subject] = await new Promise<readonly [PublishOutcome, string]>((resolve) => {
       const sink = { published: (_: number, told: PublishOutcome, where = "") => resolve([told, where]) };
-      this.#virtualHost.publish(route, encoded, [body], sink, 0);
+      gate.publishToAll("routed", prepared, sink, 0);
     });
     if (outcome === "denied") return refuseDenied(this.#virtualHost, subject);
     if (outcome === "rejected") return refuse("queue-full");

@@ -1,15 +1,13 @@
 /** This broker's end of a shovel or a migration: takes and stores messages with their encoded AMQP 0-9-1 properties unchanged. */
+
 import { decodeProperties, encodeProperties, getField, peekProperty } from "@amqp/codec";
 import {
   type Client,
   type CommitOutcome,
   type ConsumerReport,
   Credit,
-  checkSize,
   type Delivery,
   isRefusal,
-  type PublishOutcome,
-  permittedRoute,
   type Refusal,
   type RoutedMessage,
   type Subscriber,
@@ -17,9 +15,9 @@ import {
 } from "@amqp/core/ports";
 import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
 import { contentOf } from "../message/content.ts";
-import { checkExpiration } from "../message/expiration.ts";
 import type { JsonObject } from "../message/json.ts";
 import { byFilterValue } from "../message/stream-filter.ts";
+import { PublishGate, storeSeparately } from "../publishing/gate.ts";
 import { toTable } from "./declarations.ts";
 import { propertiesFromJson } from "./properties.ts";
 import { shownRoute } from "./shown-route.ts";
@@ -35,9 +33,11 @@ export interface RelayedMessage {
 
 /** A message with its address at the destination. */
 export interface OutgoingMessage extends RelayedMessage {
-  /** It counts as stored only if a queue takes it. */
+  /** It counts as stored only if a queue takes it under its own routing key. */
   readonly mandatory: boolean;
-  /** The address that consumers on this broker see: see {@link shownRoute}. A dead letter then also stays one. */
+  /** The shovel's source, if it is in the same virtual host. A `CC` copy into it would be forwarded without end. */
+  readonly sourceQueue?: string | undefined;
+  /** Marks a migrated message, with the address that its consumers see ({@link shownRoute}). A dead letter then also stays one. */
   readonly origin?: Pick<RelayedMessage, "exchange" | "routingKey">;
 }
 
@@ -71,10 +71,14 @@ const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
 export class Relay {
   readonly #virtualHost: VirtualHost;
   readonly #client: Client;
+  readonly #shovelGate: PublishGate;
+  readonly #migrationGate: PublishGate;
 
   constructor(virtualHost: VirtualHost, client: Client) {
     this.#virtualHost = virtualHost;
     this.#client = client;
+    this.#shovelGate = new PublishGate({ source: "shovel", virtualHost, client });
+    this.#migrationGate = new PublishGate({ source: "migration", virtualHost, client });
   }
 
   /** In bytes, with the properties. */
@@ -167,27 +171,30 @@ export class Relay {
     granted(planned[refused]);
   }
 
-  #plan({ exchange, routingKey, properties, body, mandatory, origin }: OutgoingMessage): RoutedMessage | Refusal {
+  #plan(outgoing: OutgoingMessage): RoutedMessage | Refusal {
     const virtualHost = this.#virtualHost;
-    const route = permittedRoute(virtualHost, exchange, routingKey);
-    if (isRefusal(route)) return route;
-    const userId = peekProperty(properties, "userId");
-    const expiration = peekProperty(properties, "expiration");
-    const refusal =
-      checkSize(virtualHost, properties.length, body.length) ??
-      (userId === undefined ? undefined : virtualHost.rights?.checkUserId(userId)) ??
-      (expiration === undefined ? undefined : checkExpiration(expiration));
-    if (refusal !== undefined) return refusal;
-    const message = { route, mandatory, properties, body: [body], format: "amqp-0-9-1" } as const;
-    if (origin === undefined) return message;
-    const isDeadLetter = getField(peekProperty(properties, "headers") ?? [], "x-death") !== undefined;
-    return { ...message, routed: { origin: shownRoute(virtualHost, origin, route).subject, isDeadLetter } };
+    const { origin, sourceQueue } = outgoing;
+    const message = (origin === undefined ? this.#shovelGate : this.#migrationGate).prepare(outgoing);
+    if (isRefusal(message)) return message;
+    if (origin === undefined) {
+      const others = message.others?.filter(
+        (route) => !virtualHost.queuesReached?.(route, message).some((queue) => queue === sourceQueue),
+      );
+      return { ...message, others, needsFirstRoute: true };
+    }
+    const isDeadLetter = getField(peekProperty(message.properties, "headers") ?? [], "x-death") !== undefined;
+    return { ...message, routed: { origin: shownRoute(virtualHost, origin, message.route).subject, isDeadLetter } };
   }
 
   /** A batch is atomic, so a failure leaves no gap in the order. */
   async #commit(messages: readonly RoutedMessage[], stored: (index: number) => void): Promise<void> {
     const outcome = await this.#virtualHost.commit(messages, []);
-    if (outcome === "not-atomic") return await this.#publish(messages, stored);
+    const hasTooManyKeys = outcome === "too-many" && messages.length === 1 && Boolean(messages[0]?.others?.length);
+    if (outcome === "not-atomic" || hasTooManyKeys) {
+      const failure = await storeSeparately(this.#virtualHost, messages, stored);
+      if (failure !== undefined) throw new Error(NOT_STORED[failure]);
+      return;
+    }
     if (outcome === "stored") {
       for (const index of messages.keys()) stored(index);
       return;
@@ -198,22 +205,6 @@ export class Relay {
     const half = messages.length >> 1;
     await this.#commit(messages.slice(0, half), stored);
     await this.#commit(messages.slice(half), (index) => stored(half + index));
-  }
-
-  /** For stream queues and delayed exchanges, which no batch reaches. */
-  async #publish(messages: readonly RoutedMessage[], stored: (index: number) => void): Promise<void> {
-    const outcomes: PublishOutcome[] = [];
-    await new Promise<void>((resolve) => {
-      const sink = {
-        published: (index: number, outcome: PublishOutcome): void => {
-          if (outcome === "stored") stored(index);
-          if (outcomes.push(outcome) === messages.length) resolve();
-        },
-      };
-      for (const [index, { route, properties, body }] of messages.entries())
-        this.#virtualHost.publish(route, properties, body, sink, index);
-    });
-    for (const outcome of outcomes) if (outcome !== "stored") throw new Error(NOT_STORED[outcome]);
   }
 }
 

@@ -37,7 +37,7 @@ export interface Api {
   readonly health: Pick<HealthWatch, "all" | "outage">;
   /** The profile has policies and parameters. */
   readonly hasPolicies: boolean;
-  readonly limits: NamespaceLimits;
+  readonly limits: NamespaceLimits & { readonly messageSize?: number };
   readonly about: About;
   readonly rates: Rates;
   readonly sampler: Sampler;

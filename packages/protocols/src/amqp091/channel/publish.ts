@@ -1,27 +1,17 @@
 /**
  * The hot path of basic.publish, synchronous from the command to the virtual host. It finds the route (cached per exchange and
- * key until the topology changes), applies `CC`, `BCC` and direct reply-to, and returns unroutable mandatory messages.
+ * key until the topology changes), applies direct reply-to, and returns unroutable mandatory messages. `PublishGate` has the rules.
  *
  * A negative routing result is provisional: the topology cache is synced and the lookup repeated. Publishes that arrived before a
  * sync began share it.
  */
 
-import {
-  decodeProperties,
-  encodeProperties,
-  type FieldsOf,
-  type FieldValue,
-  peekProperty,
-  replaceProperty,
-} from "@amqp/codec";
+import { type FieldsOf, peekProperty, replaceProperty } from "@amqp/codec";
 import {
   type Client,
-  checkSize,
-  checkUserId,
   type Flow,
   isRefusal,
   type PublishOutcome,
-  permittedRoute,
   REPLY_TO,
   type Refusal,
   type Route,
@@ -31,7 +21,8 @@ import {
   type VirtualHost,
 } from "@amqp/core/ports";
 import { sleep } from "@amqp/util";
-import { checkExpiration } from "../../message/expiration.ts";
+import { PublishGate } from "../../publishing/gate.ts";
+import type { RoutingHeaders } from "../../publishing/routing-headers.ts";
 import type { Limits } from "../../server/limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Content, Outcome } from "./command-queue.ts";
@@ -67,31 +58,14 @@ export interface PublisherChannel {
   readonly replyAddress: string | undefined;
 }
 
-/** The properties of a message after its `CC`, `BCC` and reply-to were applied. */
-interface PublishProperties {
-  /** As they are stored. */
-  readonly properties: Uint8Array;
-  /** Of `BCC`. */
-  readonly hiddenKeys?: readonly string[];
-  /** Of `CC` and `BCC`. */
-  readonly keys: readonly string[];
-}
-
 type Publish = FieldsOf<"basic.publish">;
 
-// Bits of the property flags, the first octets of the properties (AMQP 4.2.6.1).
-const HEADERS = 0x2000;
-const WITH_REPLY_TO = 0x0200;
-const EXPIRATION = 0x0100;
-const USER_ID = 0x0010;
-const CHECKED_FLAGS = HEADERS | WITH_REPLY_TO | EXPIRATION | USER_ID;
+/** The flag of reply-to in the first octet of the properties (AMQP 4.2.6.1). */
+const WITH_REPLY_TO = 0x02;
 
 /** Routes cached per channel. */
 const MAX_CACHED_ROUTES = 4096;
 const BLOCKED_POLL_INTERVAL_MS = 100;
-
-/** A header's name with its length octet, as it stands in a table. */
-const SENDER_SELECTED = ["CC", "BCC"].map((name) => Buffer.from([name.length, ...Buffer.from(name)]));
 
 export class ChannelPublisher {
   /** A publish waits for storage, and the channel's later commands with it. Stays true if the channel ends meanwhile. */
@@ -101,6 +75,7 @@ export class ChannelPublisher {
   readonly #channel: PublisherChannel;
   readonly #connection: PublisherConnection;
   readonly #virtualHost: VirtualHost;
+  readonly #gate: PublishGate;
   readonly #routes: Map<string, Map<string, Route>> = new Map<string, Map<string, Route>>();
   /** The cached routes that reach no queue. Their messages are counted as unroutable. */
   readonly #unroutable: Set<Route> = new Set<Route>();
@@ -113,7 +88,17 @@ export class ChannelPublisher {
   constructor(channel: PublisherChannel, connection: PublisherConnection) {
     this.#channel = channel;
     this.#connection = connection;
-    this.#virtualHost = connection.virtualHost;
+    const { virtualHost, client, user, limits, traffic } = connection;
+    this.#virtualHost = virtualHost;
+    this.#gate = new PublishGate({
+      source: "client",
+      virtualHost,
+      client,
+      user,
+      maxBodyBytes: limits.messageSize,
+      traffic,
+      flow: channel.flow,
+    });
   }
 
   /** The channel has ended. */
@@ -124,11 +109,7 @@ export class ChannelPublisher {
 
   /** On the content header, before any body is kept (HIP, Security Considerations). */
   checkSize(propertiesLength: number, bodySize: number): Refusal | undefined {
-    const own = this.#connection.limits.messageSize;
-    const refusal =
-      bodySize > own
-        ? refuse("message-too-large", { wanted: `${bodySize}`, present: `${own}` })
-        : checkSize(this.#virtualHost, propertiesLength, bodySize);
+    const refusal = this.#gate.checkSize(propertiesLength, bodySize);
     const isAsRabbitMq = refusal?.name === "message-too-large" && serves(this.#virtualHost.profile, "rabbitmq-errors");
     return isAsRabbitMq ? { ...refusal, code: 406 } : refusal;
   }
@@ -186,34 +167,29 @@ export class ChannelPublisher {
   }
 
   #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
-    const { confirms } = this.#channel;
-    this.#count(route, isRouted ? "routed" : "unroutableDropped");
-    if (!isRouted) this.#countDropped(route, properties);
-    this.#virtualHost.publish(route, properties, body, confirms, confirms.open());
+    this.#gate.publish(
+      isRouted ? "routed" : "dropped",
+      route,
+      properties,
+      body,
+      this.#channel.confirms,
+      this.#nextTag(),
+    );
     this.#connection.published();
   }
 
-  #count(route: Route, where: "routed" | "unroutableDropped" | "unroutableReturned"): void {
-    const { traffic, client } = this.#connection;
-    client.countPublish?.(route);
-    this.#channel.flow.published.add();
-    traffic.received++;
-    traffic[where]++;
-    if (this.#channel.confirms.selected) traffic.receivedConfirm++;
-  }
-
-  #countDropped(route: Route, properties: Uint8Array): void {
-    this.#channel.flow.dropped.add();
-    this.#connection.client.countUnroutable?.(route, { subject: route.subject, properties });
+  /** Registers a publish with the channel's confirms, and returns its tag. */
+  #nextTag(): number {
+    const { confirms } = this.#channel;
+    if (confirms.selected) this.#connection.traffic.receivedConfirm++;
+    return confirms.open();
   }
 
   #return({ exchange, routingKey }: Publish, route: Route, properties: Uint8Array, body: Content["body"]): void {
     const { confirms, number } = this.#channel;
-    this.#count(route, "unroutableReturned");
-    this.#channel.flow.returned.add();
-    this.#connection.client.countUnroutable?.(route);
+    this.#gate.count("returned", route, properties);
     this.#connection.outbox.returnUnroutable(number, exchange, routingKey, properties, body);
-    confirms.returned(confirms.open());
+    confirms.returned(this.#nextTag());
   }
 
   /** A mandatory reply, which is returned if its receiver has gone. */
@@ -229,27 +205,21 @@ export class ChannelPublisher {
     fields: Publish,
     properties: Uint8Array,
     body: Content["body"],
-    { keys, hiddenKeys }: PublishProperties,
+    { keys, hiddenKeys }: RoutingHeaders,
   ): Promise<Refusal | undefined> {
     await this.#virtualHost.sync();
     if (!this.#channel.isOpen) return undefined;
-    const first = permittedRoute(this.#virtualHost, fields.exchange, fields.routingKey);
+    const first = this.#gate.route(fields.exchange, fields.routingKey);
     if (isRefusal(first)) return first;
-    const routes: [Route, ...Route[]] = [first];
-    for (const key of keys) {
-      const route = permittedRoute(this.#virtualHost, fields.exchange, key);
-      if (isRefusal(route)) return route;
-      routes.push(route);
-    }
-    const isRouted = this.#virtualHost.routable(first, { properties, body }, routes.slice(1));
+    const others = this.#gate.furtherRoutes(first, keys);
+    if (isRefusal(others)) return others;
+    const isRouted = this.#virtualHost.routable(first, { properties, body }, others);
     if (fields.mandatory && !isRouted) {
       this.#return(fields, first, properties, body);
       return undefined;
     }
-    const { confirms } = this.#channel;
-    this.#count(first, isRouted ? "routed" : "unroutableDropped");
-    if (!isRouted) this.#countDropped(first, properties);
-    this.#virtualHost.publishToAll(routes, properties, body, confirms, confirms.open(), undefined, hiddenKeys);
+    const message = { route: first, others, hiddenKeys, properties, body, format: "amqp-0-9-1" } as const;
+    this.#gate.publishToAll(isRouted ? "routed" : "dropped", message, this.#channel.confirms, this.#nextTag());
     this.#connection.published();
     return undefined;
   }
@@ -274,7 +244,7 @@ export class ChannelPublisher {
     let routes = this.#routes.get(exchange);
     const cached = routes?.get(routingKey);
     if (cached !== undefined) return cached;
-    const route = permittedRoute(this.#virtualHost, exchange, routingKey);
+    const route = this.#gate.route(exchange, routingKey);
     if (isRefusal(route)) return route;
     if (!this.#isPublisher && this.#channel.isOpen) {
       this.#isPublisher = true;
@@ -292,48 +262,13 @@ export class ChannelPublisher {
   }
 
   /** Checks and applies the properties. Undefined if they need no change or extra routing, as for nearly all messages. */
-  #read(properties: Uint8Array): PublishProperties | Refusal | undefined {
-    const flags = ((properties[0] ?? 0) << 8) | (properties[1] ?? 0);
-    if ((flags & CHECKED_FLAGS) === 0) return undefined;
-    if ((flags & USER_ID) !== 0) {
-      const user = peekProperty(properties, "userId") ?? "";
-      const refusal = checkUserId(this.#virtualHost, user, this.#connection.user);
-      if (refusal !== undefined) return refusal;
-    }
-    if ((flags & EXPIRATION) !== 0) {
-      const refusal = checkExpiration(peekProperty(properties, "expiration") ?? "");
-      if (refusal !== undefined) return refusal;
-    }
-    const asked = (flags & HEADERS) === 0 ? undefined : readKeys(properties);
-    if (isRefusal(asked) || (flags & WITH_REPLY_TO) === 0) return asked;
+  #read(properties: Uint8Array): RoutingHeaders | Refusal | undefined {
+    const asked = this.#gate.readProperties(properties);
+    if (isRefusal(asked) || ((properties[0] ?? 0) & WITH_REPLY_TO) === 0) return asked;
     if (peekProperty(properties, "replyTo") !== REPLY_TO) return asked;
     const { replyAddress } = this.#channel;
     if (replyAddress === undefined) return refuse("reply-consumer", { text: "fast reply consumer does not exist" });
     const { keys = [], properties: stored = properties } = asked ?? {};
     return { ...asked, properties: replaceProperty(stored, "replyTo", replyAddress), keys };
   }
-}
-
-/** The keys in the headers CC and BCC, and the properties without BCC, which receivers do not see. */
-function readKeys(properties: Uint8Array): PublishProperties | Refusal | undefined {
-  const octets = Buffer.from(properties.buffer, properties.byteOffset, properties.byteLength);
-  // Searching the bytes avoids decoding the headers of nearly every message.
-  if (!SENDER_SELECTED.some((name) => octets.includes(name))) return undefined;
-  const headers = peekProperty(properties, "headers") ?? [];
-  const keys: string[] = [];
-  const hiddenKeys: string[] = [];
-  for (const [name, value] of headers) {
-    if (name !== "CC" && name !== "BCC") continue;
-    if (value.type !== "array") return refuse("routing-header", { argument: name, wanted: value.type });
-    keys.push(...value.value.flatMap(textOf));
-    if (name === "BCC") hiddenKeys.push(...value.value.flatMap(textOf));
-  }
-  if (!headers.some(([name]) => name === "BCC")) return { properties, keys };
-  const visible = headers.filter(([name]) => name !== "BCC");
-  return { properties: encodeProperties({ ...decodeProperties(properties), headers: visible }), keys, hiddenKeys };
-}
-
-/** A value that is not a string names no queue, as in RabbitMQ. */
-function textOf(field: FieldValue): readonly string[] {
-  return field.type === "longstr" && typeof field.value === "string" ? [field.value] : [];
 }

@@ -1,35 +1,29 @@
 // The annotation `x-cc`, by which a message names further routing keys, as the header `CC` does in AMQP 0-9-1.
 
 import { CodecError, ErrorCondition, lookup, type Message } from "@amqp/codec10";
-import { isRefusal, permittedRoute, type Refusal, type Route, serves, type VirtualHost } from "@amqp/core/ports";
-import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
-import { toName } from "@amqp/translator";
+import { type Profile, type Refusal, type Route, serves } from "@amqp/core/ports";
+import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { COPIES, toField } from "../../message/convert.ts";
+import type { PublishGate } from "../../publishing/gate.ts";
 
 /** The result for a message without the annotation. */
 export const NO_ROUTES: Route[] = [];
 
 const ENCODED_NAME: Buffer = Buffer.from(COPIES);
 const INVALID = errorOf(ErrorCondition.INVALID_FIELD, `the annotation ${COPIES} must be a list of strings`);
-const IN_TRANSACTION = errorOf(
-  ErrorCondition.NOT_IMPLEMENTED,
-  `a transaction cannot route by ${COPIES}; send a message for each key`,
-);
 
 /** The routes of these keys on the exchange of `first`. A refusal is provisional. */
 export function furtherRoutes(
   message: Message,
   first: Route,
-  { state }: IncomingDelivery,
-  virtualHost: VirtualHost,
+  gate: PublishGate,
+  profile: Profile | undefined,
 ): Route[] | Refusal | ErrorInput {
-  if (!serves(virtualHost.profile, "rabbitmq-annotations")) return NO_ROUTES;
+  if (!serves(profile, "rabbitmq-annotations")) return NO_ROUTES;
   const keys = keysOf(message);
   if (keys === undefined) return INVALID;
   if (keys.length === 0) return NO_ROUTES;
-  if (state?.type === "transactional-state") return IN_TRANSACTION;
-  const routes = keys.map((key) => permittedRoute(virtualHost, toName(first.exchange), key));
-  return routes.find(isRefusal) ?? (routes as Route[]);
+  return gate.furtherRoutes(first, keys);
 }
 
 /** Undefined if the annotation is invalid. */

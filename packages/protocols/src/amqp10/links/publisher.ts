@@ -3,23 +3,11 @@
 // message that is still unroutable after a topology sync is released.
 
 import { CodecError, ErrorCondition, lookup, Message, type Typed } from "@amqp/codec10";
-import {
-  checkSize,
-  checkUserId,
-  type Flow,
-  flowOf,
-  isRefusal,
-  permittedRoute,
-  type Refusal,
-  type Route,
-  refuse,
-  refuseDenied,
-  serves,
-  textIn,
-} from "@amqp/core/ports";
+import { flowOf, isRefusal, type Refusal, type Route, refuse, refuseDenied, serves, textIn } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery, type Receiver } from "@amqp/engine10";
 import { type Address, isAddress, parseAddress, queueNamed } from "../../message/addresses.ts";
 import { type StoredMessage, toStored } from "../../message/stored-message.ts";
+import { PublishGate } from "../../publishing/gate.ts";
 import { toError } from "../errors.ts";
 import { HeldDeliveries } from "../held-input.ts";
 import type { IncomingLink, LinkConnection } from "../link-connection.ts";
@@ -44,7 +32,7 @@ const DELAYED_REPLY = errorOf(ErrorCondition.NOT_IMPLEMENTED, "a direct reply ca
 export class Publisher implements IncomingLink {
   readonly #link: Receiver;
   readonly #connection: LinkConnection;
-  readonly #flow: Flow;
+  readonly #gate: PublishGate;
   readonly #confirms: Confirms;
   /** Undefined: the address of each message. */
   readonly #target: Address | undefined;
@@ -61,7 +49,9 @@ export class Publisher implements IncomingLink {
     const deniedOn = (subject: string): ErrorInput => toError(refuseDenied(connection.virtualHost, subject));
     this.#confirms = new Confirms(link, { ...NOT_STORED, deniedOn }, connection);
     this.#connection = connection;
-    this.#flow = flowOf(connection.traffic, link.session);
+    const { virtualHost, client, user, traffic, messageSize: maxBodyBytes } = connection;
+    const flow = flowOf(traffic, link.session);
+    this.#gate = new PublishGate({ source: "client", virtualHost, client, user, maxBodyBytes, traffic, flow });
     this.#target = target;
     this.#waiting = new HeldDeliveries(connection.input);
   }
@@ -98,13 +88,13 @@ export class Publisher implements IncomingLink {
       message = new Message(delivery.message);
       const properties = message.properties;
       const user = properties?.userId;
-      const foreign = user && checkUserId(virtualHost, Buffer.from(user).toString(), this.#connection.user);
+      const foreign = user && this.#gate.checkUserId(Buffer.from(user).toString());
       if (foreign !== undefined) {
         this.#refuse(delivery, foreign);
         return true;
       }
       route = this.#routeOf(message, properties?.to, properties?.subject);
-      if (isRoute(route)) route = virtualHost.rights?.checkRoute(route) ?? route;
+      if (isRoute(route)) route = this.#gate.checkRoute(route) ?? route;
       stored = toStored(message, this.#connection.isMarking ? this.#connection.clientMark : undefined);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -120,7 +110,7 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, route);
       return true;
     }
-    const others = furtherRoutes(message, route, delivery, virtualHost);
+    const others = furtherRoutes(message, route, this.#gate, virtualHost.profile);
     // A queue that is not known yet would not be reached by these routes.
     if (others !== NO_ROUTES && !isCurrent) return false;
     if (Array.isArray(others)) return this.#publishRouted(delivery, message, stored, route, others, isCurrent);
@@ -144,32 +134,22 @@ export class Publisher implements IncomingLink {
       this.#confirms.reject(delivery, typeof dueAt === "object" ? dueAt : DELAYED_REPLY);
       return true;
     }
-    // A topic's subscribers are those of the time when the message is due.
-    const mayBeUnbound = dueAt !== undefined && route.exchange !== "";
-    if (!(mayBeUnbound || this.#isRoutable(route, others, stored)) || !(isCurrent || virtualHost.isCurrent)) {
-      if (!isCurrent) return false;
-      // The sender of a settled message does not learn of its release.
-      const isDropped = delivery.settled || isForTopic(this.#link, message);
-      const dropped = { subject: route.subject, properties: stored.head, format: "amqp-1.0" } as const;
-      this.#flow[isDropped ? "dropped" : "returned"].add();
-      this.#connection.client.countUnroutable?.(route, isDropped ? dropped : undefined);
-      this.#count(delivery, route, isDropped ? "unroutableDropped" : "unroutableReturned");
-      this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
-      return true;
-    }
-    const refusal = checkSize(virtualHost, stored.head.length, stored.payload.length);
+    const refusal = this.#gate.checkSize(stored.head.length, stored.payload.length);
     if (refusal !== undefined) {
       this.#refuse(delivery, refusal);
       return true;
     }
-    this.#count(delivery, route, "routed");
-    const first = dueAt === undefined ? route : { ...route, dueAt };
-    if (others.length === 0) this.#store(delivery, message, first, stored, mayBeUnbound);
-    else {
-      const tag = this.#confirms.expect(delivery);
-      virtualHost.publishToAll([first, ...others], stored.head, [stored.payload], this.#confirms, tag, "amqp-1.0");
-      this.#connection.published();
-    }
+    if (
+      !(mayBeUnbound(route, dueAt) || this.#isRoutable(route, others, stored)) ||
+      !(isCurrent || virtualHost.isCurrent)
+    ) {
+      if (!isCurrent) return false;
+      // The sender of a settled message does not learn of its release.
+      const isDropped = delivery.settled || isForTopic(this.#link, message);
+      this.#gate.count(isDropped ? "dropped" : "returned", route, stored.head, "amqp-1.0");
+      this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
+    } else this.#store(delivery, message, dueAt === undefined ? route : { ...route, dueAt }, others, stored);
+    if (!delivery.settled) this.#connection.traffic.receivedConfirm++;
     return true;
   }
 
@@ -177,40 +157,24 @@ export class Publisher implements IncomingLink {
     delivery: IncomingDelivery,
     message: Message,
     route: Route,
+    others: readonly Route[],
     stored: StoredMessage,
-    mayBeUnbound: boolean,
   ): void {
-    const { head, payload } = stored;
+    const properties = stored.head;
+    const body = [stored.payload];
+    const format = "amqp-1.0";
     if (delivery.state?.type === "transactional-state") {
-      const mandatory = !mayBeUnbound && !isForTopic(this.#link, message);
-      const routed = { route, mandatory, properties: head, body: [payload], format: "amqp-1.0" } as const;
+      const mandatory = !mayBeUnbound(route, route.dueAt) && !isForTopic(this.#link, message);
+      const routed = this.#gate.forCommit({ route, others, mandatory, properties, body, format });
       const error = this.#connection.transactions.publish(delivery.state, routed, delivery.message.length);
       if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
       else this.#confirms.reject(delivery, error);
       return;
     }
-    this.#connection.virtualHost.publish(
-      route,
-      head,
-      [payload],
-      this.#confirms,
-      this.#confirms.expect(delivery),
-      "amqp-1.0",
-    );
+    const tag = this.#confirms.expect(delivery);
+    if (others.length === 0) this.#gate.publish("routed", route, properties, body, this.#confirms, tag, format);
+    else this.#gate.publishToAll("routed", { route, others, properties, body, format }, this.#confirms, tag);
     this.#connection.published();
-  }
-
-  #count(
-    { settled }: IncomingDelivery,
-    route: Route,
-    where: "routed" | "unroutableDropped" | "unroutableReturned",
-  ): void {
-    const { traffic, client } = this.#connection;
-    client.countPublish?.(route);
-    this.#flow.published.add();
-    traffic.received++;
-    traffic[where]++;
-    if (!settled) traffic.receivedConfirm++;
   }
 
   #isRoutable(route: Route, others: readonly Route[], { head, payload }: StoredMessage): boolean {
@@ -246,7 +210,7 @@ export class Publisher implements IncomingLink {
         return refuse("no-queue", { queue: address.queue });
       }
       case "exchange":
-        return permittedRoute(virtualHost, address.exchange, address.key ?? subject ?? "");
+        return this.#gate.route(address.exchange, address.key ?? subject ?? "");
       case "name":
         return this.#routeToName(address.name, subject, isForTopic(this.#link, message));
       case "management":
@@ -340,6 +304,11 @@ function checkTransfer({ messageFormat, size }: IncomingDelivery): ErrorInput | 
   return size === 0
     ? errorOf(ErrorCondition.DECODE_ERROR, "the transfer has no payload; a message needs a body")
     : undefined;
+}
+
+/** Whether the message needs no queue yet: a topic's subscribers are those of the time when it is due. */
+function mayBeUnbound({ exchange }: Route, dueAt: number | undefined): boolean {
+  return dueAt !== undefined && exchange !== "";
 }
 
 function isRoute(route: Route | Refusal | ErrorInput): route is Route {

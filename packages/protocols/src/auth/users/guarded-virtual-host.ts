@@ -219,7 +219,9 @@ export class GuardedVirtualHost implements Host, UserRights {
 
   async commit(...[messages, settlements]: Args<"commit">): Result<"commit"> {
     if (!this.#root.holdsLease) await this.#untilCurrent();
-    const isDenied = messages.some(({ route }) => this.checkRoute(route) !== undefined);
+    const isDenied = messages.some(({ route, others = [] }) =>
+      [route, ...others].some((each) => this.checkRoute(each) !== undefined),
+    );
     return isDenied ? "denied" : await this.#host.commit(messages, settlements);
   }
 

@@ -25,9 +25,9 @@ export const MESSAGE_ROUTES: readonly Route[] = [
     returns: shown.Published,
     carries: "message",
     audit: false,
-    run: async ({ management, exchange, body }) => {
+    run: async ({ management, exchange, body }, { limits }) => {
       const message = { routingKey: body.routing_key, properties: body.properties, body: decodePayload(body) };
-      return ok(unlessRefused(await management.publish({ exchange: exchangeNamed(exchange), ...message })));
+      return ok(unlessRefused(await management.publish({ exchange: exchangeNamed(exchange), ...message }, limits)));
     },
   }),
   route("POST queues/:vhost/:queue/get", USER, {
