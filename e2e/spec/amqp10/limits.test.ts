@@ -75,3 +75,15 @@ it("a client that does not finish its handshake is dropped", async () => {
   socket.resume();
   await once(socket, "close");
 });
+
+it.for([
+  ["AMQP_MAX_CONSUMERS", { dynamic: true }],
+  ["AMQP_MAX_CONSUMERS", { address: "/exchanges/amq.topic/key" }],
+  ["AMQP_MAX_QUEUES", { dynamic: true }],
+  ["AMQP_MAX_QUEUES", { address: "/exchanges/amq.topic/key" }],
+] as const)("%s holds for links to %j that are attached at once", async ([setting, source]) => {
+  const { port } = await bootGateway({ env: { [setting]: "3" } });
+  const connection = await connectTo(port);
+  const links = await Promise.allSettled(Array.from({ length: 6 }, () => openReceiver(connection, { source })));
+  expect(links.filter(({ status }) => status === "fulfilled")).toHaveLength(3);
+});

@@ -10,8 +10,9 @@ import {
   type Refusal,
 } from "@amqp/core/ports";
 import { toName } from "@amqp/translator";
-import { type ArgumentRules, exchangeArguments, queueArguments, rulesFor } from "../arguments/arguments.ts";
+import type { ArgumentRules } from "../arguments/arguments.ts";
 import { canonical } from "../arguments/canonical.ts";
+import { exchangeSpec, queueSpec } from "../arguments/specs.ts";
 import type { JsonObject } from "../message/json.ts";
 
 /** What an exchange is declared with; what is absent has the default of AMQP. */
@@ -67,32 +68,21 @@ export function toExchangeSpec(
   rules: ArgumentRules,
 ): ExchangeSpec | Refusal {
   const { type: kind = "direct", durable = true, autoDelete = false, internal = false } = declaration;
-  const declared = exchangeArguments({ name, kind }, toTable(declaration.arguments), rules);
+  const exchange = { name, kind, durable, autoDelete, internal };
+  const declared = exchangeSpec(exchange, toTable(declaration.arguments), rules);
   if (isRefusal(declared)) return declared;
-  const applied = exchangeArguments(
-    { name, kind },
-    toTable({ ...declaration.arguments, ...declaration.policy }),
-    rules,
-  );
-  if (isRefusal(applied)) return applied;
-  const { alternate, faultIfNew } = applied;
-  return { name, kind, durable, autoDelete, internal, arguments: declared.canonical, alternate, faultIfNew };
+  const applied = exchangeSpec(exchange, toTable({ ...declaration.arguments, ...declaration.policy }), rules);
+  return isRefusal(applied) ? applied : { ...applied, arguments: declared.arguments };
 }
 
 /** An empty name asks for a generated one. */
-export function toQueueSpec(
-  name: string,
-  declaration: QueueDeclaration,
-  hostRules: ArgumentRules,
-): QueueSpec | Refusal {
+export function toQueueSpec(name: string, declaration: QueueDeclaration, rules: ArgumentRules): QueueSpec | Refusal {
   const { durable = true, exclusive = false, autoDelete = false } = declaration;
-  const rules = rulesFor(hostRules, { durable, exclusive, autoDelete });
-  const declared = queueArguments(name, toTable(declaration.arguments), rules);
+  const queue = { name, durable, exclusive, autoDelete };
+  const declared = queueSpec(queue, toTable(declaration.arguments), rules);
   if (isRefusal(declared)) return declared;
-  const applied = queueArguments(name, toTable({ ...declaration.arguments, ...declaration.policy }), rules);
-  if (isRefusal(applied)) return applied;
-  const { type, canonical: args } = declared;
-  return { name, durable, exclusive, autoDelete, type, arguments: args, policy: applied.policy };
+  const applied = queueSpec(queue, toTable({ ...declaration.arguments, ...declaration.policy }), rules);
+  return isRefusal(applied) ? applied : { ...declared, policy: applied.policy };
 }
 
 export function toBindingSpec({ exchange, queue, key = "", arguments: args }: BindingDeclaration): BindingSpec {

@@ -6,7 +6,16 @@
  * bindings. At a limit those are discounted first, so a connection can declare temporary queues indefinitely.
  */
 
-import { type Refusal, refuse, type Traffic, type VirtualHost } from "@amqp/core/ports";
+import {
+  type Client,
+  isRefusal,
+  type QueueCounts,
+  type QueueSpec,
+  type Refusal,
+  refuse,
+  type Traffic,
+  type VirtualHost,
+} from "@amqp/core/ports";
 import type { Limits } from "./limits.ts";
 
 export class Quota {
@@ -17,6 +26,9 @@ export class Quota {
   readonly #queues: Map<string, number> = new Map<string, number>();
   #bindings = 0;
   #consumers = 0;
+  /** Requests that are under way count too, because a client can send many at once. A generated name is a symbol. */
+  readonly #pendingQueues: Set<string | symbol> = new Set();
+  #pendingConsumers = 0;
 
   /** @param virtualHost only asked once the connection is open */
   constructor(limits: Limits, virtualHost: () => VirtualHost, traffic: Pick<Traffic, "consumers">) {
@@ -31,8 +43,24 @@ export class Quota {
     if (this.#virtualHost().size.queues >= namespaceQueues && !isQueue(this.#virtualHost(), name)) {
       return refuse("too-many-in-namespace", { text: "queues", present: `${namespaceQueues}` });
     }
-    const fits = (): boolean => this.#queues.has(name) || this.#queues.size < queues;
+    const fits = (): boolean =>
+      this.#queues.has(name) || this.#pendingQueues.has(name) || this.#queues.size + this.#pendingQueues.size < queues;
     return this.#check(fits, "queues", queues);
+  }
+
+  /** Declares a queue if the limits allow it, and counts it. */
+  async declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts> {
+    const refusal = this.forQueue(spec.name);
+    if (refusal !== undefined) return refusal;
+    const key = spec.name || Symbol();
+    if (!this.#queues.has(spec.name)) this.#pendingQueues.add(key);
+    try {
+      const declared = await this.#virtualHost().declareQueue(client, spec);
+      if (!isRefusal(declared)) this.declared(declared.name);
+      return declared;
+    } finally {
+      this.#pendingQueues.delete(key);
+    }
   }
 
   declared(name: string): void {
@@ -65,7 +93,20 @@ export class Quota {
   }
 
   forConsumer(): Refusal | undefined {
-    return this.#check(() => this.#consumers < this.#limits.consumers, "consumers", this.#limits.consumers);
+    const { consumers } = this.#limits;
+    return this.#check(() => this.#consumers + this.#pendingConsumers < consumers, "consumers", consumers);
+  }
+
+  /** Runs `subscribe` if the limit allows another consumer, and keeps its place meanwhile. */
+  async admitConsumer<T>(subscribe: () => Promise<T>): Promise<T | Refusal> {
+    const refusal = this.forConsumer();
+    if (refusal !== undefined) return refusal;
+    this.#pendingConsumers++;
+    try {
+      return await subscribe();
+    } finally {
+      this.#pendingConsumers--;
+    }
   }
 
   consuming(change: 1 | -1): void {

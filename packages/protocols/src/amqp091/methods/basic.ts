@@ -71,7 +71,9 @@ export const BASIC: Handlers<"basic"> = {
         checkConsumerArguments(queue, fields.arguments, type) ??
         (type === "stream" ? checkStreamConsumer(channel, toWord("queue", queue), acknowledge) : undefined),
     };
-    const subscription = await channel.virtualHost.subscribe(channel.connection.client, queue, consumer, options);
+    const subscription = await quota.admitConsumer(() =>
+      channel.virtualHost.subscribe(channel.connection.client, queue, consumer, options),
+    );
     if (isRefusal(subscription)) return subscription;
     if (!channel.isOpen) {
       await subscription.cancel();

@@ -2,8 +2,8 @@
 
 import type { FieldsOf } from "@amqp/codec";
 import { changeExchangeBinding, isRefusal, type Refusal } from "@amqp/core/ports";
-import { exchangeArguments } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
+import { exchangeSpec } from "../../arguments/specs.ts";
 import { deletionOf } from "../../server/audit.ts";
 import { type Handlers, withoutLineBreaks } from "./handlers.ts";
 
@@ -39,10 +39,8 @@ async function declare(
   fields: Declare[1],
 ): ReturnType<Declare[0]["virtualHost"]["declareExchange"]> {
   const { exchange: name, type: kind, durable, autoDelete, internal } = fields;
-  const args = exchangeArguments({ name, kind }, fields.arguments, channel.virtualHost);
-  if (isRefusal(args)) return args;
-  const { alternate, canonical, faultIfNew } = args;
-  const spec = { name, kind, durable, autoDelete, internal, arguments: canonical, alternate, faultIfNew };
+  const spec = exchangeSpec({ name, kind, durable, autoDelete, internal }, fields.arguments, channel.virtualHost);
+  if (isRefusal(spec)) return spec;
   return channel.virtualHost.declareExchange(spec, channel.connection.client.signal);
 }
 

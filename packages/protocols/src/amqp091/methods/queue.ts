@@ -13,8 +13,8 @@ import {
   refuse,
 } from "@amqp/core/ports";
 import { toWord } from "@amqp/translator";
-import { queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
+import { queueSpec } from "../../arguments/specs.ts";
 import { deletionOf } from "../../server/audit.ts";
 import type { Channel } from "../channel/channel.ts";
 import { type Handlers, withoutLineBreaks } from "./handlers.ts";
@@ -120,16 +120,9 @@ async function declare(
   fields: FieldsOf<"queue.declare">,
 ): ReturnType<Channel["virtualHost"]["declareQueue"]> {
   const { queue: name, durable, exclusive, autoDelete } = fields;
-  const { quota } = channel.connection;
-  const refusal = quota.forQueue(name);
-  if (refusal !== undefined) return refusal;
-  const args = queueArguments(name, fields.arguments, rulesFor(channel.virtualHost, fields));
-  if (isRefusal(args)) return args;
-  const { type, canonical, policy } = args;
-  const spec = { name, durable, exclusive, autoDelete, type, arguments: canonical, policy };
-  const declared = await channel.virtualHost.declareQueue(channel.connection.client, spec);
-  if (!isRefusal(declared)) quota.declared(declared.name);
-  return declared;
+  const { quota, client } = channel.connection;
+  const spec = queueSpec({ name, durable, exclusive, autoDelete }, fields.arguments, channel.virtualHost);
+  return isRefusal(spec) ? spec : await quota.declareQueue(client, spec);
 }
 
 /** NATS has refused the queue's consumer or stream, so nothing is in doubt and the connection can go on. */

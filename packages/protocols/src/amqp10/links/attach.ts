@@ -126,13 +126,8 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
     );
   }
   if (node.type === "exchange") {
-    return await attachSubscription(
-      link,
-      connection,
-      { ...source, address: made ?? source.address },
-      node.exchange,
-      key,
-    );
+    const named = { ...source, address: made ?? source.address };
+    return await connection.quota.admitConsumer(() => attachSubscription(link, connection, named, node.exchange, key));
   }
   if (source.distributionMode === StdDistMode.COPY && made === undefined) {
     return await attachBrowser(link, connection, source, node.queue, filters);
@@ -148,7 +143,9 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
     selector: filters.selector,
     keepsGroups: source.capabilities?.some((each) => JMS_QUEUES.includes(each)),
   };
-  const subscription = await connection.virtualHost.subscribe(connection.client, node.queue, consumer, options);
+  const subscription = await connection.quota.admitConsumer(() =>
+    connection.virtualHost.subscribe(connection.client, node.queue, consumer, options),
+  );
   if (isRefusal(subscription)) return subscription;
   link.context = consumer;
   const filter = filters.selector === undefined ? {} : { filter: filters.taken };
@@ -196,9 +193,9 @@ async function attachStream(link: Sender, connection: LinkConnection, source: So
     accepts,
     check: sameType(queue, true),
   };
-  const subscription =
-    connection.quota.forConsumer() ??
-    (await connection.virtualHost.subscribe(connection.client, queue, consumer, options));
+  const subscription = await connection.quota.admitConsumer(() =>
+    connection.virtualHost.subscribe(connection.client, queue, consumer, options),
+  );
   if (isRefusal(subscription)) return subscription;
   link.context = consumer;
   const filter = taken.length > 0 ? taken : undefined;
@@ -235,7 +232,7 @@ async function attachBrowser(
   queue: string,
   filters: Filters,
 ): Promise<Refused> {
-  const browser = await connection.virtualHost.browse(connection.client, queue);
+  const browser = await connection.quota.admitConsumer(() => connection.virtualHost.browse(connection.client, queue));
   if (isRefusal(browser)) return browser;
   const browsing = new BrowsingLink(link, connection, browser, toAccepts(filters, connection.clientMark));
   const filter = filters.taken.length > 0 ? filters.taken : undefined;

@@ -61,9 +61,6 @@ async function create(
   if (refused !== undefined) return refused;
   const common = { name, durable, autoDelete: false, arguments: "" };
   if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false }, client.signal);
-  const declared =
-    quota.forQueue(name) ?? (await virtualHost.declareQueue(client, { ...common, exclusive: false, type: "classic" }));
-  if (isRefusal(declared)) return declared;
-  quota.declared(name);
-  return undefined;
+  const declared = await quota.declareQueue(client, { ...common, exclusive: false, type: "classic" });
+  return isRefusal(declared) ? declared : undefined;
 }

@@ -55,7 +55,7 @@ export function declareDynamic(
   return address;
 }
 
-async function declareQueue({ virtualHost, client, quota }: LinkConnection): Promise<Refusal | string> {
+async function declareQueue({ client, quota }: LinkConnection): Promise<Refusal | string> {
   const spec = {
     name: "",
     durable: false,
@@ -64,10 +64,8 @@ async function declareQueue({ virtualHost, client, quota }: LinkConnection): Pro
     type: "classic",
     arguments: "",
   } as const;
-  const declared = quota.forQueue("") ?? (await virtualHost.declareQueue(client, spec));
-  if (isRefusal(declared)) return declared;
-  quota.declared(declared.name);
-  return declared.name;
+  const declared = await quota.declareQueue(client, spec);
+  return isRefusal(declared) ? declared : declared.name;
 }
 
 async function declareTopic(

@@ -16,8 +16,8 @@ import {
   serves,
   textIn,
 } from "@amqp/core/ports";
-import { exchangeArguments, queueArguments, rulesFor } from "../../arguments/arguments.ts";
 import { canonical } from "../../arguments/canonical.ts";
+import { exchangeSpec, queueSpec } from "../../arguments/specs.ts";
 import { queueNamed } from "../../message/addresses.ts";
 import { toField } from "../../message/convert.ts";
 import { NODE_NAME } from "../../server/identity.ts";
@@ -121,19 +121,11 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
     exclusive: booleanOf(fields, "exclusive", false),
     autoDelete: booleanOf(fields, "auto_delete", false),
   };
-  const args = queueArguments(name, tableOf(fields.get("arguments")), rulesFor(virtualHost, flags));
-  const refusal = isRefusal(args) ? args : quota.forQueue(name);
-  if (isRefusal(args) || refusal !== undefined) return refusal as Refusal;
+  const spec = queueSpec({ name, ...flags }, tableOf(fields.get("arguments")), virtualHost);
+  if (isRefusal(spec)) return spec;
   const isNew = virtualHost.describeQueue(name) === undefined;
-  const declared = await virtualHost.declareQueue(client, {
-    name,
-    ...flags,
-    type: args.type,
-    arguments: args.canonical,
-    policy: args.policy,
-  });
+  const declared = await quota.declareQueue(client, spec);
   if (isRefusal(declared)) return declared;
-  quota.declared(name);
   const description = virtualHost.describeQueue(name);
   if (description === undefined) return refuse("no-queue", { queue: name }); // deleted again meanwhile
   return {
@@ -195,21 +187,13 @@ async function putExchange(
   if (name === "") return refuse("default-exchange");
   const fields = readBody(body, ["type", "durable", "auto_delete", "internal", "arguments"]);
   const kind = fields.has("type") ? textField(fields, "type") : "direct";
-  const args = exchangeArguments({ name, kind }, tableOf(fields.get("arguments")), virtualHost);
-  if (isRefusal(args)) return args;
-  const refusal = await virtualHost.declareExchange(
-    {
-      name,
-      kind,
-      durable: booleanOf(fields, "durable", true),
-      autoDelete: booleanOf(fields, "auto_delete", false),
-      internal: booleanOf(fields, "internal", false),
-      arguments: args.canonical,
-      alternate: args.alternate,
-      faultIfNew: args.faultIfNew,
-    },
-    client.signal,
-  );
+  const flags = {
+    durable: booleanOf(fields, "durable", true),
+    autoDelete: booleanOf(fields, "auto_delete", false),
+    internal: booleanOf(fields, "internal", false),
+  };
+  const spec = exchangeSpec({ name, kind, ...flags }, tableOf(fields.get("arguments")), virtualHost);
+  const refusal = isRefusal(spec) ? spec : await virtualHost.declareExchange(spec, client.signal);
   return refusal ?? NO_CONTENT;
 }
 

@@ -161,7 +161,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       if (isRefusal(deleted)) return toInUse(deleted, this.#connection.vhost);
     }
     // A kept queue is not declared again: clients may not declare a name of the form that the broker generates.
-    const declared = this.#isPrivate && spec.name !== "" ? spec : await virtualHost.declareQueue(client, spec);
+    const declared = this.#isPrivate && spec.name !== "" ? spec : await quota.declareQueue(client, spec);
     if (isRefusal(declared)) return declared.name === "inequivalent-queue" ? "again" : declared;
     this.#queue = declared.name;
     const subscription = await virtualHost.subscribe(client, this.#queue, this, this.#options());
