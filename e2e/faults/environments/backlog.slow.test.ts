@@ -1,5 +1,6 @@
 // The gateway and its embedded server share a container with the memory limit of the Helm chart's default pod.
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
@@ -23,7 +24,8 @@ it("a container of 1 GiB drains 100 queues of 9 MB each at once", { timeout: 600
   const podman = await Podman.start();
   const run = (...words: string[]): Promise<string> => podman.command(["podman", ...words], { isOnline: true });
   const [port, server = ""] = [await freePort(), process.env.NATS_SERVER_BIN];
-  const shared = ["/usr", "/lib", "/lib64", REPOSITORY, process.execPath, server].filter((path) => existsSync(path));
+  const node = [process.execPath, join(process.execPath, "../../lib")];
+  const shared = ["/usr", "/lib", "/lib64", REPOSITORY, ...node, server].filter((path) => existsSync(path));
   const id = await run(
     ...["run", "--detach", "--memory=1g", "--memory-swap=1g", "--network=host", "--http-proxy=false"],
     ...shared.map((path) => `--volume=${path}:${path}:ro`),
