@@ -169,10 +169,10 @@ async function sendMove(site: Site, message: TestMessage): Promise<string | unde
 
 /** Stores the message as `migrate` does once it has read it from RabbitMQ. The key names its queue. */
 async function sendMigration({ gateway }: Site, message: TestMessage): Promise<string | undefined> {
-  const open = async () => ({
-    publishing: await connect({ servers: gateway.natsUrl }),
-    delivering: await connect({ servers: gateway.natsUrl }),
-  });
+  const open = async () => {
+    const connection = await connect({ servers: gateway.natsUrl });
+    return { publishing: connection, delivering: connection, close: () => connection.close() };
+  };
   const nats = await open();
   const broker = await openBroker({
     ...nats,
@@ -196,6 +196,6 @@ async function sendMigration({ gateway }: Site, message: TestMessage): Promise<s
   } finally {
     await management?.close();
     await broker.close();
-    await Promise.all([nats.publishing.close(), nats.delivering.close()]);
+    await nats.close();
   }
 }
