@@ -241,6 +241,13 @@ export interface Handover {
     failures: number,
     properties?: string | undefined,
   ])[];
+  /** The messages that have left the queue, and whose dead letters are not stored yet. */
+  readonly deaths?: readonly (readonly [
+    sequence: number,
+    time: number,
+    level: string,
+    reason: "rejected" | "expired" | "delivery_limit" | "maxlen",
+  ])[];
 }
 
 /** The state that all replicas share, as stored under `fleet`. */

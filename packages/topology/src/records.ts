@@ -99,7 +99,9 @@ export function toQueue(raw: RawRecord): QueueRecord | undefined {
 export function toHandovers(raw: unknown): Pick<Fleet, "handovers"> {
   if (!Array.isArray(raw)) return {};
   const areLists = (lists: unknown): boolean => Array.isArray(lists) && lists.every(Array.isArray);
-  const handovers = raw.filter((each) => isObject(each) && areLists(each.levels) && areLists(each.marks));
+  const handovers = raw.filter(
+    (each) => isObject(each) && areLists(each.levels) && areLists(each.marks) && areLists(each.deaths ?? []),
+  );
   return { handovers };
 }
 

@@ -14,6 +14,7 @@ import type { LeaderOperations } from "../replicas/rpc.ts";
 import { type Access, bindingNeeds } from "./access.ts";
 import type { Names } from "./names.ts";
 import type { Replica } from "./replica.ts";
+import { isUnused } from "./unused-queue.ts";
 import { toAsker, useQueue } from "./use-queue.ts";
 
 const MAX_LOGGED_ARGUMENTS = 1_000;
@@ -143,6 +144,7 @@ export class Declarations {
     const { context } = this.#replica;
     const queue = await useQueue(this.#replica, this.#names, client, name);
     if (isRefusal(queue)) return queue;
+    if (upTo !== undefined && (await isUnused(this.#replica, queue))) return { name, messages: 0, consumers: 0 };
     if (queue.type !== "stream") return { name, ...(await context.localQueues.of(queue).count(client.signal, upTo)) };
     const [messages, elsewhere] = await Promise.all([
       context.streamQueues.count(queue),

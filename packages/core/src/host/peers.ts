@@ -186,6 +186,10 @@ function withinSize(handovers: readonly Handover[], maxBytes: number): Handover[
     room -= Buffer.byteLength(JSON.stringify(value)) + 1;
     return room >= 0;
   };
-  const kept = handovers.filter((handover) => fits({ ...handover, marks: [] }));
-  return kept.map((handover) => ({ ...handover, marks: handover.marks.filter(fits) }));
+  const kept = handovers.filter((handover) => fits({ ...handover, marks: [], deaths: handover.deaths && [] }));
+  return kept.map((handover) => ({
+    ...handover,
+    marks: handover.marks.filter(fits),
+    ...(handover.deaths && { deaths: handover.deaths.filter(fits) }),
+  }));
 }

@@ -259,6 +259,7 @@ export class Replica {
       profile,
       discards: this.#discards,
       declareLevel: (level) => this.leaderClient.call("declareLevel", level),
+      levelStored: (level) => this.context.localQueues.find(level)?.levelStored(level),
       openDelays: () => this.leaderClient.call("openDelays", null),
       expiring: (queues) => this.#expiring.add(queues),
       permissions: undefined,

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { TaskStatus } from "@amqp/jetstream/util";
-import type { Queue } from "@amqp/topology";
+import type { Queue, Topology } from "@amqp/topology";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { LeaderContext } from "./context.ts";
@@ -56,7 +56,8 @@ export class Expiry {
   queueChanged(name: string, queue: Queue | undefined): void {
     const before = this.#watched.get(name);
     const isReady = queue?.state === "ready" && queue.level === undefined;
-    if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue))) this.#watched.delete(name);
+    if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue, this.#context.topology)))
+      this.#watched.delete(name);
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
       this.#watched.set(name, { queue, usedAt: this.#now, isBusy: false });
       this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
@@ -94,7 +95,8 @@ export class Expiry {
       const { queue } = watched;
       if (this.#subscriptions.has(queue.name)) watched.usedAt = now;
       if (now - watched.usedAt > (queue.policy?.expires ?? Number.POSITIVE_INFINITY)) this.#expire(watched);
-      else if (needsOwner(queue) && this.#owners.ownerOf(queue.name, queue.id) === undefined) localQueues.wake(queue);
+      else if (this.#owners.ownerOf(queue.name, queue.id) === undefined && needsOwner(queue, this.#context.topology))
+        localQueues.wake(queue);
     }
   }
 
@@ -117,6 +119,11 @@ export class Expiry {
 }
 
 /** An exclusive queue is always owned by its connection's replica. */
-function needsOwner(queue: Queue): boolean {
-  return queue.exclusive === null && queue.type !== "stream" && needsWatching(queue);
+function needsOwner(queue: Queue, topology: Topology): boolean {
+  if (queue.exclusive !== null || queue.type === "stream") return false;
+  if (needsWatching(queue)) return true;
+  if (queue.policy?.deadLetter === undefined) return false;
+  return (
+    topology.fleet().handovers?.some(({ queueId, deaths }) => queueId === queue.id && deaths !== undefined) === true
+  );
 }

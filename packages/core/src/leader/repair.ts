@@ -5,7 +5,7 @@
  * end would skip the new messages. Bindings are therefore moved back to the end, and a damaged consumer is rebuilt.
  */
 
-import type { Interval, Queue } from "@amqp/topology";
+import type { Fleet, Interval, Queue } from "@amqp/topology";
 import { forEachConcurrently, sleep } from "@amqp/util";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
 import { isVolatile, usesReader } from "../ports/specs.ts";
@@ -57,7 +57,7 @@ export class Repair {
       const bounds = [...(purged?.gaps ?? []).flat(), ...formerTtls.map(({ upTo }) => upTo)];
       return { name, highest: Math.max(from, suspect, ...bounds, highestSequence(intervals)) };
     });
-    const highest = queues.reduce((max, queue) => Math.max(max, queue.highest), 0);
+    const highest = queues.reduce((max, queue) => Math.max(max, queue.highest), highestIn(topology.fleet()));
     if (!(await this.#isBeyondEnd(highest))) return;
     const end = await jetstream.lastSequence();
     const affected = queues.filter((queue) => queue.highest > end);
@@ -66,6 +66,17 @@ export class Repair {
       `the stream went back from sequence ${highest} or higher to ${end}: messages above ${end} may be missing; repairing the bindings`,
     );
     for (const { name } of affected) await mutex.run(queueLock(name), () => this.#rewind(name));
+    await retryConflicts(this.#context, () => this.#rewindFleet());
+  }
+
+  /** Moves the sequences of crashes and handovers back to the stream's end. */
+  async #rewindFleet(): Promise<unknown> {
+    const { topology, jetstream, election } = this.#context;
+    const fleet = topology.fleet();
+    const end = await jetstream.lastSequence();
+    // A newer record may have valid sequences above that end.
+    if (topology.fleet().revision !== fleet.revision) return "conflict";
+    return highestIn(fleet) > end && (await topology.writeFleet(rewoundFleet(fleet, end), election.leaseCheck));
   }
 
   /** Checks the consumers of all queues, but for single copies on a cluster. Resolves to the queues that have lost one in memory. */
@@ -232,6 +243,23 @@ export class Repair {
     );
     await Promise.all(rewinds);
   }
+}
+
+function highestIn({ suspect = 0, unbounded = 0, handovers = [] }: Fleet): number {
+  const levels = handovers.flatMap((handover) => handover.levels);
+  return levels.reduce((max, [, , seenUpTo]) => Math.max(max, seenUpTo), Math.max(suspect, unbounded));
+}
+
+function rewoundFleet({ suspect = 0, unbounded = 0, handovers = [] }: Fleet, end: number): Partial<Fleet> {
+  return {
+    suspect: Math.min(suspect, end),
+    unbounded: Math.min(unbounded, end),
+    handovers: handovers.map(({ levels, deaths, ...handover }) => ({
+      ...handover,
+      levels: levels.map(([name, stoppedAt, seenUpTo, ...rest]) => [name, stoppedAt, Math.min(seenUpTo, end), ...rest]),
+      ...(deaths && { deaths: deaths.filter(([sequence]) => sequence <= end) }),
+    })),
+  };
 }
 
 /** The interval keeps its messages up to `end`. Above `end` an open interval holds every message, and a closed one none. */

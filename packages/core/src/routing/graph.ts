@@ -36,7 +36,7 @@ export class ExchangeGraph {
   readonly #nodes: Map<string, ExchangeNode & { readonly isPlain: boolean }> = new Map();
   readonly #reaches: Map<string, Reach> = new Map();
   readonly #queueSubjects: Map<string, string> = new Map();
-  readonly #levelSubjects: Set<string> = new Set();
+  readonly #levelSubjects: Map<string, string> = new Map();
   #version = -1;
 
   constructor(topology: Topology, codec: PropertyCodec) {
@@ -79,7 +79,7 @@ export class ExchangeGraph {
     if (subject === undefined) {
       subject = implicitFilter(toName(queue), this.#topology.root);
       this.#queueSubjects.set(queue, subject);
-      if (this.#topology.queue(queue)?.level !== undefined) this.#levelSubjects.add(subject);
+      if (this.#topology.queue(queue)?.level !== undefined) this.#levelSubjects.set(subject, queue);
     }
     return subject;
   }
@@ -87,6 +87,11 @@ export class ExchangeGraph {
   /** Whether {@link queueSubject} has returned this subject, in this tick, for a priority level. */
   isLevel(subject: string): boolean {
     return this.#levelSubjects.has(subject);
+  }
+
+  /** The name of the priority level that has this subject. */
+  levelOf(subject: string): string | undefined {
+    return this.#levelSubjects.get(subject);
   }
 
   #refresh(): void {

@@ -71,6 +71,8 @@ export interface RoutingOptions {
   readonly log: Log;
   readonly discards?: DiscardRecorder;
   readonly declareLevel: LeaderOperations["declareLevel"];
+  /** Called before the confirm of each message that a priority level has stored. */
+  levelStored?(level: string): void;
   openDelays(): Promise<unknown>;
   readonly profile: Profile;
   readonly permissions: Permissions | undefined;
@@ -247,7 +249,10 @@ export class Routing {
         continue;
       }
       const tracked = this.#inFlight.track({ published: () => undefined }, 0, 1);
-      return await store(planned).finally(() => tracked.published(0, "stored"));
+      const levels = planned.map(({ subject }) => this.#graph.levelOf(subject));
+      const outcome = await store(planned).finally(() => tracked.published(0, "stored"));
+      for (const level of levels) if (level !== undefined) this.#options.levelStored?.(level);
+      return outcome;
     }
   }
 
@@ -307,8 +312,7 @@ export class Routing {
     const keysFor = this.#hiddenKeysByCopy(routes, publish);
     const isMarked = isDeadLetter || keysFor !== undefined || failures !== undefined;
     const formerFailures = (serves(this.#options.profile, "former-failures") && publish.formerFailures) || undefined;
-    const { accepted } = publish;
-    const stored = accepted && ((index: number): void => accepted(targetsOf(plan, index), NONE));
+    const stored = this.#onStored(plan, publish);
     const tracked = this.#inFlight.track(sink, tag, copies, stored);
     let copy = 0;
     for (const subject of subjects) {
@@ -339,6 +343,20 @@ export class Routing {
       );
     }
     return undefined;
+  }
+
+  /** Returns the callback for each stored copy of a message, if the publisher or a priority level needs one. */
+  #onStored(plan: Plan, { accepted }: Publish): ((copy: number) => void) | undefined {
+    let hasLevel = false;
+    for (const subject of plan.subjects) hasLevel ||= this.#graph.isLevel(subject);
+    if (accepted === undefined && !hasLevel) return undefined;
+    // Looked up now, because a change of the topology clears the graph.
+    const levels = plan.subjects.map((subject) => this.#graph.levelOf(subject));
+    return (copy) => {
+      const level = levels[copy];
+      if (level !== undefined) this.#options.levelStored?.(level);
+      accepted?.(targetsOf(plan, copy), NONE);
+    };
   }
 
   /** A client that cannot be told of a refusal waits while a side stream is full. */

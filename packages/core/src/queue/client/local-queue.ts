@@ -51,6 +51,8 @@ export class LocalQueue implements OwnerListener {
   readonly #changed: Set<LocalSubscription> = new Set();
   readonly #browsers: Set<QueueBrowser> = new Set();
   #reservation: Reservation | undefined;
+  /** See `CreditEvent.confirmed`. */
+  #confirmed: Record<string, number> | undefined;
   #ticks: number;
   #mayPull: boolean = false;
   #isDeleted: boolean = false;
@@ -206,6 +208,12 @@ export class LocalQueue implements OwnerListener {
     return browseLevels(() => [this.record, ...topology.levelsOf(this.record)], open);
   }
 
+  /** This gateway is about to confirm a message of that priority level. The owner learns of it with the next credit. */
+  levelStored(level: string): void {
+    this.#confirmed ??= {};
+    this.#confirmed[level] = this.#context.jetstream.confirmedUpTo ?? 0;
+  }
+
   /** A binding of the queue or of one of its levels changed. */
   bindingChanged(level: string): void {
     this.claim.owner?.bindingChanged(level);
@@ -288,7 +296,9 @@ export class LocalQueue implements OwnerListener {
     const now = this.#context.clock.now();
     for (const subscription of this.#changed) {
       const event = subscription.report(!this.deliveries.unacked.memory.isExhausted, now);
-      if (event !== undefined) this.owner.send(event);
+      if (event === undefined) continue;
+      this.owner.send(this.#confirmed === undefined ? event : { ...event, confirmed: this.#confirmed });
+      this.#confirmed = undefined;
     }
     this.#changed.clear();
   }

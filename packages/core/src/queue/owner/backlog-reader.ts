@@ -49,6 +49,13 @@ export class BacklogReader {
     this.#reading = undefined;
   }
 
+  /** Forgets the recorded sizes, so that the next `reach` reads them again. */
+  reset(): void {
+    this.stop();
+    this.#readTo = 0;
+    this.#parts.state.backlogOutdated(this.#storage.level);
+  }
+
   tick(): void {
     if (++this.#idleTicks > IDLE_TICKS) this.stop();
   }

@@ -1,5 +1,6 @@
 /**
- * What an owner knows that JetStream does not: which messages clients have seen, their failures, and their amended properties.
+ * What an owner knows that JetStream does not: which messages clients have seen, their failures, their amended properties, and which
+ * of them wait to become dead letters.
  *
  * A handover names the consumer sequence at which its owner stopped. If the next owner finds another one, a third has read the
  * queue in between, and every message that JetStream has delivered counts as seen. A rebuilt consumer counts its sequences from
@@ -26,7 +27,9 @@ export function toHandover(
   const seenUpTo = new Map(
     state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
   );
-  for (const { level, sequence, time, failures, properties, isSeen, isReady } of state.ledger.entries.values()) {
+  const deaths = [...state.deaths];
+  for (const { level, sequence, time, failures, properties, isSeen, isReady, death } of state.ledger.entries.values()) {
+    if (time > 0 && death !== undefined) deaths.push([sequence, time, level.name, death]);
     if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
     if (time > 0 && properties !== undefined) marks.set(sequence, [sequence, time, failures, toBase64(properties)]);
     else if (time > 0 && failures > 0) marks.set(sequence, [sequence, time, failures]);
@@ -36,7 +39,7 @@ export function toHandover(
     const positions = [name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const;
     return progress.isVolatile && consumerCreated !== undefined ? [...positions, consumerCreated] : positions;
   });
-  return { queue, queueId, levels, marks: [...marks.values()] };
+  return { queue, queueId, levels, marks: [...marks.values()], ...(deaths.length > 0 && { deaths }) };
 }
 
 /** Sets the level's flags from the consumer's state, as a new owner finds it. */

@@ -18,6 +18,8 @@ const MARGIN: Size = { messages: 1_000, bytes: 1024 * 1024 };
 /** A full queue is counted again while a consumer has credit, because its messages are about to be delivered. */
 const MAX_RECOUNTS = 20;
 const RECOUNT_DELAY_MS = 5;
+/** Reading a backlog again is followed by a pause of this multiple of its duration, because a count can be too low by chance. */
+const REREAD_PAUSE_FACTOR = 10;
 
 interface Reservation {
   readonly id: number;
@@ -31,6 +33,7 @@ export class Limits {
   readonly #tails: Map<LevelStorage, BacklogReader> = new Map();
   readonly #reservations: Map<Gateway, Reservation> = new Map();
   #reserving: Promise<unknown> = Promise.resolve();
+  #mayRereadAt = 0;
   #isChecking: boolean = false;
 
   constructor(parts: QueueParts, reads: Reads) {
@@ -137,8 +140,21 @@ export class Limits {
     const end = new StreamEnd(this.#parts);
     if (state.policy?.maxBytes === undefined) return { messages: await this.#reads.count(end), bytes: 0 };
     await this.#measure(end);
-    if (!isWithin(state.size, allowed)) await this.#reads.count(end);
+    const measured = state.size;
+    if (isWithin(measured, allowed)) return measured;
+    const counted = await this.#reads.count(end);
+    if (counted < Math.min(measured.messages, state.size.messages)) await this.#measureAgain(end);
     return state.size;
+  }
+
+  /** Reads the backlog's sizes again, since NATS's tools may have removed some of its messages. */
+  async #measureAgain(end: StreamEnd): Promise<void> {
+    const { clock } = this.#parts;
+    const start = clock.elapsed();
+    if (start < this.#mayRereadAt) return;
+    for (const tail of this.#tails.values()) tail.reset();
+    await this.#measure(end);
+    this.#mayRereadAt = clock.elapsed() + (clock.elapsed() - start) * REREAD_PAUSE_FACTOR;
   }
 
   async #measure(end: StreamEnd): Promise<void> {

@@ -85,6 +85,7 @@ export class Owner {
     this.state.began(
       inheritance.handovers.flatMap(({ marks }) => marks),
       PROCESS_CACHE,
+      inheritance.handovers.flatMap(({ deaths = [] }) => deaths),
     );
     const parts: QueueParts = {
       ...context,
@@ -317,6 +318,8 @@ export class Owner {
         break;
       case "credit":
         this.state.credit(gateway, event);
+        if (event.confirmed !== undefined)
+          for (const storage of this.#ordered) storage.confirmed?.(event.confirmed[storage.level.name] ?? 0);
         break;
       case "settle":
         sessions.settle(gateway, event);

@@ -161,7 +161,7 @@ export class Reads {
     // A request that stays open behind the head shows that nothing follows it, so lower levels need not wait.
     const count = skipped + Math.min(2, this.#parts.state.levels.length);
     if ((await this.reach(storage, end, count, hasHead)) || arrivals !== storage.arrivals) return;
-    level.announced(0, true);
+    level.announced(0, storage.lacksConfirmed !== true);
   }
 
   async #untilUnblocked(entry: Entry): Promise<void> {

@@ -28,6 +28,10 @@ export interface LevelStorage {
   readonly arrivals: number;
   /** Reads what the state demands. To be called after each step in which the queue is served. */
   request(now: number): void;
+  /** A publisher has the confirm of a message of this level up to that sequence. Lower levels wait until it has arrived. */
+  confirmed?(upTo: number): void;
+  /** That message may not have arrived yet. */
+  readonly lacksConfirmed?: boolean;
   settle(entry: Entry, how: Settlement): void;
   /** Resolves when NATS has processed the settlements until now. */
   settled(): Promise<void>;

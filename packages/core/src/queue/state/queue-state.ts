@@ -43,6 +43,7 @@ export interface Inspection {
 
 /** What the previous owner knew of a message. The time tells it from a later one with the same sequence. */
 export type Mark = Handover["marks"][number];
+export type Death = NonNullable<Handover["deaths"]>[number];
 
 /** The result of a takeover. */
 export interface Recovered extends Pick<ConsumerState, "created" | "delivered" | "pending"> {
@@ -62,6 +63,7 @@ export class QueueState {
   readonly ledger: Ledger;
   readonly sessions: GatewayEvents;
   readonly #marks: Map<number, Mark> = new Map();
+  readonly #deaths: Map<number, Death> = new Map();
   delivered: number = 0;
   /** The level whose next message the lower ones wait for, although it may have none. */
   awaited: Level | undefined;
@@ -96,8 +98,14 @@ export class QueueState {
     return this.#marks;
   }
 
+  /** The unfinished dead letters of earlier owners whose messages have not arrived yet. */
+  get deaths(): readonly Death[] {
+    return [...this.#deaths.values()];
+  }
+
   /** An owner begins. Its cached messages count in `cache` until it has {@link ended}. */
-  began(marks: readonly Mark[], cache: SharedCache): void {
+  began(marks: readonly Mark[], cache: SharedCache, deaths: readonly Death[] = []): void {
+    for (const death of deaths) this.#deaths.set(death[0], death);
     this.ledger.share(cache);
     for (const mark of marks.toSorted((a, b) => a[2] - b[2])) this.#marks.set(mark[0], mark);
   }
@@ -151,6 +159,8 @@ export class QueueState {
       if (isCommitted || entry.death !== undefined) ledger.remove(entry, "ack");
       else ledger.forget(entry);
     }
+    for (const [sequence, , name] of this.#deaths.values())
+      if (name === level.name && sequence <= delivered) this.#deaths.delete(sequence);
     level.position = delivered;
     level.consumerCreated = created;
     level.undeliverable = undeliverable;
@@ -184,6 +194,11 @@ export class QueueState {
   foundInBacklog(level: Level, sequence: number, bodyBytes: number): void {
     if (sequence > this.#uncountedUpTo(level) && !this.ledger.entries.has(sequence))
       level.backlog.add(sequence, bodyBytes);
+  }
+
+  /** The level's backlog is about to be measured again. */
+  backlogOutdated(level: Level): void {
+    level.backlog.removeUpTo(Number.POSITIVE_INFINITY);
   }
 
   /** A message that may be a repeat must not push out an older one, which nobody may have acknowledged. */
@@ -271,6 +286,7 @@ export class QueueState {
       if (sequence <= level.purgeUpTo) entry.fate = "purged";
       else if (sequence <= level.overflowUpTo) entry.fate = "maxlen";
       this.ledger.add(entry);
+      if (this.#deaths.size > 0) this.#resumeDeath(entry);
       return entry;
     }
     if (entry.isReady) level.ready.bytes += entry.bodyBytes;
@@ -522,6 +538,17 @@ export class QueueState {
     const stored = (routed?.failures ?? 0) + (isKnown || !isFlagged ? 0 : attempts - 1);
     const checkpointed = level.progress.checkpoint.failures.get(sequence) ?? 0;
     entry.failures = Math.max(entry.failures, checkpointed, markedTime === time ? marked : stored);
+  }
+
+  /** Turns a new entry into a dead letter if an earlier owner had begun to. */
+  #resumeDeath(entry: Entry): void {
+    const death = this.#deaths.get(entry.sequence);
+    this.#deaths.delete(entry.sequence);
+    if (death === undefined || entry.isUndecided || this.policy?.deadLetter === undefined) return;
+    const [, time, , reason] = death;
+    if (time !== entry.time) return;
+    this.ledger.withdraw(entry);
+    this.ledger.kill(entry, reason);
   }
 
   #withGroup(entry: Entry): Entry {

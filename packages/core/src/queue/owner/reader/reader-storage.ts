@@ -46,6 +46,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   #bodies: Bodies | undefined;
   /** How many more messages the state wants. */
   #demand = 0;
+  #confirmedUpTo = 0;
   #isScheduled: boolean = false;
   #isSyncing: boolean = false;
   #isStopped: boolean = false;
@@ -86,6 +87,16 @@ export class ReaderStorage implements LevelStorage, Recovering {
 
   get followedEnd(): number | undefined {
     return this.feed.lane?.followsEnd === true ? this.feed.position : undefined;
+  }
+
+  get lacksConfirmed(): boolean {
+    return !this.#parts.sorter.facts.isEmpty(this.feed.takenUpTo, this.#confirmedUpTo);
+  }
+
+  confirmed(upTo: number): void {
+    if (upTo <= this.#confirmedUpTo) return;
+    this.#confirmedUpTo = upTo;
+    if (this.lacksConfirmed) this.level.announced(this.feed.sequences.length, false);
   }
 
   resync(): void {
@@ -146,6 +157,9 @@ export class ReaderStorage implements LevelStorage, Recovering {
     // An operator may have purged the stream.
     const { firstSequence = 0 } = this.#parts.sorter.facts.latest ?? {};
     if ((this.feed.sequences.first ?? firstSequence) < firstSequence) this.feed.dropUpTo(firstSequence - 1);
+    // A purge of one subject shows only in a missing head. It must not leave a queue full.
+    const { policy } = this.#parts.state;
+    if ((policy?.maxLength ?? policy?.maxBytes) !== undefined) this.#head = undefined;
     if (this.#bodies?.tick() === false) this.#dropBodies();
     if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
     this.#moveCheckpoint(IDLE_MIN_SEQUENCES + IDLE_SEQUENCES_PER_FEED * this.#parts.sorter.feeds.size);
@@ -267,7 +281,10 @@ export class ReaderStorage implements LevelStorage, Recovering {
     if (level.isSynced && this.isActive)
       while (this.#demand > 0 && this.#mayTakeFirst(lane?.lag) && this.takeFirst()) this.#demand--;
     // Only a lane at the stream's end shows that no message of this priority follows.
-    level.announced(sequences.length, this.#parts.state.levels.length === 1 || lane?.lag === 0);
+    level.announced(
+      sequences.length,
+      this.#parts.state.levels.length === 1 || (!this.lacksConfirmed && lane?.lag === 0),
+    );
     this.#updateInterest();
     if (arrivals !== this.arrivals || hasMore !== level.hasMore || !level.isSynced) this.#parts.changed();
   }

@@ -115,10 +115,11 @@ function learnSettled(storage: Recovering, sequences: readonly number[]): void {
   storage.bindingChanged();
 }
 
-/** Takes the messages up to the last one that a gateway has reported. The previous owner had all of them in memory. */
+/** Takes the messages up to the last one that a gateway has reported, or that is dying. The previous owner had all of them in memory. */
 async function takeReported({ state, sorter, conditions }: OwnerParts, storage: Recovering): Promise<void> {
   const { level, feed } = storage;
-  const end = state.ledger.entriesOf(level).reduce((max, { sequence }) => Math.max(max, sequence), 0);
+  let end = state.ledger.entriesOf(level).reduce((max, { sequence }) => Math.max(max, sequence), 0);
+  for (const [sequence, , name] of state.deaths) if (name === level.name) end = Math.max(end, sequence);
   const takeAll = (): boolean => {
     while (storage.isActive && (feed.sequences.first ?? end + 1) <= end) if (!storage.takeFirst()) return false;
     return true;
