@@ -24,7 +24,7 @@ const QUICK_PACKAGES = [
   "packages/servicebus/test/{auth,descriptions}/*",
   "packages/servicebus/test/{freshness,replication,queue/session-reader}",
   "packages/broker/test/*",
-  "apps/gateway/test/{adopted-features,config,releases}",
+  "apps/gateway/test/{adopted-features,config,emulator,releases}",
 ].map((name) => `${name}.test.ts`);
 
 /** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */

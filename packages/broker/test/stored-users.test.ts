@@ -1,0 +1,24 @@
+// The first stored user turns logins on.
+import { expect, it, vi } from "vitest";
+import type { AuthOptions } from "../src/boot/options.ts";
+import { authInForce, LoginsRequired } from "../src/boot/stored-users.ts";
+
+function open(names: readonly string[], auth: AuthOptions = { kind: "none", unlessUsers: true }) {
+  const users = { entries: new Map(names.map((name) => [name, {}])), changed: () => undefined };
+  const lose = vi.fn<(error: Error) => void>();
+  const { kind } = authInForce({ auth, log: { warn: vi.fn() } } as never, { users } as never, lose);
+  return { kind, users, lose };
+}
+
+it("requires logins from the first stored user on, unless the operator has turned them off", () => {
+  expect([open([]).kind, open(["ada"]).kind, open(["ada"], { kind: "none" }).kind]).toEqual(["none", "users", "none"]);
+});
+
+it("ends a broker without logins when another gateway stores the first user", () => {
+  const { users, lose } = open([]);
+  users.changed();
+  expect(lose).not.toHaveBeenCalled();
+  users.entries.set("ada", {});
+  users.changed();
+  expect(lose).toHaveBeenCalledExactlyOnceWith(expect.any(LoginsRequired));
+});
