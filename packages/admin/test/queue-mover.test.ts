@@ -72,6 +72,6 @@ it.each([
 ])("after a lost connection (sure to return: %s), %j is skipped once: %s", (willReturn, fields, isSkipped) => {
   const stored = new StoredMessages();
   stored.add(delivery("a", fields));
-  stored.connectionLost(willReturn);
+  stored.connectionLost({ willReturn });
   expect([..."baa"].map((text) => stored.recognise(delivery(text, fields)))).toEqual([false, isSkipped, false]);
 });

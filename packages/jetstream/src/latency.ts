@@ -20,7 +20,7 @@ export class Latency {
   readonly #buckets: number[] = new Array<number>(LATENCY_BOUNDS.length + 1).fill(0);
   #sum = 0;
 
-  /** `began`: by `performance.now()`. */
+  /** Records the latency of an answer. `began`: by `performance.now()`. */
   answered(began: number): void {
     const seconds = (performance.now() - began) / 1000;
     const within = LATENCY_BOUNDS.findIndex((bound) => seconds <= bound);

@@ -39,7 +39,7 @@ export async function settleHere(entities: Entities, request: LockRequest): Prom
   return held !== undefined && (await applyTo(held, request));
 }
 
-/** False if the lock was lost. */
+/** Applies a request to a locked message. False if the lock was lost. */
 export async function applyTo(held: HeldMessage, { action, outcome = "" }: LockRequest): Promise<boolean> {
   const { settlement } = held.queue;
   switch (action) {

@@ -56,7 +56,7 @@ export class Backlogs {
     for (const queues of this.#followed.values()) for (const backlog of queues.values()) backlog.interrupt();
   }
 
-  /** Never rejects: a stream that cannot be read is a trouble of its own. */
+  /** Reads the backlogs. Never rejects: a stream that cannot be read is a trouble of its own. */
   async read(broker: Broker): Promise<void> {
     const unled = new Set(this.#followed.keys());
     for (const { vhost, stream, inspector } of broker.inspectors()) {

@@ -15,7 +15,7 @@ export class BlockedPublishers {
     this.#periodMs = periodMs;
   }
 
-  /** `isStorageFull`: without that, earlier refusals by the storage are over. */
+  /** Reports the recent refusals of publishers. `isStorageFull`: without that, earlier refusals by the storage are over. */
   troubles(isStorageFull: boolean): readonly Trouble[] {
     const oldest = performance.now() - this.#periodMs;
     return this.#broker.inspectors().flatMap(({ vhost, stream, inspector }) => {

@@ -6,7 +6,7 @@ import { type Trouble, trouble } from "./troubles.ts";
 /** A certificate that expires within this time is reported. */
 const EXPIRY_WARNING_MS = 14 * 24 * 3_600_000;
 
-/** Undefined unless the certificate has expired, or will soon. */
+/** Describes the certificate's expiry. Undefined unless the certificate has expired, or will soon. */
 export function expiryOf({ cert }: TlsOptions): { readonly text: string; readonly isExpired: boolean } | undefined {
   const { validTo } = new X509Certificate(cert);
   const left = Date.parse(validTo) - Date.now();

@@ -24,7 +24,7 @@ export class DeadLetters {
       .filter(({ consumers }) => consumers === 0);
   }
 
-  /** Never rejects: a stream that cannot be read is a trouble of its own. */
+  /** Counts the dead letters. Never rejects: a stream that cannot be read is a trouble of its own. */
   async count(broker: Pick<RunningBroker, "inspectors" | "entities">): Promise<void> {
     const unread = new Map(this.#followed);
     for (const { vhost, inspector } of broker.inspectors()) {

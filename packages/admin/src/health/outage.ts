@@ -56,7 +56,7 @@ export class OutageWatch {
 
   /** Undefined while clients can be served. Concurrent calls share an answer. Never rejects. */
   find(): Promise<Outage | undefined> {
-    return this.#share(false);
+    return this.#share({ listsStreams: false });
   }
 
   /**
@@ -65,10 +65,10 @@ export class OutageWatch {
    */
   async findBehind(reading: Promise<unknown>): Promise<Outage | undefined> {
     if ((await within(PROBE_AFTER_MS, Promise.allSettled([reading]))) !== undefined) return undefined;
-    return (await this.#finding) ?? (await this.#share(true));
+    return (await this.#finding) ?? (await this.#share({ listsStreams: true }));
   }
 
-  #share(listsStreams: boolean): Promise<Outage | undefined> {
+  #share({ listsStreams }: { readonly listsStreams: boolean }): Promise<Outage | undefined> {
     this.#finding ??= this.#find(listsStreams).then((outage) => {
       this.#latest = outage && { outage, at: performance.now() };
       this.#finding = undefined;

@@ -15,7 +15,7 @@ export class Rise {
     return this.#value - (this.#before[0]?.value ?? this.#value);
   }
 
-  /** Without a value, it only forgets the rises that are too old. */
+  /** Records the counter's value. Without a value, it only forgets the rises that are too old. */
   record(value: number = this.#value, at: number = performance.now()): void {
     this.#before = [...this.#before, { at, value: this.#value }].filter(
       (each) => each.value < value && at - each.at < WINDOW_MS,

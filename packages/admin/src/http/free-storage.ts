@@ -20,7 +20,7 @@ const TIMEOUT_MS = 1_000;
 const latest: WeakMap<Broker, { readonly at: number; readonly reading: Promise<FreeStorage | undefined> }> =
   new WeakMap();
 
-/** Undefined if no limit is known. Never rejects. */
+/** Reads how much storage is free. Undefined if no limit is known. Never rejects. */
 export function readFreeStorage(broker: Broker): Promise<FreeStorage | undefined> {
   const at = performance.now();
   let known = latest.get(broker);

@@ -87,7 +87,7 @@ export class Mover {
     let exists = false;
     const mover = new QueueMover({
       ...{ queue, isForced, turns: this.#turns, deliveryLimit },
-      openSource: async (lost) => (await this.#connect(queue.vhost, group)).endpoint(lost, false),
+      openSource: async (lost) => (await this.#connect(queue.vhost, group)).endpoint(lost, { isSole: false }),
       destination: async () => {
         const relay = relayOf(await this.#manage(queue.vhost));
         // An unused queue would expire here, with the messages that were moved into it.

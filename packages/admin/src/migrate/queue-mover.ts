@@ -93,11 +93,11 @@ export class QueueMover {
         source = await this.#options.openSource((error) => this.#lose(error));
         await this.#follow(source);
       } catch (error) {
-        this.#wait((error as Error).message, error instanceof NeedsUser);
+        this.#wait((error as Error).message, { needsUser: error instanceof NeedsUser });
         // Only an answer shows that the last acknowledgement has arrived.
         await source?.count(this.queue.name).then(
           () => this.#stored.acknowledged(),
-          () => this.#stored.connectionLost(false),
+          () => this.#stored.connectionLost({ willReturn: false }),
         );
       }
       // This returns the unacknowledged messages together, and so in their order.
@@ -148,7 +148,7 @@ export class QueueMover {
         return messages;
       }
       if (!hasConsumed || delayMs > MAX_RECOUNT_DELAY_MS) {
-        this.#wait(consumersRemedy(consumers), true);
+        this.#wait(consumersRemedy(consumers), { needsUser: true });
         // Those consumers may return messages.
         this.#roundSize = 1;
         return 0;
@@ -207,7 +207,7 @@ export class QueueMover {
       isComplete = true;
       for (const delivery of held) source.release(delivery);
       await cancel();
-      if (this.#sourceFailure !== undefined) this.#stored.connectionLost(!this.#options.isForced);
+      if (this.#sourceFailure !== undefined) this.#stored.connectionLost({ willReturn: !this.#options.isForced });
       else if (lastStored !== undefined) source.acknowledge(lastStored, true);
     }
     const mayReturn = lastStored?.failures === 0 && this.#options.deliveryLimit > 0;
@@ -282,7 +282,7 @@ export class QueueMover {
     this.#wake();
   }
 
-  #wait(reason: string | undefined, needsUser: boolean = false): void {
+  #wait(reason: string | undefined, { needsUser = false }: { readonly needsUser?: boolean } = {}): void {
     if (reason !== undefined && reason !== this.reason) this.#options.waits(reason);
     this.reason = reason;
     this.needsUser = needsUser;
@@ -308,7 +308,7 @@ class Unmovable extends NeedsUser {
   }
 }
 
-/** Only this queue gets the message, but its consumers see the exchange and key that they dispatch on. */
+/** Addresses a delivery to its queue on this broker. Only this queue gets the message, but its consumers see the exchange and key that they dispatch on. */
 function toOutgoing({ message, queue }: RemoteDelivery): OutgoingMessage {
   const { properties, body, ...origin } = fromRequeuedCopy(message);
   return { exchange: "", routingKey: queue, mandatory: true, properties, body, origin };

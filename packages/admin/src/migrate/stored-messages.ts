@@ -22,8 +22,8 @@ export class StoredMessages {
     return this.#round.splice(0).length;
   }
 
-  /** Unless they are sure to return, only an id tells them from other messages with the same content. */
-  connectionLost(willReturn: boolean): void {
+  /** Expects the round's messages back. Unless they are sure to return, only an id tells them from other messages with the same content. */
+  connectionLost({ willReturn }: { readonly willReturn: boolean }): void {
     for (const { digest, hasId } of this.#round.splice(0))
       if (willReturn || hasId) this.#expected.set(digest, (this.#expected.get(digest) ?? 0) + 1);
       else this.unrecognisable++;
@@ -33,7 +33,7 @@ export class StoredMessages {
     return this.#expected.size > 0 && [...deliveries].some(({ isRedelivered }) => isRedelivered);
   }
 
-  /** True once for each message that is expected back. */
+  /** Whether the delivery was stored before. True once for each message that is expected back. */
   recognise(delivery: RemoteDelivery): boolean {
     if (this.#expected.size === 0 || !delivery.isRedelivered) return false;
     const digest = delivery.digest();

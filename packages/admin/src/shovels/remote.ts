@@ -124,7 +124,7 @@ export class RemoteConnection {
   }
 
   /** Opens a channel. `lost` is called if it ends before it is closed. With `isSole`, closing it closes the connection. */
-  async endpoint(lost: (error: Error) => void, isSole: boolean): Promise<RemoteEndpoint> {
+  async endpoint(lost: (error: Error) => void, { isSole }: { readonly isSole: boolean }): Promise<RemoteEndpoint> {
     try {
       return new RemoteEndpoint(this, await this.#model.createConfirmChannel(), lost, isSole);
     } catch (error) {
@@ -298,7 +298,7 @@ export class RemoteEndpoint implements Endpoint {
     if (delivery === undefined || !this.#isOpen) return;
     const copy = async (): Promise<void> => {
       // A refusal closes the channel, which must not be the one that holds the original.
-      const other = await this.#connection.endpoint(() => undefined, false);
+      const other = await this.#connection.endpoint(() => undefined, { isSole: false });
       const messages = [toRequeuedCopy(delivery.message, delivery.queue)];
       await other.store(messages, () => this.acknowledge(delivery)).finally(() => other.close());
     };
@@ -363,7 +363,7 @@ function digestOf({ fields: { exchange, routingKey }, properties, content }: Mes
   return createHash("sha256").update(described).update(content).digest("base64");
 }
 
-/** Never rejects. amqplib's promise stays pending if the socket ends first. */
+/** Closes a connection or channel, with a timeout. Never rejects. amqplib's promise stays pending if the socket ends first. */
 function closeInTime(closable: { close(): Promise<unknown> }): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);

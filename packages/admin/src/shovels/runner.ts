@@ -178,7 +178,7 @@ function opener({ uris }: ShovelEnd, name: string, { broker, hosts }: ShovelsOpt
         if (!isAllowed(uri, hosts)) throw new Error(`AMQP_SHOVEL_HOSTS does not list the host of ${uri.shown}`);
         if (uri.host === "") return await openLocal(uri, broker);
         const { RemoteConnection } = await import("./remote.ts");
-        return await (await RemoteConnection.open(uri, `Shovel ${name}`, signal)).endpoint(lost, true);
+        return await (await RemoteConnection.open(uri, `Shovel ${name}`, signal)).endpoint(lost, { isSole: true });
       } catch (error) {
         reasons.push((error as Error).message);
       }

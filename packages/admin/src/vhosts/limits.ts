@@ -28,7 +28,7 @@ export function toVhostLimits(limits: unknown): Metadata | string {
   return faultOf(limits, Object.keys(VHOST_LIMITS)) ?? Object.fromEntries(fields);
 }
 
-/** Undefined if the virtual host has none. */
+/** Returns a virtual host's limits as JSON. Undefined if the virtual host has none. */
 export function fromVhostLimits(metadata: Metadata = {}): JsonObject | undefined {
   const set = Object.entries(VHOST_LIMITS).filter(([, field]) => (metadata[field] ?? -1) >= 0);
   return set.length === 0 ? undefined : Object.fromEntries(set.map(([name, field]) => [name, metadata[field]]));

@@ -75,7 +75,7 @@ export class BacklogSkip {
     });
   }
 
-  /** Too high by the messages that are published between its two counts. */
+  /** Counts the queue's messages between two sequences. The result is too high by the messages that are published between its two counts. */
   async #count(queue: Queue, { filters }: ConsumerState, start: number, end: number): Promise<number> {
     const { jetstream, topology } = this.#context;
     if (isWidened(topology, queue)) return await countByScan(this.#context, queue, start, end);

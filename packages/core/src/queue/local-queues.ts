@@ -298,7 +298,7 @@ export class LocalQueues {
       this.#context.discards?.record({ kind: "queue", name: record.name, reason: "deleted", messages: null });
   }
 
-  /** `rest`: the queues that have not had this second's tick. */
+  /** Ticks the next batch of queues. `rest`: the queues that have not had this second's tick. */
   #tick(rest: MapIterator<LocalQueue> = this.#queues.values()): void {
     const { clock } = this.#context;
     const due: LocalQueue[] = [];

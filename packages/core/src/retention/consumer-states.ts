@@ -44,7 +44,7 @@ export class ConsumerStates {
     this.#filters = filters;
   }
 
-  /** `stream`: its state before this call. A consumer that does not answer has `isLeaderless`. */
+  /** Reads the consumers' states. `stream`: its state before this call. A consumer that does not answer has `isLeaderless`. */
   async read(stream: StreamState): Promise<readonly ConsumerState[]> {
     const states = (await this.#readNeeded(stream)) ?? (await this.#stream.allConsumers());
     const idle = states.filter(({ isLeaderless, ackPending }) => isLeaderless !== true && ackPending === 0);

@@ -94,7 +94,7 @@ function modifiedAt(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-/** Empty if the file cannot be read, as when its consumer was just deleted. */
+/** Returns a file's content, which is empty if the file cannot be read, as when its consumer was just deleted. */
 function read(folder: string, name: string): Buffer {
   try {
     return readFileSync(join(folder, name));

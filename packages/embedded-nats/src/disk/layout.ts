@@ -65,14 +65,14 @@ export function listLinks(streamFolder: string): readonly BlockLink[] {
     .map((name) => ({ index: Number.parseInt(name, 10), path: join(folder, name) }));
 }
 
-/** Empty if the folder does not exist. */
-/** File managers leave files of their own, such as `desktop.ini`. */
+/** Lists the visible subfolders. File managers leave files of their own, such as `desktop.ini`. */
 function listSubfolders(folder: string): readonly string[] {
   return listFolder(folder).filter(
     (name) => !name.startsWith(".") && statSync(join(folder, name), { throwIfNoEntry: false })?.isDirectory() === true,
   );
 }
 
+/** Lists a folder's entries, and none if it does not exist. */
 export function listFolder(folder: string): readonly string[] {
   try {
     return readdirSync(folder);

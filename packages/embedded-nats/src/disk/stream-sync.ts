@@ -123,7 +123,7 @@ export class StreamSync {
     }
   }
 
-  /** Undefined if the block was deleted meanwhile. */
+  /** Creates the hard link to a block. Undefined if the block was deleted meanwhile. */
   #link(index: number): Block | undefined {
     const original = blockPath(this.#folder, index);
     for (let attempt = 1; attempt <= MAX_LINK_ATTEMPTS; attempt++) {

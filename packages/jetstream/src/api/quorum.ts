@@ -41,7 +41,7 @@ export function hasQuorum({ cluster }: StreamLeadership): boolean {
   return (heard.length + 1) * 2 > peers.length + 1;
 }
 
-/** Without a leader every member of a stream's group answers, each with its own outdated state. So does a deposed leader. */
+/** Whether the stream's leader gave this answer. Without a leader every member of a stream's group answers, each with its own outdated state. So does a deposed leader. */
 export function isFromStreamLeader(answer: StreamLeadership): boolean {
   return answer.cluster === undefined || (Boolean(answer.cluster.leader) && hasQuorum(answer));
 }

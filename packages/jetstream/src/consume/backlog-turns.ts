@@ -32,7 +32,7 @@ export class BacklogTurns {
     return since !== undefined && performance.now() - since > TURN_MS && this.#new.size + this.#waiting.size > 0;
   }
 
-  /** False if the taker has to wait. */
+  /** Asks for a turn. False if the taker has to wait. */
   take(taker: TurnTaker, isNew: boolean): boolean {
     if (this.#holders.has(taker)) return true;
     if (this.#holders.size < this.size) this.#holders.set(taker, performance.now());

@@ -103,7 +103,7 @@ export class Consumers {
     return await create();
   }
 
-  /** False if there was none. `isOffline`: its only server is gone. */
+  /** Deletes a consumer. False if there was none. `isOffline`: its only server is gone. */
   async delete(name: string, leaseCheck?: LeaseCheck, isOffline: boolean = false): Promise<boolean> {
     const verb = this.#verb("DELETE", name);
     const timeout = isOffline ? OFFLINE_DELETE_TIMEOUT_MS : FIRST_DELETE_TIMEOUT_MS;

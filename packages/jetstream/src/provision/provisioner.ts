@@ -108,7 +108,7 @@ export class Provisioner {
     );
   }
 
-  /** Undefined if the stream does not exist. */
+  /** Reads a stream's description. Undefined if the stream does not exist. */
   async read(name: string): Promise<StreamSnapshot | undefined> {
     return await unless(this.#api<StreamSnapshot>(`STREAM.INFO.${name}`), Code.streamNotFound);
   }

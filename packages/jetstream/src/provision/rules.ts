@@ -296,7 +296,7 @@ function requiredBytes(
   return Math.max(1, Math.min(share, limitOf(requiredSize.maxBytes), limitOf(limits.storage_max_stream_bytes)));
 }
 
-/** Without tiers each replica counts. NATS reports reservations without replicas, so other streams are assumed to have as many. */
+/** Returns the bytes that a stream may still reserve. Without tiers each replica counts. NATS reports reservations without replicas, so other streams are assumed to have as many. */
 function unreservedBytes(account: AccountLimits, replicas: number): number {
   const tier = account.tiers?.[`R${replicas}`];
   const { limits, reserved_storage: reserved = 0 } = tier ?? account;

@@ -183,7 +183,7 @@ export class StreamSpace {
     );
     this.#timer = setInterval(() => void this.read(), FULL_POLL_INTERVAL_MS).unref();
     // After the answer to the refused write.
-    setImmediate(() => this.#announce(true));
+    setImmediate(() => this.#announce({ isFull: true }));
   }
 
   /** Reads the usage, or joins the reading that is under way. Never rejects. */
@@ -265,10 +265,10 @@ export class StreamSpace {
     refusing.delete(this);
     clearInterval(this.#timer);
     this.#options.log.info({ stream: this.stream.name }, "the stream has room again");
-    setImmediate(() => this.#announce(false));
+    setImmediate(() => this.#announce({ isFull: false }));
   }
 
-  #announce(isFull: boolean): void {
+  #announce({ isFull }: { readonly isFull: boolean }): void {
     for (const writer of this.writers) writer.full?.(isFull);
   }
 }

@@ -69,12 +69,12 @@ export interface Rule {
 /** The rule of a subscription that was given none. */
 export const DEFAULT_RULE: Omit<RuleDescription, "createdAt"> = { name: "$Default", filter: "1=1" };
 
-/** Also compiles a stored rule that Azure would refuse. @throws SelectorError */
+/** Compiles a rule, even a stored one that Azure would refuse. @throws SelectorError */
 export function compileRule(description: RuleDescription): Rule {
-  return compile(description, true);
+  return compile(description, { isLenient: true });
 }
 
-function compile(description: RuleDescription, isLenient: boolean): Rule {
+function compile(description: RuleDescription, { isLenient }: { readonly isLenient: boolean }): Rule {
   const { name, filter, action, filterParameters, actionParameters } = description;
   const options = (given: Parameters = {}): RuleOptions => ({
     isLenient,
@@ -97,7 +97,7 @@ function compile(description: RuleDescription, isLenient: boolean): Rule {
 /** Why Azure would refuse a rule that {@link compileRule} accepts; undefined if it would not. */
 export function azureRefusalOf(rule: RuleDescription): string | undefined {
   try {
-    compile(rule, false);
+    compile(rule, { isLenient: false });
     return undefined;
   } catch (error) {
     if (!(error instanceof SelectorError)) throw error;
@@ -108,7 +108,7 @@ export function azureRefusalOf(rule: RuleDescription): string | undefined {
 /** Further checks for new rules only: stored ones may predate them. @throws SelectorError | DescriptionError */
 export function checkRule(rule: RuleDescription): void {
   checkValues(rule);
-  compile(rule, false);
+  compile(rule, { isLenient: false });
 }
 
 function checkValues(rule: RuleDescription): void {

@@ -103,7 +103,7 @@ export class EntityExplorer implements QueueExplorer {
     return tally.finish();
   }
 
-  /** Only a message with a record can have failed, so the backlog is not read. */
+  /** Yields the messages that are in a redelivery loop. Only a message with a record can have failed, so the backlog is not read. */
   async *#looping(only: Iterable<number> | undefined): AsyncIterable<Entry> {
     const { queue } = this.#node;
     if (queue?.deadLetters === undefined) return;

@@ -258,10 +258,10 @@ export class ServiceBusConnection implements ConnectionNodes {
     ) {
       this.#answerLater(
         link,
-        this.#jms.subscribe(link, path).then((own) => this.#attachSubscription(link, own, true)),
+        this.#jms.subscribe(link, path).then((own) => this.#attachSubscription(link, own, { appliesSelector: true })),
       );
     } else if (named === undefined) this.#attachEntity(link, node, path);
-    else this.#attachSubscription(link, named, false);
+    else this.#attachSubscription(link, named, { appliesSelector: false });
   }
 
   /** The requests of a send-via link are for its destination. */
@@ -294,7 +294,11 @@ export class ServiceBusConnection implements ConnectionNodes {
     return first.entity;
   }
 
-  #attachSubscription(link: Receiver | Sender, path: string, appliesSelector: boolean): void {
+  #attachSubscription(
+    link: Receiver | Sender,
+    path: string,
+    { appliesSelector }: { readonly appliesSelector: boolean },
+  ): void {
     const node = this.#find(path);
     const unauthorized = this.#authorizations.check(path, "Listen");
     if (node !== undefined) this.#attachEntity(link, node, path, { appliesSelector });
@@ -454,7 +458,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#startConsumer(link, queue, undefined, links);
   }
 
-  /** `wanted`: null for any session. */
+  /** Attaches a link to a session. `wanted`: null for any session. */
   async #attachSession(link: Sender, sessions: Sessions, wanted: string | null, links: EntityLinks): Promise<void> {
     try {
       const session = await (wanted === null

@@ -150,7 +150,7 @@ export class Batches {
     return Math.min(MAX_BATCH_MESSAGES, this.#maxSharedMessages);
   }
 
-  /** Without an answer, the first batch that is too large shows the limit. */
+  /** Asks NATS for its limit of a batch. Without an answer, the first batch that is too large shows the limit. */
   async readLimit(subject: string): Promise<void> {
     const limit = await readBatchLimit(this.#options.connection, subject, MAX_SHARED_BATCH_MESSAGES);
     this.#maxSharedMessages =

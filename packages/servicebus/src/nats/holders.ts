@@ -71,7 +71,7 @@ export class Holders {
     return { held: [...here, ...held], isComplete };
   }
 
-  /** Also true while a silent replica has a lease. A grace period would hide every abandoned message after a crash. */
+  /** Whether another replica holds the message. Also true while a silent replica has a lease. A grace period would hide every abandoned message after a crash. */
   async isHeldElsewhere(queue: string, sequence: number, delivery: number, timeoutMs: number): Promise<boolean> {
     let batch = this.#batches.get(queue);
     if (batch === undefined) {

@@ -77,7 +77,7 @@ export async function* listPages(
   }
 }
 
-/** Empty if NATS creates no consumer, as at an account's limit. */
+/** Lists messages without their bodies. The list is empty if NATS creates no consumer, as at an account's limit. */
 async function listHeaders(stream: Stream, filter: string, from: number, count: number): Promise<readonly Listed[]> {
   const listed = await stream.consumers.list([filter], from - 1, count).catch(() => []);
   return listed.map(({ subject, sequence, time, headers }) => {

@@ -65,7 +65,7 @@ async function deleteOldest(
   return count;
 }
 
-/** False if the message could not be received, because it has expired or was moved. */
+/** Deletes one message. False if the message could not be received, because it has expired or was moved. */
 async function remove(queue: Queue, message: Delivery): Promise<boolean> {
   const taken = await queue.take(message);
   return taken !== undefined && (await queue.settlement.complete(taken.held));

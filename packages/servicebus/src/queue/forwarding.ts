@@ -192,7 +192,7 @@ export class Forwarding {
     }
   }
 
-  /** False if the message's record has changed meanwhile. If several replicas try, only one stores the copies. */
+  /** Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several replicas try, only one stores the copies. */
   async #replace(sequence: number): Promise<boolean> {
     await this.#store.catchUp();
     // Read the record first, because it is deleted after the message.

@@ -263,7 +263,7 @@ export class Settlement implements Settler {
     return undefined;
   }
 
-  /** True only if that is certain: an operator or a reset, on any gateway, has deleted the message. */
+  /** Whether it is certain that an operator or a reset, on any gateway, has deleted the message. */
   async #isRemoved(held: HeldMessage): Promise<boolean> {
     const reading = this.#store.getOrProveGone(held.sequence).then((stored) => stored === undefined);
     const timeoutMs = this.#store.isClustered
@@ -325,7 +325,7 @@ export class Settlement implements Settler {
     if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.fail(held, "lock_expired"));
   }
 
-  /** False if another client has had the message meanwhile; that client's settlement stands. */
+  /** Carries out a settlement. False if another client has had the message meanwhile; that client's settlement stands. */
   async #apply(held: HeldMessage, { messages, finish }: Step, after?: Promise<void>): Promise<boolean> {
     const before = this.exclusiveUntil(held);
     if (messages.length > 0 && (await this.#store.append(messages, { before })) === undefined) return false;

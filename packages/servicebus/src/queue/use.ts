@@ -45,7 +45,7 @@ export class Use {
     this.#returns = { ...this.#returns, [cause]: (this.#returns?.[cause] ?? 0) + 1 };
   }
 
-  /** Undefined if no client has received from the entity. */
+  /** Reports an entity's use. Undefined if no client has received from the entity. */
   report(path: string): EntityUse | undefined {
     const { delivered, redelivered, completed, settled } = this;
     const receivers = [...this.receivers];

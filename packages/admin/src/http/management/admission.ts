@@ -39,12 +39,12 @@ export async function readJson({ carries }: Route, request: IncomingMessage, tim
   if (bytes === undefined) throw tooLarge(`the request body exceeds the limit of ${limit} bytes`);
   if (carries !== "definitions") {
     if (hasLargeStructure(bytes)) throw tooLarge(`a message's properties may have at most ${MAX_ITEM_BYTES} bytes`);
-    return parseBody(bytes, false);
+    return parseBody(bytes, { isFile: false });
   }
   const file = await uploadedFile(bytes, request.headers["content-type"]);
   if (countValues(file) > MAX_DEFINITIONS_VALUES)
     throw tooLarge(`definitions may have at most ${MAX_DEFINITIONS_VALUES} values: import them in parts`);
-  const body = parseBody(file, true);
+  const body = parseBody(file, { isFile: true });
   for (const [section, items] of Object.entries(body))
     if (Array.isArray(items) && items.some((item) => JSON.stringify(item).length > MAX_ITEM_BYTES))
       throw tooLarge(`an item of ${section} may have at most ${MAX_ITEM_BYTES} bytes`);

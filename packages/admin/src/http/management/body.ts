@@ -9,7 +9,7 @@ export type Body = Readonly<Record<string, unknown>>;
 const LONG_NUMBER = /\d{16}/;
 
 /** An empty body is an empty object. `isFile`: the body is a user's file, which may have comments or be UTF-16. */
-export function parseBody(bytes: Buffer, isFile: boolean): Body {
+export function parseBody(bytes: Buffer, { isFile }: { readonly isFile: boolean }): Body {
   const text = bytes.toString("utf8");
   if (text.trim() === "") return {};
   let body: unknown;

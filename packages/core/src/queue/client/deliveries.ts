@@ -58,7 +58,7 @@ export class Deliveries implements Settler {
     return this.#written;
   }
 
-  /** False if the subscription does not accept the message, which is then removed. */
+  /** Passes a delivery to its subscription. False if the subscription does not accept the message, which is then removed. */
   deliver(subscription: LocalSubscription, event: DeliverEvent, takesCredit: boolean): boolean {
     const { subscriber, options } = subscription;
     const staysPending = options.acknowledge || subscriber.mayDelay?.(event.message) === true;

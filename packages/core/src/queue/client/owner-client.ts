@@ -101,7 +101,7 @@ export class OwnerClient {
     return this.#confirmed < this.#changes;
   }
 
-  /** Without a session the event is dropped: the next join reports its result. */
+  /** Sends an event to the owner. Without a session the event is dropped: the next join reports its result. */
   send(event: GatewayEvent): void {
     this.#changes++;
     if (this.#session === undefined) {

@@ -88,7 +88,7 @@ export class LocalSubscription implements CreditWaiter {
     return this.received + capacity !== allowed || this.#isPaced !== isPaced || this.generation !== generation;
   }
 
-  /** Undefined if the owner knows the present credit. */
+  /** Returns the credit to send to the owner. Undefined if the owner knows the present credit. */
   report(mayReceive: boolean, at: number): CreditEvent | undefined {
     if (!this.#hasChanged(mayReceive)) return undefined;
     const { generation, received } = this;

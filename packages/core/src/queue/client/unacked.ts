@@ -173,7 +173,7 @@ export class UnackedDeliveries {
     held.memoryBytes = DELIVERY_OVERHEAD_BYTES;
   }
 
-  /** False if the delivery is void. */
+  /** Records an acknowledgement. False if the delivery is void. */
   acknowledge(held: UnackedDelivery): boolean {
     if (!this.#remove(held)) return false;
     this.#acks.add(held.sequence, this.size);
@@ -181,7 +181,7 @@ export class UnackedDeliveries {
     return true;
   }
 
-  /** Undefined if the delivery is void. */
+  /** Records a settlement, and returns the event for the owner. Undefined if the delivery is void. */
   settle(held: UnackedDelivery, outcome: Exclude<Outcome, "complete">): SettleEvent | undefined {
     if (!this.#remove(held)) return undefined;
     const properties = held.isAmended ? toBase64(held.properties) : undefined;

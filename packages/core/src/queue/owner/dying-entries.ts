@@ -74,7 +74,7 @@ export class DyingEntries {
     this.#parts.changed();
   }
 
-  /** One at a time, which keeps their order. */
+  /** Reads an entry's message from the stream. Reads run one at a time, which keeps their order. */
   #load({ sequence, level }: Entry, isWanted: () => boolean): Promise<Message | undefined> {
     const { jetstream, log } = this.#parts;
     const task = {

@@ -46,7 +46,7 @@ export class Session {
     this.#outbox.push(event);
   }
 
-  /** False if the consumer has no credit after all. */
+  /** Sends a delivery to the gateway. False if the consumer has no credit after all. */
   deliver(event: DeliverEvent): boolean {
     if (this.#deliver !== undefined && event.generation >= 0) return this.#deliver(event);
     this.#outbox.push(event);

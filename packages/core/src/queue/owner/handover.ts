@@ -12,7 +12,7 @@ import { toBase64 } from "../protocol.ts";
 import type { Mark } from "../state/queue-state.ts";
 import type { Level, StateView } from "../state/view.ts";
 
-/** `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has all acknowledgements and checkpoints. */
+/** Builds the handover. `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has all acknowledgements and checkpoints. */
 export function toHandover(
   { name: queue, id: queueId }: { readonly name: string; readonly id: number },
   state: StateView,

@@ -97,7 +97,7 @@ export class Limits {
     return reserving;
   }
 
-  /** Without an `id`, whichever reservation the gateway has. */
+  /** Ends the gateway's reservation. With an `id`, it ends only that one. */
   release(gateway: Gateway, id?: number): void {
     if (id === undefined || this.#reservations.get(gateway)?.id === id) this.#reservations.delete(gateway);
     this.#parts.changed();

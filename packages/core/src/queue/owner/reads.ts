@@ -89,7 +89,7 @@ export class Reads {
     return taken;
   }
 
-  /** `isQuick`: the count may miss the last milliseconds. */
+  /** Counts the ready messages of all levels. `isQuick`: the count may miss the last milliseconds. */
   async count(end: StreamEnd, isQuick: boolean = false): Promise<number> {
     const counts = await Promise.all(this.#parts.storages().map((storage) => this.countLevel(storage, end, isQuick)));
     return counts.reduce((sum, each) => sum + each, 0);
@@ -151,7 +151,7 @@ export class Reads {
     return taken;
   }
 
-  /** `skipped`: the ready messages that no consumer takes. */
+  /** Reads the level's next message, or finds that it has none. `skipped`: the ready messages that no consumer takes. */
   async #readHead(storage: LevelStorage, end: StreamEnd, skipped: number = 0): Promise<void> {
     const { level, membership, arrivals } = storage;
     const { highestDelivered } = level;

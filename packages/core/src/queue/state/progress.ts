@@ -55,7 +55,7 @@ export class Progress {
     this.#settledSingly = [];
   }
 
-  /** `isComplete`: the next call of {@link reach} will show it. */
+  /** Records a settlement. `isComplete`: the next call of {@link reach} will show it. */
   settled(sequence: number, isComplete: boolean): void {
     this.changes++;
     if (!isComplete && this.isVolatile) this.#settledSingly.push([sequence - 1, sequence]);

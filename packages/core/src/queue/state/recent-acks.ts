@@ -20,7 +20,7 @@ export class RecentAcks {
     return this.#sequences;
   }
 
-  /** `unsettled`: how many other messages could be acknowledged before this acknowledgement is safe. */
+  /** Remembers an acknowledgement. `unsettled`: how many other messages could be acknowledged before this acknowledgement is safe. */
   add(sequence: number, unsettled: number): void {
     if (unsettled * 2 + MIN_REMEMBERED > this.#limit) this.#limit = unsettled * 2 + MIN_REMEMBERED;
     if (sequence > this.#highest) this.#highest = sequence;

@@ -49,7 +49,7 @@ class RoundRobin<T extends Member> {
     if (this.#resting.delete(member)) this.add(member);
   }
 
-  /** `wait`: a member that accepts the message will have room soon. */
+  /** Chooses the member whose turn it is. `wait`: a member that accepts the message will have room soon. */
   next(accepts: ((member: T) => boolean) | undefined): T | "wait" | undefined {
     let result: "wait" | undefined;
     for (let left = this.#ring.length; left > 0; left--) {

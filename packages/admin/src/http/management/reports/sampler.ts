@@ -77,7 +77,7 @@ export class Sampler {
     }, pauseMs).unref();
   }
 
-  /** Never rejects. A failure leaves a gap in the history, and health checks report its cause. */
+  /** Adds one sample to the history. Never rejects. A failure leaves a gap in the history, and health checks report its cause. */
   async #sample(): Promise<void> {
     const failed = (error: unknown): void => this.#log.debug({ err: error }, "queues could not be sampled");
     const [time, vhosts] = [Date.now(), new Map<string, Point>()];

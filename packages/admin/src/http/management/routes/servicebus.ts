@@ -171,7 +171,7 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     returns: shown.listOf(shown.SubscriptionMatch),
     options: v.object({ properties: v.optional(text, "") }),
     run: async ({ entity, options }, api) => {
-      const message = toRestMessage(parseBody(Buffer.from(options.properties), false), Buffer.alloc(0));
+      const message = toRestMessage(parseBody(Buffer.from(options.properties), { isFile: false }), Buffer.alloc(0));
       return ok(await open(api).explorer.match(entity, message));
     },
   }),

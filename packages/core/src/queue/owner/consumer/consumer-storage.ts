@@ -95,7 +95,7 @@ export class ConsumerStorage implements LevelStorage {
     this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   }
 
-  /** `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it delivers. */
+  /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it delivers. */
   resync(mayBeDamaged: boolean = false): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
@@ -104,7 +104,7 @@ export class ConsumerStorage implements LevelStorage {
     if (!this.#isSyncing) void this.#sync();
   }
 
-  /** To be called after each step in which the queue is served. */
+  /** Pulls the messages that the state demands. To be called after each step in which the queue is served. */
   request(now: number): void {
     const { state, jetstream } = this.#parts;
     const { level } = this;

@@ -90,7 +90,7 @@ export class PendingCount {
     }
   }
 
-  /** Without the stream's end at the start of the count, it is quick: it may miss the last milliseconds. */
+  /** Counts the undelivered messages. Without the stream's end at the start of the count, it is quick: it may miss the last milliseconds. */
   async read(state: ConsumerState, queue: Queue, streamEnd: number | undefined): Promise<Pending> {
     const quick = streamEnd === undefined;
     const own = { messages: state.pending, above: state.delivered };

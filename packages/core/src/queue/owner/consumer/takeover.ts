@@ -167,7 +167,7 @@ export class Takeover {
     await jetstream.settled(name);
   }
 
-  /** Undefined if JetStream has no more messages up to that sequence. */
+  /** Pulls up to `count` messages. Undefined if JetStream has no more messages up to that sequence. */
   async #fetch(count: number, upTo: number): Promise<readonly PulledMessage[] | undefined> {
     this.#steps.check();
     const arrived = (message: PulledMessage): void => {
