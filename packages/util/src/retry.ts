@@ -28,7 +28,8 @@ export function backoffMs({ delayMs, maxDelayMs = delayMs }: Backoff, failures: 
 export async function retry<T>(attempt: (failures: number) => Promise<T>, options: RetryOptions): Promise<T> {
   const { timeoutMs = Number.POSITIVE_INFINITY, shouldRetry, signal, ref } = options;
   const deadline = performance.now() + timeoutMs;
-  for (let failures = 0; ; ) {
+  let failures = 0;
+  for (;;) {
     try {
       return await attempt(failures);
     } catch (error) {

@@ -90,13 +90,14 @@ export async function restore(job: Job, manifest: Manifest, replicas: number | u
 async function untilComplete(job: Job, stream: ArchivedStream, replicas: number): Promise<void> {
   let previous: string | undefined;
   let changedAt = performance.now();
-  for (; ; await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal })) {
+  for (;;) {
     // Requests fail while leaders are elected.
     const missing = await findMissing(job, stream, replicas).catch((error: Error) => error.message);
     if (missing === undefined) return;
     if (missing !== previous) [previous, changedAt] = [missing, performance.now()];
     if (performance.now() - changedAt > STALL_TIMEOUT_MS) throw new Error(`${stream.config.name}: ${missing}`);
     job.progress(`${stream.config.name}: ${missing}`);
+    await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal });
   }
 }
 

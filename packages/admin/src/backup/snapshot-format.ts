@@ -40,7 +40,10 @@ export function encodeEntry({ subject, time, sequence, headers, body }: Archived
   const fields: number[] = [];
   // The time is a signed varint.
   for (let value of [name.length, time * 2n, sequence, headers.length, body.length].map(BigInt)) {
-    for (; value > 0x7fn; value >>= 7n) fields.push(Number(value & 0x7fn) | 0x80);
+    while (value > 0x7fn) {
+      fields.push(Number(value & 0x7fn) | 0x80);
+      value >>= 7n;
+    }
     fields.push(Number(value));
   }
   return [Buffer.from(fields), name, headers, body];

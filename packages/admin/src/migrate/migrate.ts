@@ -214,7 +214,9 @@ export class Migration {
     signal: AbortSignal,
     moving: (moved: number, left: number) => void,
   ): Promise<readonly LiveQueue[] | undefined> {
-    for (let idle = 0, before = 0; await paused(POLL_INTERVAL_MS, signal); ) {
+    let idle = 0;
+    let before = 0;
+    while (await paused(POLL_INTERVAL_MS, signal)) {
       const active = mover.queues.filter(({ isStopped }) => !isStopped);
       const moved = mover.queues.reduce((sum, each) => sum + each.moved, 0);
       moving(

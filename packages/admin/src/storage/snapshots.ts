@@ -26,7 +26,8 @@ export class SnapshotApi extends Snapshots {
 
   /** The entries of a bucket after a revision whose keys match a filter. Deleted and expired keys have no value. */
   async *entries(bucket: string, filter: string, after: number): AsyncIterable<{ readonly value: Uint8Array }> {
-    for (let seq = after + 1; ; ) {
+    let seq = after + 1;
+    for (;;) {
       const found = await this.stream(`KV_${bucket}`).get({ seq, next_by_subj: `$KV.${bucket}.${filter}` });
       if (found === undefined) return;
       yield { value: found.payload };

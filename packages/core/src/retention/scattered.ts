@@ -69,7 +69,8 @@ export class ScatteredMessages {
     const hasWork = (): boolean => this.#readTo < lastSequence && this.#allowance > 0;
     const subjects = new Set<string>();
     let removed = 0;
-    for (const end = performance.now() + MAX_RUN_MS; hasWork() && performance.now() < end; ) {
+    const end = performance.now() + MAX_RUN_MS;
+    while (hasWork() && performance.now() < end) {
       // With any narrower filter, the server would visit every subject to create the listing consumer.
       const messages = await this.#stream.list(
         [">"],

@@ -149,7 +149,8 @@ export class SettledMessages {
   ): Promise<number> {
     const upTo = Math.min(held.upTo, view.stream.lastSequence);
     let removed = 0;
-    for (let above = ackFloor; above < upTo && !this.#context.lifetime.hasEnded; ) {
+    let above = ackFloor;
+    while (above < upTo && !this.#context.lifetime.hasEnded) {
       const began = performance.now();
       const messages = await this.#stream.list(filters, above, BATCH_MESSAGES);
       const last = messages.at(-1)?.sequence ?? upTo;

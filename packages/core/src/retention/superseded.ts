@@ -22,7 +22,8 @@ export async function removeSuperseded(
   const isNeeded = neededBy(view.consumers, new Map(), (state) => view.wantedBy(state));
   const inUse = new Map(view.consumers.map((state) => [view.checkpointSubject(state.queue), state]));
   const found = new Map<string, number[]>();
-  for (let above = 0; filters.length > 0 && above < lastSequence; ) {
+  let above = 0;
+  while (filters.length > 0 && above < lastSequence) {
     const messages = await stream.list(filters, above, BATCH_MESSAGES);
     for (const { subject, sequence } of messages.filter((message) => message.sequence <= lastSequence))
       if (found.has(subject)) found.get(subject)?.push(sequence);

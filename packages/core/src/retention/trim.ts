@@ -322,7 +322,8 @@ export class Trim {
     const steps = Math.ceil(readingCost(read, sequence) / 1_000 / MAX_PURGE_STALL_MS);
     const step = Math.ceil((sequence - read.firstSequence + 1) / steps);
     let longest = 0;
-    for (let last = read.firstSequence - 1; last < sequence; ) {
+    let last = read.firstSequence - 1;
+    while (last < sequence) {
       last = Math.min(last + step, sequence);
       for (const filter of filters) {
         const began = performance.now();

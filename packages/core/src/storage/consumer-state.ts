@@ -60,12 +60,14 @@ export async function findConsumer(
     });
     await atMost(USUAL_ANSWER_MS, probing);
   }
-  for (const since = performance.now(); ; await atMost(USUAL_ANSWER_MS, reading)) {
+  const since = performance.now();
+  for (;;) {
     // The leader has rebuilt it meanwhile.
     if (topology.queue(name)?.server?.id !== server.id) return await findConsumer(context, name, servers);
     if (isAnswered) break;
     if (isUnserved || servers?.hasEnded(server) === true) return undefined;
     if (servers?.explainsSilence(performance.now() - since) === true) return undefined;
+    await atMost(USUAL_ANSWER_MS, reading);
   }
   const state = await reading;
   return state !== undefined && isLostCopy(queue, state) ? undefined : state;

@@ -102,7 +102,9 @@ export async function* scan(
   start: number,
   until: number,
 ): AsyncIterable<readonly StoredMessage[]> {
-  for (let above = start, waitedMs = 0; await anyWithin(stream, [{ above, until, filters }], until); ) {
+  let above = start;
+  let waitedMs = 0;
+  while (await anyWithin(stream, [{ above, until, filters }], until)) {
     const listed = await stream.list(filters, above, SCAN_BATCH_MESSAGES);
     yield listed.filter(({ sequence }) => sequence <= until);
     above = listed.at(-1)?.sequence ?? above;
@@ -180,7 +182,8 @@ export async function countWithin(
     let from = 0;
     for (const { above, until = end, filters: bound } of segments) {
       if (!bound.includes(filter)) continue;
-      for (from = Math.max(above, from); from < Math.min(until, end) && found.size < limit; ) {
+      from = Math.max(above, from);
+      while (from < Math.min(until, end) && found.size < limit) {
         const sequence = await stream.nextAbove(filter, from);
         if (sequence === undefined || sequence > end) return;
         if (sequence <= until) found.add(sequence);

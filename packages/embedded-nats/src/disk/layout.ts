@@ -106,7 +106,8 @@ export function readMessages(block: Buffer): readonly StoredRecord[] {
 /** The messages and tombstones of a block, up to the first record that is incomplete. */
 export function readRecords(block: Buffer): readonly StoredRecord[] {
   const records: StoredRecord[] = [];
-  for (let offset = 0; offset + RECORD_HEADER_BYTES <= block.length; ) {
+  let offset = 0;
+  while (offset + RECORD_HEADER_BYTES <= block.length) {
     const lengthField = block.readUInt32LE(offset);
     const hasHeaders = lengthField >= HAS_HEADERS_BIT;
     const end = offset + (lengthField % HAS_HEADERS_BIT);

@@ -110,7 +110,8 @@ export class StreamSync {
   /** Links in ascending order, and lists again until no block is new: a message that leaves one block is in a later one by then. */
   #linkBlocks(isWanted: (index: number, lastIndex: number) => boolean): readonly Block[] {
     const blocks: Block[] = [];
-    for (let highest = -1; ; ) {
+    let highest = -1;
+    for (;;) {
       const indexes = listBlocks(this.#folder);
       // There is no block while nats-server purges or deletes the stream.
       const lastIndex = indexes.at(-1) ?? -1;

@@ -99,9 +99,11 @@ export function isServerOf(folder: string, name: string | undefined): boolean {
 }
 
 async function lockForServer(folder: string): Promise<number> {
-  for (const deadline = performance.now() + LOCK_TIMEOUT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+  const deadline = performance.now() + LOCK_TIMEOUT_MS;
+  while (performance.now() < deadline) {
     const lock = tryLock(join(folder, "nats-server.lock"));
     if (lock !== undefined) return lock.fd;
+    await sleep(POLL_MS);
   }
   throw inUse(folder, "the nats-server of a killed gateway, perhaps in another container");
 }

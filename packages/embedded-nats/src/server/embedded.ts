@@ -193,7 +193,8 @@ export class EmbeddedServer {
     const { log, dataDir } = this.#options;
     await serving.diskFull;
     log.error(`the disk of ${dataDir} is full: the embedded nats-server is restarted as soon as there is room`);
-    for (let free = 0; free < RESTART_FREE_BYTES; ) {
+    let free = 0;
+    while (free < RESTART_FREE_BYTES) {
       await sleep(DISK_POLL_MS, undefined, { ref: false });
       if (this.#stopping.signal.aborted || this.#serving !== serving) return;
       free = await diskSpace(dataDir).then(

@@ -112,13 +112,14 @@ export async function serveNats(
   try {
     claim?.remember(pid);
     let port = portServedFrom(portsFolder);
-    for (; port === undefined; port = portServedFrom(portsFolder)) {
+    while (port === undefined) {
       if (isOver) throw new NeverReady(await ended);
       if (performance.now() > deadline) {
         const how = `wrote no ports file into ${portsFolder}: ${binary} must pass all its arguments to a server on this machine`;
         throw new NeverReady({ how, complaints });
       }
       await sleep(PORTS_POLL_MS);
+      port = portServedFrom(portsFolder);
     }
     // Windows has no process groups, so a server behind a launcher is addressed by the id in `nats-server_<pid>.ports`.
     const serverPid = Number(/_(\d+)\.ports$/.exec(portsFiles(portsFolder)[0] ?? "")?.[1] ?? pid);

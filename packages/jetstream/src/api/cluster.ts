@@ -58,7 +58,8 @@ export async function untilCreated(
   if (created.cluster === undefined) return;
   const began = performance.now();
   let info = created;
-  for (let pause = 1; ; pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS)) {
+  let pause = 1;
+  for (;;) {
     const { leader, replicas = [] } = info.cluster ?? {};
     const missing = replicas.filter(({ active }) => active === 0).map(({ name }) => name);
     const waited = performance.now() - began;
@@ -78,6 +79,7 @@ export async function untilCreated(
       // Nobody answers before its first leader is elected.
       if (!isUnavailable(error)) throw error;
     }
+    pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS);
   }
 }
 

@@ -20,7 +20,9 @@ const MAX_BROKEN_SEAMS = 20;
 /** Resolves to every entry that existed throughout the call. Entries created or deleted meanwhile may be included. */
 export async function readAllPages<T>(readPage: (offset: number) => Promise<Page<T>>): Promise<Map<string, T>> {
   const all = new Map<string, T>();
-  for (let offset = 0, brokenSeams = 0; brokenSeams < MAX_BROKEN_SEAMS; ) {
+  let offset = 0;
+  let brokenSeams = 0;
+  while (brokenSeams < MAX_BROKEN_SEAMS) {
     const { entries, total } = await readPage(offset);
     if (offset > 0 && !entries.some(([name]) => all.has(name))) {
       brokenSeams++;

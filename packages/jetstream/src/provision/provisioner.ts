@@ -70,7 +70,8 @@ export class Provisioner {
   async update(spec: StreamSpec, only?: readonly string[]): Promise<StreamSnapshot> {
     // One by one, so that a refused change does not prevent the others. An update replaces the whole configuration, so
     // each starts from a fresh read.
-    for (const tried = new Set<string>(); ; ) {
+    const tried = new Set<string>();
+    for (;;) {
       const { present, refusal, changes } = await this.survey(spec);
       if (refusal !== undefined) throw new StreamRefused(refusal);
       if (present === undefined) throw new StreamRefused(`${spec.label} was deleted meanwhile: start again`);

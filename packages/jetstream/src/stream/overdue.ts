@@ -82,7 +82,8 @@ export class OverdueSchedules {
     const { signal } = this.#closed;
     const failure = `overdue messages of stream ${stream.name} were not released`;
     const status = new TaskStatus({ name: "overdue-schedules", failure, log });
-    for (let pauseMs = SWEEP_INTERVAL_MS; ; ) {
+    let pauseMs = SWEEP_INTERVAL_MS;
+    for (;;) {
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       if (signal.aborted) return;
       try {
@@ -158,7 +159,9 @@ export class OverdueSchedules {
   /** A listing can come from a replica that lags, so the stream's leader says where the range ends. */
   async *#read({ above, upTo }: Page): AsyncGenerator<readonly Schedule[]> {
     const { stream, filter } = this.#options;
-    for (let position = above, missed = 0; position < upTo && !this.#closed.signal.aborted; ) {
+    let position = above;
+    let missed = 0;
+    while (position < upTo && !this.#closed.signal.aborted) {
       const next = await stream.nextAbove(filter, position);
       if (next === undefined || next > upTo) return;
       if (next === missed) throw new Error(`the schedule at sequence ${next} could not be listed`);

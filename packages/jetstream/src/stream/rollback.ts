@@ -185,7 +185,7 @@ export class RollbackGuard implements SequenceGuard {
     const status = new TaskStatus({ name: "storage-check", failure: "cannot check whether NATS has lost data", log });
     this.#checks++;
     try {
-      for (; !this.isRolledBack && !this.#isReleased && connection.isUp; await sleep(RETRY_DELAY_MS)) {
+      while (!this.isRolledBack && !this.#isReleased && connection.isUp) {
         try {
           const loss = await this.#findLoss(requests, known);
           if (loss === undefined) return !this.isRolledBack;
@@ -195,6 +195,7 @@ export class RollbackGuard implements SequenceGuard {
         } catch (error) {
           status.failed(error);
         }
+        await sleep(RETRY_DELAY_MS);
       }
       return false;
     } finally {

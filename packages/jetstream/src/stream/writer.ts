@@ -78,11 +78,12 @@ export class StreamWriter {
       (sum, { subject, size }) => sum + RECORD_BYTES + BATCH_HEADER_BYTES + subject.length + size,
       0,
     );
-    for (; ; await stream.space.read()) {
+    for (;;) {
       const admission =
         this.publisher.awaitsAdmission && !this.#isClosed ? "wait" : stream.space.admit(bytes, usesReserve);
       if (admission === "full") return { outcome: "full" };
       if (admission === "admitted") break;
+      await stream.space.read();
     }
     this.#admittedBytes += bytes;
     const result = await this.publisher.inOrder<BatchResult>(async () =>

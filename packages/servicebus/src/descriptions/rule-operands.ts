@@ -123,7 +123,10 @@ function writeDecimal(units: bigint): Uint8Array {
   let coefficient = units < 0n ? -units : units;
   let exponent = -DECIMAL_DIGITS;
   // .NET reads at most 96 bits.
-  for (; coefficient >= 2n ** 96n || (exponent < 0 && coefficient % 10n === 0n); exponent++) coefficient /= 10n;
+  while (coefficient >= 2n ** 96n || (exponent < 0 && coefficient % 10n === 0n)) {
+    coefficient /= 10n;
+    exponent++;
+  }
   const bits = (units < 0n ? 1n << 127n : 0n) | (BigInt(exponent + DECIMALS.decimal128[1]) << 113n) | coefficient;
   return Buffer.from(bits.toString(16).padStart(32, "0"), "hex");
 }

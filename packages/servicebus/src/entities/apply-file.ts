@@ -82,7 +82,8 @@ export async function applyFile(
 
 /** Applies the file's changes to an entity, retrying after concurrent writes. Returns the changes for the log. */
 async function renew(entity: EntityDescription, present: EntityRecord, records: EntityRecords): Promise<string[]> {
-  for (let record: EntityRecord | undefined = present; record !== undefined; ) {
+  let record: EntityRecord | undefined = present;
+  while (record !== undefined) {
     const changes = changesOf(entity, record);
     const isKnown = changes.length === 0 && record.file !== undefined;
     if (isKnown || (await records.write(toRecord(entity, record), record))) {

@@ -76,7 +76,8 @@ export class EntityRecords implements Described {
     const subjects = await this.#store.subjects(`${this.#subject}.>`);
     const paths = new Set([...subjects.keys()].flatMap((subject) => this.#pathIn(subject) ?? []));
     const missing = new Set(paths);
-    for (let next = 1; missing.size > 0; ) {
+    let next = 1;
+    while (missing.size > 0) {
       const stored = await this.#store.browse(`${this.#subject}.>`, next, MAX_BATCH_MESSAGES);
       for (const message of stored) {
         const { sequence } = message;

@@ -153,7 +153,8 @@ export class EntityExplorer implements QueueExplorer {
   async *#batches(first: number, last: number = Number.POSITIVE_INFINITY): AsyncIterable<readonly Entry[]> {
     const { queue, target } = this.#node;
     const recorded = await queue?.records.list();
-    for (let next = first; next <= last; ) {
+    let next = first;
+    while (next <= last) {
       const read = await this.#store.browse(queue?.all ?? `${target?.scheduled}.*`, next, BATCH_MESSAGES);
       const end = read.at(-1);
       if (end === undefined) return;

@@ -71,7 +71,8 @@ function positionIn<T>(positions: Map<T, number>, key: T): number {
 function commonEnd(one: Uint8Array, other: Uint8Array): number {
   const most = Math.min(one.length, other.length);
   let length = 0;
-  for (let step = most; step > 0; ) {
+  let step = most;
+  while (step > 0) {
     const before = (bytes: Uint8Array): Uint8Array =>
       bytes.subarray(bytes.length - length - step, bytes.length - length);
     if (length + step <= most && Buffer.compare(before(one), before(other)) === 0) length += step;

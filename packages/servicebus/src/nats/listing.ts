@@ -51,7 +51,8 @@ export async function* listPages(
   streamBytes: number,
 ): AsyncGenerator<readonly Listed[]> {
   let readsBodiesUpTo = 0;
-  for (let position = above; position < upTo && !stream.space.isClosed; ) {
+  let position = above;
+  while (position < upTo && !stream.space.isClosed) {
     const next = await stream.nextAbove(filter, position);
     if (next === undefined || next > upTo) return;
     const count = Math.min(PAGE_MESSAGES, upTo - next + 1);

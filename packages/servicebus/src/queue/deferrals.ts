@@ -42,7 +42,8 @@ export class Deferrals {
     const { restarts } = this.#store;
     const floor = this.floorOf(subject);
     let skippedUpTo = Math.max(above, floor);
-    for (let skipped = 0; ; ) {
+    let skipped = 0;
+    for (;;) {
       const message = await this.#store.get({ seq: skippedUpTo + 1, next_by_subj: subject });
       const record = message && (await this.#records.readIfKnown(message.sequence));
       if (message === undefined || record?.state !== "deferred")

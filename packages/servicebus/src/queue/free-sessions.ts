@@ -180,7 +180,8 @@ export class FreeSessions {
 
   async #hasReceivable(subject: string): Promise<boolean> {
     const start = performance.now();
-    for (let above = 0; ; ) {
+    let above = 0;
+    for (;;) {
       const { message, isMoved, skippedUpTo } = await this.#search.deferrals.next(subject, above);
       if (message === undefined) {
         if (skippedUpTo > 0) this.#scanCostMs += performance.now() - start;

@@ -21,7 +21,8 @@ export interface LosingQueue {
 export async function requeueLostDeliveries(store: Store, queue: LosingQueue): Promise<void> {
   const { restarts } = store;
   const pending = await store.consumers.pendingRange(queue.consumer);
-  for (let next = pending.first; next <= pending.last; ) {
+  let next = pending.first;
+  while (next <= pending.last) {
     const page = (await store.browse(queue.active, next, PAGE_MESSAGES)).map(({ sequence }) => sequence);
     next = (page.at(-1) ?? pending.last) + 1;
     const missing = page.filter((sequence) => sequence <= pending.last && !queue.hasHere(sequence));

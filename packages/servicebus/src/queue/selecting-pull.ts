@@ -71,7 +71,8 @@ export class SelectingPull {
   }
 
   async #serve(): Promise<void> {
-    for (let pauseMs = MIN_POLL_INTERVAL_MS; this.#requested > 0 && !this.#sink.isDetached; ) {
+    let pauseMs = MIN_POLL_INTERVAL_MS;
+    while (this.#requested > 0 && !this.#sink.isDetached) {
       await this.#sink.ready?.();
       const isLast = !this.#waits;
       const result = await this.#deliverMatches().catch(async (error: unknown) => {

@@ -63,7 +63,8 @@ export class BacklogReader {
   /** Resolves when the backlog has every message up to `end`. */
   async reach(end: number): Promise<void> {
     const { conditions, clock, jetstream } = this.#parts;
-    for (let deadline = clock.elapsed() + jetstream.outageTimeoutMs; ; ) {
+    let deadline = clock.elapsed() + jetstream.outageTimeoutMs;
+    for (;;) {
       const before = this.#position;
       if (before >= end || !(await this.#storage.membership.hasAbove(before, end))) return;
       this.follow();
@@ -84,7 +85,8 @@ export class BacklogReader {
       () => undefined,
     );
     try {
-      for (let isEmpty = false; this.#reading === reading; ) {
+      let isEmpty = false;
+      while (this.#reading === reading) {
         const { messages, reason } = await fetch.request(isEmpty ? 1 : BATCH_MESSAGES, isEmpty);
         if (!messages.every((message) => this.#storage.membership.holds(message))) await topology.sync();
         if (this.#reading !== reading) return;

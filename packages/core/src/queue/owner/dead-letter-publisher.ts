@@ -98,7 +98,8 @@ export class DeadLetterPublisher {
       fields: { queue: death.queue },
       log: this.#log,
     };
-    for (let target = policy; ; target = this.#topology.queue(queue)?.policy?.deadLetter ?? target) {
+    let target = policy;
+    for (;;) {
       const keys =
         target.key === undefined ? [message.routingKey, ...letter.copies, ...(message.hiddenKeys ?? [])] : [target.key];
       const isTaken = await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: isHeld }, async () => {
@@ -133,6 +134,7 @@ export class DeadLetterPublisher {
       parked();
       this.#warnOfParked(source);
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });
+      target = this.#topology.queue(queue)?.policy?.deadLetter ?? target;
     }
   }
 

@@ -39,7 +39,9 @@ export class Reads {
     const { level } = storage;
     level.ask(count);
     try {
-      for (let pauseMs = ARRIVAL_MS, since = clock.elapsed(); ; ) {
+      let pauseMs = ARRIVAL_MS;
+      let since = clock.elapsed();
+      for (;;) {
         await this.#parts.serving();
         if (isEnough()) return true;
         if (level.position >= end.known) return false;
@@ -100,9 +102,10 @@ export class Reads {
     // Unbinds that were confirmed before this count must be in the cache.
     if (topology.bindingsOf(storage.level.name).some(isClosing)) await topology.sync();
     if (state.isWatched && !isQuick) await this.#readHead(storage, end);
-    for (; ; await this.#readHead(storage, end)) {
+    for (;;) {
       const count = await storage.count(end, isQuick);
       if (count !== "expired") return count;
+      await this.#readHead(storage, end);
     }
   }
 
@@ -133,7 +136,8 @@ export class Reads {
       this.#parts.changed();
     };
     try {
-      for (let isExhausted = false; taken < count; ) {
+      let isExhausted = false;
+      while (taken < count) {
         await this.#parts.serving();
         if (!isWanted()) break;
         const result = state.take(level, gateway, consumer, { count: count - taken, request, now: clock.now() });

@@ -36,7 +36,10 @@ export class ReadyList<Entry extends Listed> {
       return;
     }
     let at = --this.#head;
-    for (; (entries[at + 1] as Entry).sequence < entry.sequence; at++) entries[at] = entries[at + 1];
+    while ((entries[at + 1] as Entry).sequence < entry.sequence) {
+      entries[at] = entries[at + 1];
+      at++;
+    }
     entries[at] = entry;
   }
 

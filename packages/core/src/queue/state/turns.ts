@@ -25,7 +25,8 @@ class RoundRobin<T extends Member> {
 
   wanted(enough: number): number {
     let wanted = 0;
-    for (let at = 0; at < this.#ring.length && wanted < enough; ) {
+    let at = 0;
+    while (at < this.#ring.length && wanted < enough) {
       const own = (this.#ring[at] as T).wanted;
       if (own > 0) at++;
       else this.#rest(at);

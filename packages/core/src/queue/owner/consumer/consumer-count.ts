@@ -36,7 +36,8 @@ export class ConsumerCount {
     const { jetstream, topology } = this.#parts;
     const source = this.#source;
     const { level, membership, pendingCount } = source;
-    for (const lag = new ConsumerLag(jetstream); ; ) {
+    const lag = new ConsumerLag(jetstream);
+    for (;;) {
       await this.#parts.serving();
       const { faults } = source;
       const mayBeEmpty = level.pending === 0 && !pendingCount.hadMessages && !isQuick;

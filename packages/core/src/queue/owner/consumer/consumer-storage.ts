@@ -216,11 +216,13 @@ export class ConsumerStorage implements LevelStorage {
 
   /** Resolves when JetStream has processed the settlements until now. */
   async settled(): Promise<void> {
-    for (const sent = this.#sent; this.#proved < sent; await this.#parts.serving()) {
+    const sent = this.#sent;
+    while (this.#proved < sent) {
       const { faults } = this;
       const isPrompt = await this.#parts.jetstream.settled(this.level.name);
       if (isPrompt && faults === this.faults && this.level.isSynced) this.#proved = Math.max(this.#proved, sent);
       else if (!isPrompt) this.resync();
+      await this.#parts.serving();
     }
   }
 

@@ -48,7 +48,8 @@ export class Takeover {
     const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
     await this.#steps.began(state);
-    for (let before = NO_PROGRESS; ; state = await this.#readState()) {
+    let before = NO_PROGRESS;
+    for (;;) {
       if (state.ackPending > 0) state = await this.#acknowledgeAgain(state);
       const observed = await this.#observe(state, maxEntries);
       const { step, progress } = nextStep(before, observed);
@@ -68,6 +69,7 @@ export class Takeover {
       this.#expectedSequence = state.deliveredSequence;
       if (step.kind === "catch-up") await this.#fetch(this.#highest - state.delivered, Number.POSITIVE_INFINITY);
       else await this.#requeue(state, step, progress.emptyRounds);
+      state = await this.#readState();
     }
   }
 
@@ -145,7 +147,9 @@ export class Takeover {
     const hasExpired = by === "expiry" && (await this.#parts.peers.redeliver(this.#level.name, attempt));
     if (!hasExpired) await this.#nakSpan(state, known);
     // An expiry brings the known messages again, too.
-    for (let left = count, copies = hasExpired ? state.ackPending - count : 0; left > 0; ) {
+    let left = count;
+    let copies = hasExpired ? state.ackPending - count : 0;
+    while (left > 0) {
       const messages = await this.#fetch(left + Math.max(0, copies), state.delivered);
       if (messages === undefined) return;
       const found = messages.filter(({ sequence }) => !known.has(sequence)).length;

@@ -69,7 +69,8 @@ export class FeedCount {
   async reach(end: number): Promise<void> {
     const { sorter } = this.#parts;
     const feed = this.#feed;
-    for (let mayAsk = true; !this.covers(end); ) {
+    let mayAsk = true;
+    while (!this.covers(end)) {
       await sorter.reach(feed, end, () => mayAsk && this.#isCheaperToAsk(end));
       if (this.covers(end)) break;
       this.#asking ??= sorter.requests
