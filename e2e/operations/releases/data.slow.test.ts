@@ -1,4 +1,5 @@
 /** A data directory that a release wrote opens with every message. contents.ts shows how it was written. */
+
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,20 +9,26 @@ import { nkeyAuthenticator } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
 import amqp, { type GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { drain as drainTexts } from "../../harness/amqplib/drain.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { BIN } from "../../harness/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
+import { checkpointEnv } from "./checkpoint-contents.ts";
 import { LARGE_BODY, PROPERTIES, SCHEDULED_TIME, serviceBusEnv, serviceBusMessage } from "./contents.ts";
 import { connectJms, sendCities, subscribeDurably } from "./jms-contents.ts";
 import { PROFILE_ENV, urlOf, VHOSTS } from "./profile-contents.ts";
 import { FOLDER, RELEASES, recorded } from "./releases.ts";
 
-async function openCopy(release: string, env: Record<string, string> = {}): Promise<BootedGateway> {
+async function openCopy(
+  release: string,
+  env: Record<string, string> = {},
+  archive = "data.tar.gz",
+): Promise<BootedGateway> {
   const dataDir = temporaryFolder("amqp-release");
-  execFileSync("tar", ["-xzf", join(FOLDER, release, "data.tar.gz"), "--no-same-owner", "-C", dataDir]);
+  execFileSync("tar", ["-xzf", join(FOLDER, release, archive), "--no-same-owner", "-C", dataDir]);
   const gateway = await bootGateway({ dataDir, env });
   onTestFinished(() => gateway.stop());
   return gateway;
@@ -119,6 +126,17 @@ it.each(SINCE_FORMAT_5)("opens the JMS entities of release %s", async (release) 
   await expect.poll(() => subscription.texts).toEqual(["Bern", "Bern", "Bern"]);
   const queue = await openReceiver(connection, consumerOf("invoices", "queue"));
   await expect.poll(() => queue.texts).toEqual(["Bern", "Basel"]);
+});
+
+const SINCE_FORMAT_8 = RELEASES.filter((release) => recorded(release, "variables").includes("AMQP_QUORUM_QUEUES"));
+
+it.each(SINCE_FORMAT_8)("opens the quorum checkpoints, former TTLs and last uses of release %s", async (release) => {
+  const { url, port } = await openCopy(release, checkpointEnv(), "checkpoints.tar.gz");
+  const client = await amqp.connect(url);
+  expect(await drainTexts(await client.createChannel(), "work")).toEqual(["1", "3"]);
+  await client.close();
+  const receiver = connect(connectionString(port)).createReceiver("used");
+  expect(await receiver.peekMessages(10)).toMatchObject([{ body: "kept" }]);
 });
 
 const WITH_BACKUP = RELEASES.filter((release) => recorded(release, "commands").includes("backup"));

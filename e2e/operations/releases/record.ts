@@ -1,10 +1,12 @@
 /** Records a release's public names and a data directory that it wrote: `node e2e/operations/releases/record.ts NAME BUILT_CHECKOUT`. */
+
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { checkpointEnv, laterPolicyFile, writeCheckpoints } from "./checkpoint-contents.ts";
 import { serviceBusEnv, writeAmqp, writeServiceBus } from "./contents.ts";
 import { writeJms } from "./jms-contents.ts";
 import { definitionsFile, PROFILE_ENV, VHOSTS, writeProfile } from "./profile-contents.ts";
@@ -70,10 +72,16 @@ if (hasBackups) {
   const bin = fileURLToPath(inGateway("bin/amqp-gateway.js"));
   execFileSync(process.execPath, [bin, "backup", join(profile, "backup"), "--data-dir", dataDir]);
 }
+const checkpoints = has("quorumQueues") ? temporaryFolder("amqp-release") : undefined;
+if (checkpoints !== undefined) {
+  await record(checkpoints, checkpointEnv(), writeCheckpoints);
+  await record(checkpoints, { ...checkpointEnv(), AMQP_DEFINITIONS: laterPolicyFile() }, async () => undefined);
+}
 
 mkdirSync(folder);
 for (const [list, lines] of Object.entries(lists))
   writeFileSync(join(folder, `${list}.txt`), lines.map((line) => `${line}\n`).join(""));
 archive(plain, "data.tar.gz");
 if (hasBackups) archive(profile, "profile.tar.gz");
+if (checkpoints !== undefined) archive(checkpoints, "checkpoints.tar.gz");
 await releaseAll();
