@@ -194,7 +194,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs from NATS's by more than 5 seconds"
+          summary: "The clocks of {{ $labels.instance }} and the NATS servers differ by more than 5 seconds"
           description: "Synchronise the clocks of the gateways and the NATS servers."
 
       - alert: AmqpStreamHeld

@@ -1,14 +1,14 @@
 // Stops the clock of the queues, to which every client then looks fast, whatever the machine's load.
 import { fileURLToPath } from "node:url";
-import { SYSTEM_CLOCK } from "../../../packages/core/src/queue/clock.ts";
+import { natsNow, StreamClock } from "../../../packages/jetstream/src/util/nats-time.ts";
 
 /** Stops the clock in this process, and returns the function that restores it. */
 export function stopQueueClock(): () => void {
-  const { now } = SYSTEM_CLOCK;
-  const stoppedAt = now();
-  SYSTEM_CLOCK.now = () => stoppedAt;
+  const { now } = StreamClock.prototype;
+  const stoppedAt = natsNow();
+  StreamClock.prototype.now = () => stoppedAt;
   return () => {
-    SYSTEM_CLOCK.now = now;
+    StreamClock.prototype.now = now;
   };
 }
 

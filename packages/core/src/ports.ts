@@ -90,6 +90,7 @@ export type {
 } from "./ports/reports.ts";
 export type { PolicyKind, SettingsChange } from "./ports/settings-change.ts";
 export { checkQuorum, toRoutedPlace } from "./ports/specs.ts";
+export type { UseVerdicts, Verdict } from "./ports/verdict.ts";
 export {
   type BindingSpec,
   type Browser,
@@ -143,6 +144,7 @@ export {
   textIn,
   UNCONFIRMED_LOSS,
 } from "./refusals.ts";
+export { REQUESTED } from "./replicas/verdicts.ts";
 export { Traffic, type TrafficCounts } from "./traffic.ts";
 export { ALARM_AFTER_MS, type Alarm, type AlarmLabels, AlarmWatch, followAlarms } from "./util/alarms.ts";
 export { watchClock } from "./util/clock-watch.ts";

@@ -40,3 +40,4 @@ export {
   StreamRequests,
   type StreamState,
 } from "./stream/stream-requests.ts";
+export type { Stamped, StreamClock } from "./util/nats-time.ts";

@@ -21,5 +21,5 @@ export {
 } from "@amqp/util";
 export { backgroundFailures, type RetriedTask, reportRefusedPurge, TaskStatus, untilDone } from "./util/background.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
-export { natsNow, toNatsTime } from "./util/nats-time.ts";
+export { natsNow, serverTimes, toNatsTime } from "./util/nats-time.ts";
 export { isLiteralSubject, purgedBy } from "./util/wildcards.ts";

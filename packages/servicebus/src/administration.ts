@@ -1,6 +1,7 @@
 // The port by which entities are administered while the gateway runs: what Azure's administration API does, without its HTTP and
 // XML. All replicas see a change at once, and links that are open follow it.
 
+import { REQUESTED } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
 import { natsNow } from "@amqp/jetstream/util";
 import { SelectorError } from "@amqp/selector";
@@ -359,7 +360,8 @@ export class Administration implements ServiceBusAdministration {
 
   async delete(path: string): Promise<void> {
     const { records, store } = this.#shared;
-    if (!(await deleteEntity(this.#pathOf(path), records, store, { signal: this.#signal }))) throw missing(path);
+    const deletion = { verdict: REQUESTED, signal: this.#signal };
+    if (!(await deleteEntity(this.#pathOf(path), records, store, deletion))) throw missing(path);
   }
 
   async empty(): Promise<void> {

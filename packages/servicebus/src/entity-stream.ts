@@ -9,7 +9,6 @@ import {
   logWait,
   Stalls,
 } from "@amqp/core/ports";
-import { natsNow } from "@amqp/jetstream/util";
 import { BootError, Lifetime, within } from "@amqp/util";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./descriptions/addresses.ts";
@@ -89,7 +88,8 @@ export class EntityStream {
     this.store = store;
     this.records = records;
     this.entities = entities;
-    this.idle = new IdleEntities({ entities, records, store, log, now: () => performance.now() });
+    const { verdicts } = options.gateways;
+    this.idle = new IdleEntities({ entities, records, store, verdicts, log, now: () => performance.now() });
     this.namespaces = new Namespaces(records, store, options.entities);
     this.isTenant = options.tenant !== undefined;
     this.#due = new DueMessages(store, log, (subject) => {
@@ -152,7 +152,7 @@ export class EntityStream {
 async function findLate(store: Store): Promise<readonly AlarmLabels[]> {
   const first = await store.get({ seq: 1, next_by_subj: `${store.root}.*.m.due` });
   const due = [...store.overdue, ...(first === undefined ? [] : [{ ...first, dueAt: first.time }])];
-  const late = due.filter(({ dueAt }) => natsNow() - dueAt > ALARM_AFTER_MS);
+  const late = due.filter(({ dueAt }) => store.clock.now() - dueAt > ALARM_AFTER_MS);
   const tokens = new Set(late.map(({ subject }) => tokenIn(store.root, subject)));
   return [...tokens].map((token) => ({ entity: pathFromToken(token) }));
 }

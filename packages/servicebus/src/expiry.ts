@@ -2,7 +2,7 @@
 // sequences only when its first message expires. The range is read again then.
 
 import type { Log } from "@amqp/core/ports";
-import { natsNow, TaskStatus } from "@amqp/jetstream/util";
+import { TaskStatus } from "@amqp/jetstream/util";
 import { type Lifetime, UsualDuration } from "@amqp/util";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { Listed } from "./nats/listing.ts";
@@ -88,7 +88,7 @@ export class Expiry {
     this.#removingMs = 0;
     const ranges: Range[] = [];
     for (const range of this.#ranges) {
-      if (range.dueAt > natsNow()) append(ranges, range);
+      if (range.dueAt > this.#store.clock.now()) append(ranges, range);
       else await this.#read(range.above, range.upTo, ranges);
     }
     this.#readUpTo = await this.#read(this.#readUpTo, lastSequence, ranges);
@@ -123,7 +123,7 @@ export class Expiry {
       if (node?.queue === undefined) continue;
       const { time, timeToLive = Number.POSITIVE_INFINITY } = stored;
       const dueAt = time + Math.min(node.queue.options.timeToLive, timeToLive) + CLOCK_MARGIN_MS;
-      if (dueAt > natsNow()) nextDueAt = Math.min(nextDueAt, dueAt);
+      if (dueAt > this.#store.clock.now()) nextDueAt = Math.min(nextDueAt, dueAt);
       else (expired.get(node) ?? expired.set(node, []).get(node))?.push(stored);
     }
     for (const [{ queue, sessions }, messages] of expired) {

@@ -24,6 +24,7 @@ it.for([
   let lastSequence = 0;
   const store = {
     root: "sb",
+    clock: { now: natsNow },
     catchUp: () => undefined,
     state: async () => ({ lastSequence }),
     async *list(_: string, { above, upTo }: ListedRange) {

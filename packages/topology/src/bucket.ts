@@ -31,6 +31,8 @@ export interface Entry {
   readonly revision: number;
   /** The key was deleted. False or absent if it has a value, expired, or vanished without a marker. */
   readonly isDeleted?: boolean;
+  /** The time to live with which a watched value was written, if it has one. */
+  readonly ttlMs?: number;
 }
 
 /** Receives the entries of the bucket's log, in the order of the stream. */

@@ -98,6 +98,7 @@ export {
   toQueueSettings,
   toStoredSetting,
 } from "./queue-settings.ts";
+export { decodeRecord, type RawRecord } from "./records.ts";
 export { type RoutedBinding, type RoutedBindings, type RoutedPlace, type RoutedRecord, routedKey } from "./routed.ts";
 export type { Parameter, Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";

@@ -105,6 +105,11 @@ export class Lease {
     return false;
   }
 
+  /** Ends the lease if a watch found its key gone at a revision after the latest refresh, as when NATS's clock has stepped forward. */
+  missingAt(revision: number): void {
+    if (revision > this.#revision) this.#lapse();
+  }
+
   /** Gives the key up at once, if it is still ours. Rejects where JetStream does not answer: the key then expires. */
   async release(): Promise<void> {
     if (this.#state !== "held") return;

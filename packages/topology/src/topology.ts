@@ -35,6 +35,8 @@ export interface TopologyOptions {
   lost(error: Error): void;
   /** A value in the bucket is no record; it counts as absent, and its key stays taken. */
   unreadable?(key: string): void;
+  /** Sees each entry of the bucket's log just before the cache does, including the renewals of leases. */
+  applying?(entry: Entry): void;
   /** How long a sync waits for a bucket that does not answer; by default 18 s, which outlasts an election. */
   readonly syncTimeoutMs?: number;
   /** See {@link LeaseCheck}: of every write of an exchange, a queue or a binding. */
@@ -88,7 +90,11 @@ export class Topology {
       if (!isLost) options.lost(error);
       isLost = true;
     };
-    const watch = await bucket.watch({ entry: (entry) => cache.apply(entry), lost });
+    const apply = (entry: Entry): void => {
+      options.applying?.(entry);
+      cache.apply(entry);
+    };
+    const watch = await bucket.watch({ entry: apply, lost });
     return new Topology(bucket, cache, watch, { ...options, lost });
   }
 

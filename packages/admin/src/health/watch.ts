@@ -47,6 +47,11 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "clock-differs": `on ${hostname()}: it differs from NATS's by more than 5 seconds`,
 };
 
+function describeAlarm({ kind, labels }: Alarm): string {
+  if (labels.server === undefined) return `${nameOf(labels)} ${ALARM_TEXTS[kind]}`;
+  return `the clock of NATS server ${labels.server} is more than 5 seconds ahead of another server's`;
+}
+
 export interface HealthOptions {
   /** The AMQP port, by which the workers of one gateway count as one. */
   readonly port: number | undefined;
@@ -222,7 +227,7 @@ export class HealthWatch {
   own(): readonly Trouble[] {
     this.#readCounters();
     const { alarms = [], fullStreams = [] } = this.#broker.statistics();
-    const troubles = alarms.map(({ kind, labels }) => trouble(kind, `${nameOf(labels)} ${ALARM_TEXTS[kind]}`, labels));
+    const troubles = alarms.map((alarm) => trouble(alarm.kind, describeAlarm(alarm), alarm.labels));
     for (const { account, name: stream, queue, limit } of fullStreams) {
       const owner = queue === undefined ? "" : ` of ${nameOf({ vhost: queue.vhost ?? account, queue: queue.name })}`;
       const text = `stream ${stream}${owner} is full (limit: ${limit}), and its publishers are refused`;

@@ -108,8 +108,15 @@ export class Tenants {
     const own = await retryUnanswered(() => placement.of(tenancy), natsTimeout, log);
     const leases = this.#leases.within(namespace.keyPrefix);
     const purgeFence = this.#options.root.purgeFence.within(namespace.consumerPrefix);
-    const { gatewayLeases, sizeScan } = this.#options.root;
-    const onSharedStream = { ...inNamespace(shared, namespace), leases, purgeFence, gatewayLeases, sizeScan };
+    const { gatewayLeases, leaseWatch, sizeScan } = this.#options.root;
+    const onSharedStream = {
+      ...inNamespace(shared, namespace),
+      leases,
+      purgeFence,
+      gatewayLeases,
+      leaseWatch,
+      sizeScan,
+    };
     const { virtualHost, storage, close } =
       own === undefined
         ? { ...(await openVirtualHost(onSharedStream)), storage: undefined }
@@ -148,7 +155,7 @@ export class Tenants {
 
   async #openOwn(namespace: Namespace, own: TenantStream): Promise<OpenVirtualHost & { readonly storage: Storage }> {
     const { broker, storage: shared, lose } = this.#options;
-    const { gatewayLeases } = this.#options.root;
+    const { gatewayLeases, leaseWatch } = this.#options.root;
     const { monitored, names, profile, opensOnDemand } = shared.virtualHost;
     const vhost = toName(namespace.org);
     const log = childLogger(broker.log, { vhost });
@@ -160,9 +167,8 @@ export class Tenants {
       pair,
     );
     const closeStorage = (): Promise<void> => storage.virtualHost.jetstream.close().finally(() => pair.close());
-    const opened = await closeOnFailure(openVirtualHost({ ...storage.virtualHost, opensOnDemand, gatewayLeases }), {
-      close: closeStorage,
-    });
+    const opening = openVirtualHost({ ...storage.virtualHost, opensOnDemand, gatewayLeases, leaseWatch });
+    const opened = await closeOnFailure(opening, { close: closeStorage });
     if (afterRollback) this.#flagged.add(vhost);
     return { ...opened, storage, close: () => opened.close().finally(closeStorage) };
   }

@@ -5,6 +5,7 @@ import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
 import type { Claims } from "../replicas/claims.ts";
 import type { ReplicaGateways } from "../replicas/gateways.ts";
 import { UNKNOWN_QUESTION, type UseQuestion } from "../replicas/rpc.ts";
+import type { WatchedLeases } from "../replicas/verdicts.ts";
 import type { ReplicaContext } from "./context.ts";
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
@@ -25,6 +26,7 @@ interface Details {
 interface Answering {
   readonly context: ReplicaContext;
   readonly gateways: ReplicaGateways;
+  readonly leases: WatchedLeases;
   readonly claims: Claims;
   readonly inspector: ReplicaInspector;
   displace(queue: string, name: string): Promise<boolean>;
@@ -41,6 +43,8 @@ export function answer(replica: Answering, question: string, details: unknown): 
       return replica.gateways.answer(details);
     case "uses":
       return localQueues.report();
+    case "silences":
+      return replica.leases.watch.report();
     case "summon":
       return localQueues.summoned(queue);
     case "reconnected":

@@ -105,7 +105,9 @@ export class Declarations {
       const declared = await this.#declare(question, signal);
       if (isRefusal(declared)) return declared;
       this.#logIgnored("queue", spec);
-      if (declared.made) return { name, messages: 0, consumers: 0 };
+      // While this gateway was absent, a new exclusive queue may have been deleted before its record arrived here.
+      const hasLapsed = !this.#replica.holdsLease || this.#replica.id !== question.asker.replica;
+      if (declared.made && !(spec.exclusive && hasLapsed)) return { name, messages: 0, consumers: 0 };
       const counts = await this.#count(client, name, this.#replica.context.jetstream.confirmedUpTo);
       // Somebody may have deleted it since: then it is declared anew.
       if (!isRefusal(counts) || counts.name !== "no-queue") return counts;
@@ -125,6 +127,7 @@ export class Declarations {
     if (
       isCurrent &&
       known.policy?.expires === undefined &&
+      !(known.consumed && context.verdicts.hasDoubt()) &&
       difference(asker, spec, known, context.profile) === undefined
     ) {
       queueChurn.declared++;

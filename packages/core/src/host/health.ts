@@ -18,6 +18,8 @@ export interface HealthListener {
   reconnected(restarted: boolean): void;
   /** The timeout is about to close the connections. */
   timedOut(): void;
+  /** Connections are accepted again after a timeout. */
+  serving(): void;
   consumerLeaderChanged(queue: string): void;
   consumerUpdated?(state: ConsumerState): void;
   streamUpdated?(queueId: number): void;
@@ -186,6 +188,7 @@ export class Health implements JetStreamListener {
     this.#timer = undefined;
     if (!this.#isClosed) return;
     this.#isClosed = false;
+    this.#listener?.serving();
     for (const frontEnd of this.#frontEnds) frontEnd.serving();
   }
 

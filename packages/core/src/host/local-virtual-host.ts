@@ -52,6 +52,7 @@ import {
   type Watcher,
 } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
+import type { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
 import { commit } from "../storage/transaction.ts";
@@ -160,6 +161,11 @@ export class LocalVirtualHost implements VirtualHost {
 
   get upgraded(): Promise<void> | undefined {
     return this.#replica.upgraded;
+  }
+
+  /** See `ReplicaOptions.leaseWatch`. */
+  get leaseWatch(): LeaseWatch {
+    return this.#replica.leases.watch;
   }
 
   /** As {@link Replica.holdsTransient}. */

@@ -12,6 +12,7 @@ import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { QueueContext } from "../queue/queue-context.ts";
 import type { RenewalPace } from "../queue/renewal-pace.ts";
 import type { Sorter } from "../reader/sorter.ts";
+import type { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { Leases } from "../replicas/replica-lease.ts";
 import type { ReplicaRpc } from "../replicas/rpc.ts";
 import type { PurgeFence } from "../retention/purge-fence.ts";
@@ -61,6 +62,8 @@ export interface ReplicaOptions {
   readonly keepsClassicConsumers?: boolean | undefined;
   /** See `BrokerOptions.checkpointsQuorumQueues`. */
   readonly checkpointsQuorumQueues?: boolean | undefined;
+  /** Set for a tenant: the watch of the whole bucket, which has seen its leases before it was opened. */
+  readonly leaseWatch?: LeaseWatch | undefined;
   /** Set for a tenant: see `Replicas.gatewayLeases`. */
   readonly gatewayLeases?: (() => Iterable<ReplicaRecord>) | undefined;
   /** Shared by the virtual hosts of a gateway; by default, by all of this process. */

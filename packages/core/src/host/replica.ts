@@ -25,10 +25,12 @@ import { StepPace } from "../queue/step-pace.ts";
 import { Sorter } from "../reader/sorter.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
+import { startsAlone } from "../replicas/first-start.ts";
 import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
+import { LeaseWatch } from "../replicas/lease-watch.ts";
 import { ReaderStates } from "../replicas/reader-states.ts";
 import {
   type Absence,
@@ -43,6 +45,7 @@ import {
 import { Replicas } from "../replicas/replicas.ts";
 import type { CallStamp, ReplicaRpc } from "../replicas/rpc.ts";
 import { TenantLeases } from "../replicas/tenant-leases.ts";
+import { Verdicts, type WatchedLeases } from "../replicas/verdicts.ts";
 import { PurgeFence } from "../retention/purge-fence.ts";
 import { ExpiringTargets } from "../routing/expiring-targets.ts";
 import { Routing, type RoutingOptions } from "../routing/routing.ts";
@@ -64,7 +67,7 @@ import { ReplicaPeers } from "./peers.ts";
 import type { Budgets, ReplicaOptions } from "./replica-options.ts";
 
 /** The options after {@link Replica.open} has filled in their defaults. */
-type ResolvedOptions = ReplicaOptions & ProfileSettings & { readonly leases: Leases };
+type ResolvedOptions = ReplicaOptions & ProfileSettings & { readonly leases: Leases; readonly watched: WatchedLeases };
 
 export function newBudgets(): Budgets {
   return {
@@ -88,6 +91,7 @@ export class Replica {
   readonly exclusiveQueues: ExclusiveQueues;
   readonly claims: Claims;
   readonly gateways: ReplicaGateways;
+  readonly leases: WatchedLeases;
   readonly inspector: ReplicaInspector;
   /** Ends the queue's subscription of that name; resolves to whether there was one. Set by `LocalVirtualHost`. */
   displace: (queue: string, name: string) => Promise<boolean> = async () => false;
@@ -126,7 +130,10 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { jetstream, bucket, health, log, visits = false } = options;
     let replica: Replica | undefined;
+    const { leaseWatch: shared, keyPrefix = "" } = options;
+    const watched = shared ? { watch: shared, prefix: keyPrefix } : { watch: new LeaseWatch(bucket, log), prefix: "" };
     const opening = Topology.open(bucket, {
+      ...(shared === undefined && { applying: (entry) => watched.watch.apply(entry) }),
       root: options.root,
       syncTimeoutMs: jetstream.outageTimeoutMs,
       leaseCheck: () => {
@@ -149,23 +156,28 @@ export class Replica {
     const reader = checkpoints && options.keepsClassicConsumers !== true;
     const quorumReader = serves(profile, "durable-checkpoints") && options.checkpointsQuorumQueues === true;
     const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader, quorumReader });
+    if (shared === undefined)
+      watched.watch.isHeldHere = (id) => id === lease.id && lease.held() && jetstream.isConnected;
     try {
-      const starting =
-        !visits &&
-        (await logWait(log, "the leases of other gateways to be renewed or to expire", lease.others())).length === 0;
+      const awaited = "the leases of other gateways to be renewed or to expire";
+      const starting = !visits && (await logWait(log, awaited, startsAlone(topology, leases, watched)));
       lease.requireSameNames();
       checkRecords({ profile, names, visits, log }, topology);
       const hasLostRecords = await mayHaveLostRecords(options, topology);
       // After a crash of all replicas, the last deliveries are unknown.
       const flaggedUpTo =
         starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
-      replica = new Replica({ ...options, names, profile, leases }, topology, lease, { starting, flaggedUpTo });
+      replica = new Replica({ ...options, names, profile, leases, watched }, topology, lease, {
+        starting,
+        flaggedUpTo,
+      });
       await logWait(log, "NATS to store this gateway's lease", lease.take(replica.#leaseListener()));
       // From now on changes wait for this replica; earlier ones are in the cache after this.
       await logWait(log, "NATS to send the latest records of the bucket", topology.sync());
       // Checks again, because another replica may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
+      await watched.watch.join(replica.context.replicas);
       if (starting || flaggedUpTo > 0 || (!visits && topology.fleet().clean))
         await replica.#markFleet({
           clean: false,
@@ -202,6 +214,7 @@ export class Replica {
     this.health = health;
     this.#rpc = rpc;
     this.#lease = lease;
+    this.leases = options.watched;
     this.#bucket = bucket;
     this.#starting = boot.starting;
     this.#visits = options.visits === true;
@@ -229,7 +242,7 @@ export class Replica {
     this.context = this.#createContext(options, { topology, replicas, headerScan, lifetime }, peers);
     this.#stalls = watchStalls(this.context, vhost);
     this.clients = new Clients(this.#discards);
-    this.gateways = new ReplicaGateways(replicas, lease, topology);
+    this.gateways = new ReplicaGateways(replicas, lease, topology, this.context.verdicts);
     this.claims = new Claims(this.context);
     const { sizeScan = new SizeScan({ jetstream, headerScan, topology, lifetime, log }, options.trim?.stream) } =
       options;
@@ -328,7 +341,7 @@ export class Replica {
       profile,
       headerScan,
       renewals: options.renewals ?? new RenewalPace(jetstream, SYSTEM_CLOCK),
-      clock: SYSTEM_CLOCK,
+      clock: { ...SYSTEM_CLOCK, now: () => jetstream.now() },
       ...(options.budgets ?? PROCESS_BUDGETS),
       retryLater: (delivery, retry) => retryLater(topology, this.routing, delivery, retry),
     });
@@ -336,6 +349,7 @@ export class Replica {
       jetstream,
       topology,
       replicas,
+      verdicts: new Verdicts({ ...this.leases, replicas, lifetime, decided: () => this.leader.deleteAbandoned() }),
       mutex: new KeyedMutex(),
       discards,
       readerStates: new ReaderStates(jetstream, replicas, sorter),
@@ -405,6 +419,7 @@ export class Replica {
         if (alive) {
           replicas.replicaAppeared(id);
         } else {
+          this.#lease.vanished(id);
           replicas.replicaExpired(id, isReleased);
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
@@ -414,6 +429,7 @@ export class Replica {
         this.#checkOlder();
       },
       leaderChanged: (id) => {
+        this.#election.leaderChanged(id);
         if (id === undefined && !this.#visits) void this.#election.campaign();
       },
     };
@@ -421,16 +437,23 @@ export class Replica {
 
   /** Passes the events of the NATS connection and of JetStream to the parts that depend on them. */
   #healthListener(): HealthListener {
-    const { replicas, localQueues } = this.context;
+    const { replicas, localQueues, verdicts } = this.context;
     return {
-      disconnected: () => localQueues.connectionChanged(),
+      disconnected: () => {
+        this.leases.watch.time.pause();
+        localQueues.connectionChanged();
+      },
       reconnected: (restarted) => {
         if (this.context.jetstream.isClustered) replicas.announceReconnect();
         if (restarted) replicas.jetstreamRestarted();
         localQueues.connectionChanged(restarted);
         if (restarted) this.leader.jetstreamRestarted();
       },
-      timedOut: () => this.clients.timedOut(),
+      timedOut: () => {
+        verdicts.portsClosed();
+        this.clients.timedOut();
+      },
+      serving: () => verdicts.portsOpened(),
       consumerLeaderChanged: (queue) => {
         localQueues.consumerChanged(queue);
         this.leader.consumerLeaderChanged(queue);
@@ -472,7 +495,7 @@ export class Replica {
 
   /**
    * Forgets a deleted queue. If the leader deleted an exclusive queue because its lease had lapsed, closes the queue's
-   * connection: clients declare such a queue only when they connect.
+   * connection: clients declare such a queue only when they connect. The lease's end precedes that deletion in the bucket's log.
    */
   #queueEnded(queue: Queue): void {
     const { exclusive } = queue;
@@ -489,7 +512,7 @@ export class Replica {
   #queueAppeared({ name, exclusive }: Queue): void {
     if (exclusive === null) return;
     if (this.#lease.isOwn(exclusive.replica)) this.exclusiveQueues.add(exclusive.connection, name);
-    else if (!this.context.replicas.isAlive(exclusive)) void this.leader.replicaExpired(exclusive.replica, true);
+    else if (!this.context.replicas.isAlive(exclusive)) this.leader.deleteAbandoned();
     // The declaration has outlasted a lease, and the leader has transferred only the queues that existed then.
     if (this.#lease.isOwn(exclusive.replica) && exclusive.replica !== this.#lease.id)
       this.context.lifetime.after(0, () => {
@@ -614,6 +637,7 @@ export class Replica {
         );
       },
       lost: () => {
+        if (this.leases.prefix === "") this.leases.watch.time.pause();
         this.health.leaseLost();
         this.context.replicas.leaseChanged();
         this.#tenantLeases?.sweep();
@@ -634,6 +658,7 @@ export class Replica {
       if (this.holdsLease) this.health.leaseHeld();
     }
     this.context.replicas.leaseChanged();
+    void this.leases.watch.join(this.context.replicas);
     // A gateway that stopped during the lapse took itself for the last one. Its record would hide a later crash.
     if (!this.#visits && this.context.topology.fleet().clean) await this.#markFleet({ clean: false });
     await this.#election.campaign();

@@ -91,7 +91,8 @@ export class Cleanup {
     );
     for (const name of this.#kept) if (!names.delete(name)) this.#kept.delete(name);
     for (const name of names) this.scheduleLater(name);
-    if (!isRepeat && serves(this.#context.profile, "stream-queues")) await deleteOrphanStreams(this.#context);
+    if (!isRepeat && serves(this.#context.profile, "stream-queues"))
+      await deleteOrphanStreams(this.#context, this.#lifecycle.unrecordedStreams);
   }
 
   #schedule(queue: string, delay: number, next: number, earlier?: TaskStatus): void {

@@ -18,6 +18,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 import type { LeaderElection } from "../replicas/leader-election.ts";
 import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { Replicas } from "../replicas/replicas.ts";
+import type { Verdicts } from "../replicas/verdicts.ts";
 import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { DueMessages } from "../streams/due.ts";
@@ -28,6 +29,7 @@ export interface LeaderContext {
   readonly headerScan: HeaderScan;
   readonly topology: Topology;
   readonly replicas: Replicas;
+  readonly verdicts: Verdicts;
   readonly readerStates: ReaderStates;
   readonly mutex: KeyedMutex;
   readonly localQueues: Pick<

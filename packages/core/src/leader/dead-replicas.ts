@@ -47,8 +47,16 @@ export class DeadReplicas {
       await replicas.untilReturned();
       if (replicas.owns(id)) return;
       await this.flagAll();
-      await this.#queues.replicaExpired();
+      await this.#queues.deleteAbandoned();
     });
+  }
+
+  /** Deletes the queues whose verdict had to wait for an absent gateway. */
+  deleteAbandoned(): void {
+    const { election, lifetime } = this.#context;
+    const task = leaderTask(this.#context, "recovery", "deleting the queues of a stopped gateway failed");
+    if (election.isLeader) void untilDone(task, () => this.#queues.deleteAbandoned());
+    else if (election.mayWrite) lifetime.after(RETRY_DELAY_MS, () => this.deleteAbandoned());
   }
 
   /** After a crash of all replicas, or a restore. The possible repeats must not count towards a limit after the next restart either. */

@@ -10,8 +10,10 @@ import { checkName, isFault, isWord } from "@amqp/translator";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { checkExchangeKind, declaredKind, delayedTypeOf, type Profile } from "../ports/profile.ts";
 import { shownName } from "../ports/shown-name.ts";
+import type { Verdict } from "../ports/verdict.ts";
 import type { ExchangeSpec } from "../ports/virtual-host.ts";
 import { type Refusal, refuse, refuseFault } from "../refusals.ts";
+import { REQUESTED } from "../replicas/verdicts.ts";
 import type { Bindings } from "./bindings.ts";
 import { exchangeLock, type LeaderContext, retryConflicts } from "./context.ts";
 import { removeRouted } from "./routed-bindings.ts";
@@ -70,21 +72,21 @@ export class Exchanges {
 
   async delete(
     name: string,
-    options: { readonly ifUnused: boolean },
-    signal?: AbortSignal,
+    verdict: Verdict,
+    { ifUnused, signal }: { readonly ifUnused: boolean; readonly signal?: AbortSignal | undefined },
   ): Promise<Refusal | undefined> {
     if (name === "") return refuse("default-exchange");
     return this.#locked(name, async (unbound) => {
       await this.#context.topology.sync();
       signal?.throwIfAborted();
-      return this.#delete(name, options.ifUnused, unbound);
+      return this.#delete(name, verdict, { ifUnused, unbound });
     });
   }
 
   /** Called after an exchange lost bindings: an auto-delete exchange is deleted with its last one. */
   async bindingsRemoved(name: string): Promise<void> {
     if (this.#context.topology.exchange(name)?.autoDelete !== true) return;
-    await this.#locked(name, (unbound) => this.#delete(name, true, unbound));
+    await this.#locked(name, (unbound) => this.#delete(name, REQUESTED, { ifUnused: true, unbound }));
   }
 
   /** For callers that hold a queue's mutex, and so must not wait: deleting an exchange waits for the mutexes of queues. */
@@ -103,7 +105,11 @@ export class Exchanges {
     return result;
   }
 
-  async #delete(name: string, ifUnused: boolean, unbound: string[]): Promise<Refusal | undefined> {
+  async #delete(
+    name: string,
+    verdict: Verdict,
+    { ifUnused, unbound }: { readonly ifUnused: boolean; readonly unbound: string[] },
+  ): Promise<Refusal | undefined> {
     const { topology } = this.#context;
     // A bind that has found the exchange is about to use it.
     if (ifUnused && !this.#isUsed(name)) await this.#bindings.bindsEnded(name);
@@ -112,7 +118,7 @@ export class Exchanges {
       if (present === undefined) return undefined;
       if (present.state === "deleting") return present;
       if (ifUnused && this.#isUsed(name)) return refuse("exchange-in-use", { exchange: name });
-      return topology.updateExchange(present, { state: "deleting" });
+      return verdict.holds() ? topology.updateExchange(present, { state: "deleting" }) : undefined;
     });
     if (going === undefined || going.kind === "refusal") return going;
     unbound.push(...(await this.#finishDeletion(going)));

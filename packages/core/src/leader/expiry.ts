@@ -2,11 +2,13 @@
  * What happens to queues without a client. The leader deletes unused ones (`x-expires`), and gives an owner to those whose messages
  * expire or overflow. The owner does the rest.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
+import type { Verdict } from "../ports/verdict.ts";
 import type { LeaderContext } from "./context.ts";
 import { ExpiringQueues } from "./expiring-queues.ts";
 import type { OwnerRegistry } from "./owners.ts";
@@ -17,11 +19,11 @@ const CHECK_INTERVAL_MS = 50;
 const MAX_CHECKED_QUEUES = 1_000;
 
 /** See `Queues.expire`. */
-type Remove = (queue: Queue, isDue: () => boolean) => Promise<void>;
+type Remove = (queue: Queue, judge: () => Verdict | undefined) => Promise<void>;
 
 interface Watched {
   queue: Queue;
-  /** When it was last known to be in use, by the clock `#now`. */
+  /** When it was last known to be in use, by the monotonic clock. */
   usedAt: number;
   isBusy: boolean;
   status?: TaskStatus;
@@ -35,7 +37,6 @@ export class Expiry {
   readonly #remove: Remove;
   readonly #watched: Map<string, Watched> = new Map<string, Watched>();
   #skipped = 0;
-  #outageMs = 0;
   #stopChecks: (() => void) | undefined;
 
   constructor(context: LeaderContext, subscriptions: SubscriptionRegistry, owners: OwnerRegistry, remove: Remove) {
@@ -59,7 +60,7 @@ export class Expiry {
     if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue, this.#context.topology)))
       this.#watched.delete(name);
     else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
-      this.#watched.set(name, { queue, usedAt: this.#now, isBusy: false });
+      this.#watched.set(name, { queue, usedAt: performance.now(), isBusy: false });
       this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
     } else before.queue = queue;
   }
@@ -67,17 +68,12 @@ export class Expiry {
   /** A client has declared the queue again, or got a message from it. */
   used(name: string): void {
     const watched = this.#watched.get(name);
-    if (watched !== undefined) watched.usedAt = this.#now;
+    if (watched !== undefined) watched.usedAt = performance.now();
   }
 
   /** Restarts all idle times, because the gateway may have served a use that it could not report. */
   gatewayEnded(): void {
     for (const name of this.#watched.keys()) this.used(name);
-  }
-
-  /** A monotonic clock that stops while NATS is disconnected, when no client can use a queue. */
-  get #now(): number {
-    return performance.now() - this.#outageMs;
   }
 
   #checkAll(): void {
@@ -86,18 +82,23 @@ export class Expiry {
       this.#stopChecks?.();
       this.#stopChecks = undefined;
     }
-    if (!jetstream.isConnected) this.#outageMs += CHECK_INTERVAL_MS;
     if (++this.#skipped < this.#watched.size / MAX_CHECKED_QUEUES || !election.isLeader || !jetstream.isConnected)
       return;
     this.#skipped = 0;
-    const now = this.#now;
+    const now = performance.now();
     for (const watched of this.#watched.values()) {
       const { queue } = watched;
       if (this.#subscriptions.has(queue.name)) watched.usedAt = now;
-      if (now - watched.usedAt > (queue.policy?.expires ?? Number.POSITIVE_INFINITY)) this.#expire(watched);
+      // The first comparison saves a verdict for most queues.
+      const mayBeIdle = now - watched.usedAt > expiresOf(queue);
+      if (mayBeIdle && this.#judge(watched) !== undefined) this.#expire(watched);
       else if (this.#owners.ownerOf(queue.name, queue.id) === undefined && needsOwner(queue, this.#context.topology))
         localQueues.wake(queue);
     }
+  }
+
+  #judge({ queue, usedAt }: Watched): Verdict | undefined {
+    return this.#context.verdicts.idle(usedAt, expiresOf(queue));
   }
 
   #expire(watched: Watched): void {
@@ -108,7 +109,8 @@ export class Expiry {
     watched.status ??= new TaskStatus({ name: "expiry", failure: "deleting an unused queue failed", fields, log });
     log.debug({ ...fields, expires: watched.queue.policy?.expires }, "deleting a queue that was not used");
     const { queue, usedAt } = watched;
-    void this.#remove(queue, () => this.#watched.get(queue.name) === watched && watched.usedAt === usedAt)
+    const isUntouched = (): boolean => this.#watched.get(queue.name) === watched && watched.usedAt === usedAt;
+    void this.#remove(queue, () => (isUntouched() ? this.#judge(watched) : undefined))
       // A queue that is still there was in use.
       .then(() => this.used(queue.name))
       .catch((error: unknown) => watched.status?.failed(error))
@@ -116,6 +118,10 @@ export class Expiry {
         watched.isBusy = false;
       });
   }
+}
+
+function expiresOf({ policy }: Queue): number {
+  return policy?.expires ?? Number.POSITIVE_INFINITY;
 }
 
 /** An exclusive queue is always owned by its connection's replica. */

@@ -16,6 +16,7 @@ import { isVolatile, reliesOnCheckpoints } from "../ports/specs.ts";
 import { isRefusal } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
+import { REQUESTED } from "../replicas/verdicts.ts";
 import { Trim, type TrimOptions } from "../retention/trim.ts";
 import { Bindings, IntervalCloser } from "./bindings.ts";
 import { Cleanup } from "./cleanup.ts";
@@ -87,8 +88,8 @@ export class Leader {
     this.exchanges = new Exchanges(context, bindings);
     this.#queues = new Queues(context, this.#lifecycle, this.exchanges, this.#subscriptions, this.#cleanup);
     this.#deadReplicas = new DeadReplicas(context, this.#queues);
-    this.#expiry = new Expiry(context, this.#subscriptions, this.#owners, (queue, isDue) =>
-      this.#queues.expire(queue, isDue),
+    this.#expiry = new Expiry(context, this.#subscriptions, this.#owners, (queue, judge) =>
+      this.#queues.expire(queue, judge),
     );
     this.#trim = trim && new Trim(context, trim, this.#filters);
     this.#policies = new Policies(context);
@@ -130,7 +131,7 @@ export class Leader {
       owners: this.#owners,
     };
     await this.#context.replicas.untilReturned();
-    const lost = await reconcile(parts, starting);
+    const lost = await reconcile(parts, starting ? this.#context.verdicts.restarted() : undefined);
     this.#cleanup.searchOrphansLater();
     await this.#queues.deleteUnsubscribed();
     await this.#deadReplicas.flagAll();
@@ -218,6 +219,11 @@ export class Leader {
   async replicaExpired(id: string, isReleased: boolean): Promise<void> {
     if (!this.#context.replicas.wasVisitor(id)) this.#expiry.gatewayEnded();
     await this.#deadReplicas.expired(id, isReleased);
+  }
+
+  /** See {@link DeadReplicas.deleteAbandoned}. */
+  deleteAbandoned(): void {
+    this.#deadReplicas.deleteAbandoned();
   }
 
   /** After the end of the replica's lifetime: resolves when running operations have ended. */
@@ -338,7 +344,7 @@ function toOperations(
       return refusal;
     },
     changeSettings: (change, signal) => policies.change(change, signal),
-    deleteExchange: ({ name, ifUnused }, signal) => exchanges.delete(name, { ifUnused }, signal),
+    deleteExchange: ({ name, ifUnused }, signal) => exchanges.delete(name, REQUESTED, { ifUnused, signal }),
     declareQueue: async ({ asker, spec }, signal) => {
       expiry.used(spec.name);
       const declared = await policies.applyAfter(queues.declare(asker, spec, signal), () =>

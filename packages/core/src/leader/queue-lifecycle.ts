@@ -6,6 +6,7 @@ import { PatternTooSlow } from "../policies/patterns.ts";
 import { serves } from "../ports/behaviours.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
 import { endsWithBroker, type QueueSpec, usesReader } from "../ports/specs.ts";
+import type { Verdict } from "../ports/verdict.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
@@ -40,6 +41,8 @@ function newQueueId(): number {
 }
 
 export class QueueLifecycle {
+  /** The ids of the stream queues that are being declared. */
+  readonly unrecordedStreams: Set<number> = new Set();
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #singleCopies: SingleCopyQueues;
@@ -96,10 +99,15 @@ export class QueueLifecycle {
     if (spec.type === "stream") {
       // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the argument's.
       const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
-      await createStream(this.#context, { name, id, ...effective });
-      election.requireLease();
-      signal?.throwIfAborted();
-      return await topology.createQueue(name, effective, id);
+      this.unrecordedStreams.add(id);
+      try {
+        await createStream(this.#context, { name, id, ...effective });
+        election.requireLease();
+        signal?.throwIfAborted();
+        return await topology.createQueue(name, effective, id);
+      } finally {
+        this.unrecordedStreams.delete(id);
+      }
     }
     const placed = await this.#place({ ...record, name, id });
     if (isRefusal(placed)) return placed;
@@ -187,6 +195,26 @@ export class QueueLifecycle {
         await jetstream.deleteConsumer(queue.name, election.leaseCheck);
       }
     }
+  }
+
+  /**
+   * Marks the queue as `deleting`, and resolves to its record; undefined if it is gone, or the verdict no longer holds. The record of a
+   * queue without bindings and levels is removed at once: a new leader after a crash finds a consumer that no record names.
+   */
+  beginDeletion(queue: Queue, verdict: Verdict): Promise<Queue | undefined> {
+    const { topology } = this.#context;
+    const { name, id, type } = queue;
+    return retryConflicts(this.#context, async () => {
+      const present = topology.queue(name);
+      if (present?.id !== id) return undefined;
+      if (present.state === "deleting") return present;
+      if (!verdict.holds()) return undefined;
+      const dependents = [topology.bindingsOf(name), topology.routed.to("queue", name), topology.levelsOf(queue)];
+      if (type === "stream" || dependents.some(({ length }) => length > 0))
+        return topology.updateQueue(present, { state: "deleting" });
+      const removed = await topology.removeQueue(present);
+      return removed === "conflict" ? removed : present;
+    });
   }
 
   #deleteLevel(name: string): Promise<unknown> {

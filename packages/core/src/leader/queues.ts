@@ -15,14 +15,24 @@ import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
+import type { Verdict } from "../ports/verdict.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed, UseQuestion } from "../replicas/rpc.ts";
+import { REQUESTED } from "../replicas/verdicts.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
 import { holdsAny } from "../storage/stream-search.ts";
 import type { QueueCleanup } from "./bindings.ts";
 import { flagRedelivered } from "./consumer-restorer.ts";
-import { isForeign, type LeaderContext, queueLock, readyQueue, retryConflicts, usableQueue } from "./context.ts";
+import {
+  changeQueue,
+  isForeign,
+  type LeaderContext,
+  queueLock,
+  readyQueue,
+  retryConflicts,
+  usableQueue,
+} from "./context.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { autoDeleteExchanges, type QueueLifecycle } from "./queue-lifecycle.ts";
 import { autoDeleteSources } from "./routed-bindings.ts";
@@ -31,7 +41,7 @@ import type { SubscriptionRegistry } from "./subscriptions.ts";
 const DEPOSED_LEADER_POLL_MS = 500;
 const REMOVAL_CONCURRENCY = 64;
 
-type Condition = (queue: Queue) => boolean | Promise<boolean>;
+type Judge = (queue: Queue) => Verdict | undefined | Promise<Verdict | undefined>;
 type Creation = Refusal | "conflict" | { readonly made: boolean };
 
 /** The leader cannot decide yet. Callers of every version repeat a call that ends with the name of this error. */
@@ -69,12 +79,13 @@ export class Queues {
     const unfit = checkQuorum(spec);
     if (unfit !== undefined) return unfit;
     const { topology, mutex } = this.#context;
+    await this.#freeName(asker, name, signal);
     queueChurn.declared++;
     return mutex.run(queueLock(name), () =>
       retryConflicts(this.#context, async () => {
         const present = topology.queue(name);
         if (present?.state === "ready")
-          return difference(asker, spec, present, this.#context.profile) ?? { made: false };
+          return difference(asker, spec, present, this.#context.profile) ?? (await this.#redeclare(present));
         // `deleting`: since this runs under the queue's mutex, it was left by a crash or a lost connection.
         if (present !== undefined) await this.#finish(present);
         if (spec.exclusive) await this.#requireLease(asker.replica);
@@ -82,6 +93,33 @@ export class Queues {
         return await this.#createWithinLimits(asker, spec, signal);
       }),
     );
+  }
+
+  /** Deletes another connection's exclusive queue of this name if its gateway has crashed. The declaring client may come from there. */
+  async #freeName(asker: Owner, name: string, signal: AbortSignal | undefined): Promise<void> {
+    const { topology, replicas, verdicts } = this.#context;
+    const { id, state, exclusive: owner = null } = topology.queue(name) ?? {};
+    if (state !== "ready" || owner === null || owner.connection === asker.connection) return;
+    const gateway = replicas.presentId(owner.replica);
+    // Waits until that gateway answers or loses its lease.
+    if (gateway !== undefined) await replicas.barrier(topology.revision, gateway);
+    if (replicas.isAlive(owner)) return;
+    signal?.throwIfAborted();
+    await this.#removeIf(name, (queue) => (queue.id === id ? verdicts.replaceable(owner.replica) : undefined));
+    const left = topology.queue(name);
+    if (left?.state === "ready" && left.id === id) throw new AskAgain("the gateway of an exclusive queue may return");
+  }
+
+  /** Lets an auto-delete queue that awaits its verdict wait for a first consumer again. It would otherwise vanish under the declaring client. */
+  async #redeclare(queue: Queue): Promise<Creation> {
+    if (queue.consumed && this.#isUndecided(queue))
+      await changeQueue(this.#context, queue, () => ({ consumed: false }));
+    return { made: false };
+  }
+
+  /** Whether the queue has no known consumer, but may have one on an absent gateway. */
+  #isUndecided({ name }: Queue): boolean {
+    return !this.#subscriptions.has(name) && this.#context.verdicts.hasDoubt();
   }
 
   async #createWithinLimits(asker: Owner, spec: QueueSpec, signal?: AbortSignal): Promise<Creation> {
@@ -163,16 +201,20 @@ export class Queues {
       const queue = await readyQueue(this.#context, name);
       if (queue === undefined || queue.level !== undefined) return { messages: 0, removed: undefined };
       if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
-      if (options.ifUnused && (await this.#isInUse(queue))) return refuse("queue-in-use", { queue: name });
+      const verdict = options.ifUnused ? await this.#judgeUse(queue) : REQUESTED;
+      if (verdict === undefined) return this.#isUndecided(queue) ? undefined : refuse("queue-in-use", { queue: name });
       if (counted?.queueId !== queue.id) return undefined;
       const { messages, mayMiss } = counted;
       if (options.ifEmpty && messages > 0) return refuse("queue-not-empty", { queue: name });
       signal?.throwIfAborted();
-      return mayMiss ? undefined : { messages, removed: await this.#remove(queue) };
+      const removed = mayMiss ? undefined : await this.#remove(queue, verdict);
+      return removed && { messages, removed };
     });
     if (deleted === undefined) {
       await sleep(DEPOSED_LEADER_POLL_MS);
-      throw new AskAgain("the queue is new, or a deposed leader of the stream may have counted its messages");
+      throw new AskAgain(
+        "the queue is new, an absent gateway may use it, or a deposed leader of the stream may have counted its messages",
+      );
     }
     if (isRefusal(deleted)) return deleted;
     this.#context.discards?.record({ kind: "queue", name, reason: "deleted", messages: deleted.messages });
@@ -212,45 +254,48 @@ export class Queues {
     return topology.queue(queue.name)?.id === queue.id ? (await localQueues.of(queue).count()).messages : 0;
   }
 
-  /**
-   * Resolves to false only when every replica with a lease has denied a use. The registry lacks the consumers of stream queues,
-   * and those of a replica that has just returned. `countsPending`: see {@link UseQuestion}.
-   */
-  async #isInUse({ name, exclusive }: Queue, countsPending: boolean = false): Promise<boolean> {
+  /** Resolves to a verdict if no replica uses the queue. */
+  async #judgeUse(
+    { name, exclusive }: Queue,
+    { countsPending }: Omit<UseQuestion, "queue"> = {},
+  ): Promise<Verdict | undefined> {
+    if (this.#subscriptions.has(name)) return undefined;
+    // Only the connection that is calling can use an exclusive queue, and the registry has its consumers.
+    if (exclusive !== null && countsPending !== true) return REQUESTED;
+    return await this.#context.verdicts.unused(() =>
+      this.#isInUse({ queue: name, countsPending: countsPending === true }),
+    );
+  }
+
+  /** Asks every replica with a lease. The registry lacks the consumers of stream queues, and those of a replica that has just returned. */
+  async #isInUse(question: UseQuestion): Promise<boolean> {
     const { streamQueues, localQueues, replicas, topology } = this.#context;
-    if (this.#subscriptions.has(name)) return true;
-    // An exclusive queue ends with its replica's lease, so the registry has its consumers.
-    if (exclusive !== null && !countsPending) return false;
-    const question: UseQuestion = { queue: name, countsPending };
     await topology.sync();
     const elsewhere = await replicas.askAll<number>("consumers", question);
-    return [streamQueues.consumerCount(name), localQueues.useCount(question), ...elsewhere].some((count) => count > 0);
+    const here = [streamQueues.consumerCount(question.queue), localQueues.useCount(question)];
+    return [...here, ...elsewhere].some((count) => count > 0);
   }
 
   /** Deletes those of these queues that are exclusive to that connection. */
   async deleteOwned(connection: string, names: readonly string[]): Promise<void> {
-    await this.#removeAll(names, (queue) => queue.exclusive?.connection === connection);
+    await this.#removeAll(names, (queue) => (queue.exclusive?.connection === connection ? REQUESTED : undefined));
   }
 
-  /** A replica is gone: deletes its exclusive queues, and auto-delete queues of which it had the last consumer. */
-  async replicaExpired(): Promise<void> {
-    const { topology, replicas } = this.#context;
-    const orphaned = this.#subscriptions.removeDead();
-    // Also queues declared under an id from before a lapse, after the replica had reported its new one.
-    const isOrphan = ({ exclusive }: Queue): boolean => exclusive !== null && !replicas.isAlive(exclusive);
-    const owned = [...topology.queues()].filter(isOrphan);
-    await Promise.all([
-      this.#removeAll(
-        owned.map(({ name }) => name),
-        isOrphan,
-      ),
-      this.#removeAll(orphaned, async (queue) => queue.autoDelete && !(await this.#isInUse(queue))),
-    ]);
+  /** Deletes the exclusive queues of dead replicas, and the auto-delete queues whose last consumer they had. */
+  async deleteAbandoned(): Promise<void> {
+    const { topology, verdicts } = this.#context;
+    this.#subscriptions.removeAbsent();
+    const judge = ({ exclusive }: Queue): Verdict | undefined =>
+      exclusive === null ? undefined : verdicts.dead(exclusive.replica);
+    const abandoned = [...topology.queues()].filter(judge).map(({ name }) => name);
+    await Promise.all([this.#removeAll(abandoned, judge), this.deleteUnsubscribed()]);
   }
 
-  /** Deletes this queue if no replica uses it, and it still `isDue` after their answers. */
-  async expire({ name, id }: Queue, isDue: () => boolean): Promise<void> {
-    await this.#removeIf(name, async (queue) => queue.id === id && !(await this.#isInUse(queue, true)) && isDue());
+  /** Deletes this queue if no replica uses it, and `judge` still finds it idle after their answers. */
+  async expire({ name, id }: Queue, judge: () => Verdict | undefined): Promise<void> {
+    await this.#removeIf(name, async (queue) =>
+      queue.id === id ? (await this.#judgeUse(queue, { countsPending: true })) && judge() : undefined,
+    );
     const { topology, discards } = this.#context;
     if (topology.queue(name)?.state !== "ready")
       discards?.record({ kind: "queue", name, reason: "deleted", messages: null });
@@ -297,7 +342,8 @@ export class Queues {
       await this.#requireLease(asker.replica);
       if (!(await this.#maySubscribe(name, asker.replica, exclusive))) return refuse("exclusive-use", { queue: name });
       signal?.throwIfAborted();
-      if (queue.autoDelete && !queue.consumed) await this.#markConsumed(queue);
+      // Stored in the record, since the next leader must know it too.
+      if (queue.autoDelete) await changeQueue(this.#context, queue, () => ({ consumed: true }));
       // Also after the waits: the end of its lease may have been handled meanwhile.
       await this.#requireLease(asker.replica);
       this.#subscriptions.add(name, asker.replica, exclusive);
@@ -313,23 +359,15 @@ export class Queues {
     return this.#subscriptions.maySubscribe(name, replica, exclusive, (id) => replicas.owns(id));
   }
 
-  /** Deletes auto-delete queues whose last consumer was cancelled while there was no leader. */
+  /** Deletes the auto-delete queues whose last consumer has ended with its replica, or while no verdict was possible. */
   async deleteUnsubscribed(): Promise<void> {
-    const left = [...this.#context.topology.queues()].filter(({ consumed }) => consumed);
-    await this.#removeAll(
-      left.map(({ name }) => name),
-      async (queue) => !(await this.#isInUse(queue, true)),
+    // A visitor has not waited for the gateways whose leases were missing at its start.
+    if (this.#context.replicas.isVisiting) return;
+    const isLeft = ({ name, consumed }: Queue): boolean => consumed && !this.#subscriptions.has(name);
+    const names = [...this.#context.topology.queues()].filter(isLeft).map(({ name }) => name);
+    await this.#removeAll(names, (queue) =>
+      isLeft(queue) ? this.#judgeUse(queue, { countsPending: true }) : undefined,
     );
-  }
-
-  /** Stored in the record, since the next leader must know it too. */
-  async #markConsumed(queue: Queue): Promise<void> {
-    await retryConflicts(this.#context, async () => {
-      const present = this.#context.topology.queue(queue.name);
-      return present?.id === queue.id && present.state === "ready"
-        ? this.#context.topology.updateQueue(present, { consumed: true })
-        : undefined;
-    });
   }
 
   /**
@@ -342,50 +380,36 @@ export class Queues {
       const queue = this.#context.topology.queue(name);
       if (queue?.id !== queueId) return undefined;
       this.#subscriptions.remove(name, replica);
-      const isLast = queue.state === "ready" && queue.autoDelete && queue.consumed && !(await this.#isInUse(queue));
-      return isLast ? await this.#remove(queue) : undefined;
+      const mayEnd = queue.state === "ready" && queue.autoDelete && queue.consumed;
+      const verdict = mayEnd ? await this.#judgeUse(queue) : undefined;
+      return verdict && (await this.#remove(queue, verdict));
     });
     await this.#finishRemoved(removed);
   }
 
   /** Thousands of deletions at once would cost the leader its lease. */
-  async #removeAll(names: readonly string[], meant: Condition): Promise<void> {
+  async #removeAll(names: readonly string[], judge: Judge): Promise<void> {
     await forEachConcurrently(names, REMOVAL_CONCURRENCY, async (name) => {
-      await this.#removeIf(name, meant);
+      await this.#removeIf(name, judge);
       // The consumer is deleted in the background, under the queue's mutex.
       if (names.length > REMOVAL_CONCURRENCY) await this.#locked(name, async () => undefined);
     });
   }
 
-  async #removeIf(name: string, meant: Condition): Promise<void> {
+  async #removeIf(name: string, judge: Judge): Promise<void> {
     const removed = await this.#locked(name, async () => {
       const queue = this.#context.topology.queue(name);
-      return queue?.state === "ready" && (await meant(queue)) ? await this.#remove(queue) : undefined;
+      if (queue?.state !== "ready") return undefined;
+      const verdict = await judge(queue);
+      return verdict && (await this.#remove(queue, verdict));
     });
     await this.#finishRemoved(removed);
   }
 
-  /**
-   * Hides the queue from every client; {@link #finishRemoved} does the rest. Without bindings and levels its record is removed at once: a new
-   * leader after a crash finds a consumer that no record names.
-   */
-  async #remove(queue: Queue): Promise<Queue | undefined> {
+  /** Hides the queue from every client; {@link #finishRemoved} does the rest. */
+  async #remove(queue: Queue, verdict: Verdict): Promise<Queue | undefined> {
     const { topology, replicas } = this.#context;
-    const removed = await retryConflicts(this.#context, async () => {
-      const present = topology.queue(queue.name);
-      if (present?.id !== queue.id) return undefined;
-      if (present.state === "deleting") return present;
-      if (
-        queue.type === "stream" ||
-        topology.bindingsOf(queue.name).length +
-          topology.routed.to("queue", queue.name).length +
-          topology.levelsOf(queue).length >
-          0
-      )
-        return topology.updateQueue(present, { state: "deleting" });
-      const removed = await topology.removeQueue(present);
-      return removed === "conflict" ? removed : present;
-    });
+    const removed = await this.#lifecycle.beginDeletion(queue, verdict);
     if (removed === undefined) return undefined;
     queueChurn.deleted++;
     this.#subscriptions.removeQueue(queue.name);

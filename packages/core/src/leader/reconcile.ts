@@ -12,7 +12,9 @@ import { forEachConcurrently } from "@amqp/util";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { isVolatile, usesReader } from "../ports/specs.ts";
+import type { Verdict } from "../ports/verdict.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
+import { REQUESTED } from "../replicas/verdicts.ts";
 import { isLostCopy } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import { holdsAny } from "../storage/stream-search.ts";
@@ -45,10 +47,10 @@ export interface ReconcileParts {
 }
 
 /**
- * `starting`: no other replica is alive, so non-durable queues and exchanges are deleted. Resolves to the queues that may have lost a
+ * Reconciles all records, and with the verdict `restart` deletes the non-durable ones. Resolves to the queues that may have lost a
  * consumer in memory, for which nobody has to wait.
  */
-export async function reconcile(parts: ReconcileParts, starting: boolean): Promise<readonly Queue[]> {
+export async function reconcile(parts: ReconcileParts, restart: Verdict | undefined): Promise<readonly Queue[]> {
   const { context } = parts;
   parts.filters.forgetAll();
   await parts.repair.records();
@@ -64,11 +66,11 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
     // The same check deletes a consumer that its queue no longer uses.
     if (usesReader(queue) ? state !== undefined : isLost) lost.push(queue);
     // This replica began to rebuild it before its lease lapsed.
-    if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, starting);
+    if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, restart);
     try {
       if (isLost || state?.isLeaderless !== true)
         return await context.mutex.run(queueLock(queue.name), () =>
-          reconcileQueue(parts, queue, isLost ? "lost" : state, starting, unbound),
+          reconcileQueue(parts, queue, isLost ? "lost" : state, restart, unbound),
         );
       context.log.warn(
         { queue: shownName(queue) },
@@ -78,13 +80,14 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
       // A failure of this queue alone must not stop the others.
       if (isUnanswered(error) || !context.election.mayWrite) throw error;
     }
-    void reconcileLater(parts, queue, starting);
+    void reconcileLater(parts, queue, restart);
   });
   const stale = [...context.topology.routed.all()].filter((binding) => !context.topology.isActive(binding));
   for (const exchange of await removeRouted(context, stale)) unbound.add(exchange);
   for (const exchange of [...context.topology.exchanges()]) {
     if (exchange.state === "deleting") await parts.exchanges.finishDeletion(exchange);
-    else if (starting && !exchange.durable) await parts.exchanges.delete(exchange.name, { ifUnused: false });
+    else if (restart !== undefined && !exchange.durable)
+      await parts.exchanges.delete(exchange.name, restart, { ifUnused: false });
     else if (unbound.has(exchange.name) || wasBound(context, exchange.name))
       await parts.exchanges.bindingsRemoved(exchange.name);
   }
@@ -95,13 +98,13 @@ export async function reconcile(parts: ReconcileParts, starting: boolean): Promi
  * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is held
  * until then, so that nothing changes the queue first.
  */
-async function reconcileLater(parts: ReconcileParts, queue: Queue, starting: boolean): Promise<void> {
+async function reconcileLater(parts: ReconcileParts, queue: Queue, restart: Verdict | undefined): Promise<void> {
   const { context } = parts;
   const unbound = new Set<string>();
   await untilDone(leaderTask(context, "reconcile", "reconciling a queue failed", { queue: queue.name }), async () => {
     await context.mutex.run(queueLock(queue.name), async () => {
       const present = context.topology.queue(queue.name);
-      if (present?.id === queue.id) await reconcileQueue(parts, present, undefined, starting, unbound);
+      if (present?.id === queue.id) await reconcileQueue(parts, present, undefined, restart, unbound);
     });
     for (const exchange of unbound) await parts.exchanges.bindingsRemoved(exchange);
   });
@@ -125,7 +128,7 @@ async function reconcileQueue(
   parts: ReconcileParts,
   { name, id }: Queue,
   listed: ConsumerState | "lost" | undefined,
-  starting: boolean,
+  restart: Verdict | undefined,
   unbound: Set<string>,
 ): Promise<void> {
   const { context, repair, closer, cleanup } = parts;
@@ -137,7 +140,6 @@ async function reconcileQueue(
   if (queue.type === "stream" && queue.state === "ready") return;
   // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.
   const state = listed === "lost" ? undefined : listed?.queueId === id ? listed : await repair.stateOf(queue);
-  const ownerGone = queue.exclusive !== null && !context.replicas.isAlive(queue.exclusive);
   const isLost = state === undefined || state.queueId !== queue.id;
   // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may be lost.
   const isStray =
@@ -146,24 +148,29 @@ async function reconcileQueue(
     (usesReader(queue)
       ? !(await holdsAny(context, queue, 0, await context.jetstream.lastSequence()))
       : isLost || state.pending + state.ackPending === 0);
-  const ends = ownerGone || isStray || (starting && !queue.durable);
-  if (queue.state !== "ready" || ends) {
-    for (const exchange of await finish(parts, queue)) unbound.add(exchange);
+  const verdict = queue.state !== "ready" || isStray ? REQUESTED : verdictOn(context, queue, restart);
+  const ended = verdict && (await parts.lifecycle.beginDeletion(queue, verdict));
+  if (ended !== undefined) {
+    for (const exchange of await parts.lifecycle.finishDeletion(ended)) unbound.add(exchange);
     return;
   }
   // After a start of all replicas there are no consumers: an auto-delete queue waits for its first one, as after a
   // declare.
-  if (starting && queue.consumed) await topology.updateQueue(queue, { consumed: false });
+  if (restart?.holds() === true && queue.consumed) await topology.updateQueue(queue, { consumed: false });
   for (const exchange of await closer.finish(queue)) unbound.add(exchange);
   if (listed !== "lost") await repair.consumerLocked(queue, state);
   if (topology.bindingsOf(queue.name).some(({ intervals }) => intervals.some(({ until }) => until !== undefined)))
     cleanup.schedule(queue.name);
 }
 
-/** Marked first, so that a crash leaves nothing but a queue that is `deleting`. Resolves to its exchanges. */
-async function finish({ context, lifecycle }: ReconcileParts, queue: Queue): Promise<readonly string[]> {
-  const marked = queue.state === "deleting" ? queue : await context.topology.updateQueue(queue, { state: "deleting" });
-  return marked === "conflict" ? [] : lifecycle.finishDeletion(marked);
+/** An exclusive queue ends with its gateway, and any other non-durable queue with the broker. */
+function verdictOn(
+  { replicas, verdicts }: LeaderContext,
+  { exclusive, durable }: Queue,
+  restart: Verdict | undefined,
+): Verdict | undefined {
+  if (exclusive === null) return durable ? undefined : restart;
+  return restart?.holds() === true && !replicas.isAlive(exclusive) ? restart : verdicts.dead(exclusive.replica);
 }
 
 /** Whether an exchange lost its last binding while there was no leader. */

@@ -33,7 +33,10 @@ export async function provisionStream({ streamQueues, election, log }: LeaderCon
 }
 
 /** Deletes the streams of interrupted declarations. One that was ever used is kept: its record may have been lost. */
-export async function deleteOrphanStreams({ jetstream, topology, election, log }: LeaderContext): Promise<void> {
+export async function deleteOrphanStreams(
+  { jetstream, topology, election, log }: LeaderContext,
+  declaring: ReadonlySet<number>,
+): Promise<void> {
   const { sideStreams } = jetstream;
   const ids = await sideStreams.queueIds(topology.root);
   if (ids.length === 0) return;
@@ -45,6 +48,6 @@ export async function deleteOrphanStreams({ jetstream, topology, election, log }
     if (recorded.has(id) || natsNow() - id / 1_000 < ELECTION_TIMEOUT_MS) continue;
     if (await sideStreams.wasUsed(topology.root, id))
       log.warn({ queueId: id }, "a stream queue has no record; its stream is kept until the bucket is restored");
-    else if (!isRecordedNow(id)) await sideStreams.delete(topology.root, id, election.leaseCheck);
+    else if (!declaring.has(id) && !isRecordedNow(id)) await sideStreams.delete(topology.root, id, election.leaseCheck);
   }
 }

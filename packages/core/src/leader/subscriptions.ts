@@ -51,16 +51,12 @@ export class SubscriptionRegistry {
     return this.#queues.has(queue);
   }
 
-  /** Removes the replicas that are gone; returns the queues that lost their last consumer with them. */
-  removeDead(): readonly string[] {
-    const orphaned: string[] = [];
+  /** Removes the replicas without a lease. One that returns reports its consumers again. */
+  removeAbsent(): void {
     for (const [queue, replicas] of this.#queues) {
       for (const id of replicas.keys()) if (this.#presentId(id) === undefined) replicas.delete(id);
-      if (replicas.size > 0) continue;
-      this.#queues.delete(queue);
-      orphaned.push(queue);
+      if (replicas.size === 0) this.#queues.delete(queue);
     }
-    return orphaned;
   }
 
   /** Stores the present ids, because a lease names only its latest predecessors. */

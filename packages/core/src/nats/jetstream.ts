@@ -305,6 +305,10 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return this.#last;
   }
 
+  now(): number {
+    return this.stream.clock.now();
+  }
+
   get confirmedUpTo(): number | undefined {
     return this.stream.rollback?.highest;
   }

@@ -1,6 +1,9 @@
 /** The gateways of a deployment, by the ids of their leases, for a front end that caches records outside the bucket. */
+import type { UseVerdicts } from "./verdict.ts";
 
 export interface Gateways {
+  /** Decides whether an entity is idle or unused. */
+  readonly verdicts: UseVerdicts;
   /**
    * This gateway's lease; undefined while it has none. A {@link barrier} does not wait for a gateway without a lease, so a cache is
    * valid only under the lease with which it was filled.

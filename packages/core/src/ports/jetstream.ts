@@ -299,6 +299,8 @@ export interface StreamReader {
   /** `age`: how old a cached answer may be, milliseconds; 0 by default. */
   streamState(age?: number): Promise<StreamState>;
   lastSequence(): Promise<number>;
+  /** Milliseconds since the epoch by the clock of the stream's leader, to compare with the times of its messages. */
+  now(): number;
   /** No message that this gateway has confirmed lies above this sequence. Undefined if that is not tracked. */
   readonly confirmedUpTo?: number | undefined;
   /**

@@ -2,6 +2,7 @@
 
 import type { Topology } from "@amqp/topology";
 import type { Gateways } from "../ports/gateways.ts";
+import type { UseVerdicts } from "../ports/verdict.ts";
 import type { ReplicaLease } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 
@@ -16,12 +17,14 @@ interface CacheCall {
 type Apply = Parameters<Gateways["follow"]>[1];
 
 export class ReplicaGateways implements Gateways {
+  readonly verdicts: UseVerdicts;
   readonly #replicas: Replicas;
   readonly #lease: ReplicaLease;
   readonly #topology: Topology;
   readonly #caches: Map<string, Apply> = new Map();
 
-  constructor(replicas: Replicas, lease: ReplicaLease, topology: Topology) {
+  constructor(replicas: Replicas, lease: ReplicaLease, topology: Topology, verdicts: UseVerdicts) {
+    this.verdicts = verdicts;
     this.#replicas = replicas;
     this.#lease = lease;
     this.#topology = topology;

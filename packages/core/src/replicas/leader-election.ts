@@ -95,6 +95,11 @@ export class LeaderElection {
     return this.#trying;
   }
 
+  /** The leader's lease has ended, or names another replica than before. */
+  leaderChanged(id: string | undefined): void {
+    if (id !== this.#replicaLease.id) this.#lease?.missingAt(this.#topology.revision);
+  }
+
   /** At boot, so that the operator of a second replica sees that it joined. */
   logRole(): void {
     const leader = this.#topology.leader();

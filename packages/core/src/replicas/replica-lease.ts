@@ -6,10 +6,11 @@
  *   taking → held → lapsed (taking a new one, taking over what the old one owned) → held … → released
  */
 import { randomBytes } from "node:crypto";
+
 import { untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import { atMostUntil, Lifetime } from "@amqp/util";
+import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { isReplicated } from "../ports/specs.ts";
@@ -20,6 +21,7 @@ export const LEASE_TTL_MS = 3000;
 const MAX_LEASE_TTL_MS = 15_000;
 /** Beside tens of thousands of queues, garbage collections stop the process for seconds, and a lapse costs it minutes. */
 const LARGE_GATEWAY = { minQueues: 10_000, ttlPerQueueMs: 0.5, maxTtlMs: 30_000 } as const;
+export const LONGEST_LEASE_TTL_MS: number = LARGE_GATEWAY.maxTtlMs;
 /**
  * The first and the longest delay between two attempts to take a lease again. If all replicas lost their leases, the others
  * wait for this one.
@@ -89,7 +91,7 @@ export function namesOfLease({ value }: ReplicaRecord): string {
   return String(value.names ?? "strict").replace(WITH_OWNERS, "");
 }
 
-export type HeldLease = Pick<Lease, "revision" | "held" | "release" | "abandon">;
+export type HeldLease = Pick<Lease, "revision" | "held" | "missingAt" | "release" | "abandon">;
 
 /** How the leases of a virtual host are taken. */
 export interface Leases {
@@ -197,19 +199,9 @@ export class ReplicaLease {
     return true;
   }
 
-  /**
-   * Waits until every lease in the bucket has expired or was renewed; resolves to the live replicas, without
-   * visitors. A lease left by a crash expires within its time.
-   */
-  async others(): Promise<readonly string[]> {
-    const { renewalOf } = this.#leases;
-    const seen = [...this.#topology.replicas()].map(([id, record]) => [id, renewalOf(record)] as const);
-    const isKnown = ([id, renewal]: (typeof seen)[number]): boolean => {
-      const record = this.#topology.replicas().get(id);
-      return record === undefined || (renewalOf(record) ?? renewal) !== renewal;
-    };
-    await atMostUntil(LARGE_GATEWAY.maxTtlMs + 2500, () => seen.every(isKnown));
-    return [...this.#topology.replicas()].flatMap(([id, record]) => (id === this.#id || isVisitor(record) ? [] : [id]));
+  /** The bucket no longer has a lease with that id. */
+  vanished(id: string): void {
+    if (id === this.#id) this.#lease?.missingAt(this.#topology.revision);
   }
 
   /**

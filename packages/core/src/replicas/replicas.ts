@@ -132,6 +132,19 @@ export class Replicas {
     return [...this.#absences].flatMap(([id, at]) => (at > since ? id : []));
   }
 
+  /** When the latest lease expired that was neither released nor replaced, by the monotonic clock. */
+  get latestAbsenceAt(): number {
+    return Math.max(...this.#absences.values());
+  }
+
+  /** Whether another gateway has replaced a lease that it had lost. */
+  get hasReturnedPeer(): boolean {
+    return this.serving.some((id) => {
+      const former = this.#topology.replicas().get(id)?.value.former;
+      return Array.isArray(former) && former.length > 0 && this.presentId(id) !== this.self;
+    });
+  }
+
   get lastExpiry(): number {
     return this.#lastExpiry;
   }

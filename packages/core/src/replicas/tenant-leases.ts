@@ -107,6 +107,7 @@ export class TenantLeases {
           return lease.revision;
         },
         held: () => lease.held(),
+        missingAt: (revision) => lease.missingAt(revision),
         release: () => lease.release().finally(forget),
         abandon: () => {
           lease.abandon();

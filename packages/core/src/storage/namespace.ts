@@ -190,6 +190,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.streamState(age);
   }
 
+  now(): number {
+    return this.#jetstream.now();
+  }
+
   get confirmedUpTo(): number | undefined {
     return this.#jetstream.confirmedUpTo;
   }

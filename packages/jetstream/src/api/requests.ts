@@ -224,7 +224,7 @@ export class Requests {
     try {
       const parsed = JSON.parse(reply) as ApiReply;
       // A stream's leader also stamps its messages.
-      if (parsed.ts !== undefined && verb.startsWith("STREAM.")) heardNatsTime(parsed.ts, sentAt);
+      if (verb.startsWith("STREAM.")) heardNatsTime(parsed, sentAt);
       // A single server names itself as the leader of its streams, but not of its consumers.
       if (parsed.cluster !== undefined)
         this.#isClustered ||= verb.startsWith("CONSUMER.") || "replicas" in parsed.cluster;

@@ -10,7 +10,6 @@ import { Lifetime, sleep } from "@amqp/util";
 import { createInbox } from "@nats-io/nats-core";
 import type { PullLimits } from "../api/errors.ts";
 import type { StreamRequests } from "../stream/stream-requests.ts";
-import { toNatsTime } from "../util/nats-time.ts";
 import { LOCAL_SERVER_TURNS, type TurnTaker } from "./backlog-turns.ts";
 import type { Delivery } from "./delivery.ts";
 import type { PullsOptions } from "./pull-request.ts";
@@ -345,9 +344,11 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
     this.#lastActivity = performance.now();
     this.#busyUntil = this.#lastActivity + BUSY_MS;
     this.#sizes.saw(octets);
-    this.#hasBacklog = this.#takesTurns && toNatsTime(this.#lastActivity) - message.time > BACKLOG_AGE_MS;
+    const { clock, rollback } = this.#source.stream;
+    clock.sawMessage(message);
+    this.#hasBacklog = this.#takesTurns && clock.at(this.#lastActivity) - message.time > BACKLOG_AGE_MS;
     this.#expected++;
-    this.#source.stream.rollback?.sawMessage(message);
+    rollback?.sawMessage(message);
     this.#sink.message(message);
     if (this.#want > 0) this.#pump();
   }

@@ -1,4 +1,5 @@
 /** The requests about one stream: its state, its messages, their removal, and its consumers. */
+
 import { Buffer } from "node:buffer";
 import type { StreamInfo } from "../api/answers.ts";
 import { Code, isGone, JetStreamError, unless } from "../api/errors.ts";
@@ -9,6 +10,7 @@ import { canPurge } from "../api/servers.ts";
 import type { ConnectionGuard } from "../connection/connection.ts";
 import { Consumers } from "../consume/consumers.ts";
 import type { StreamSettings } from "../provision/rules.ts";
+import { StreamClock } from "../util/nats-time.ts";
 import { orUnlimited } from "./room.ts";
 
 /** A stream's size and position. */
@@ -65,6 +67,8 @@ export class StreamRequests {
   readonly requests: Requests;
   readonly name: string;
   readonly consumers: Consumers;
+  /** The clock by which the age of its messages is judged. */
+  readonly clock: StreamClock = new StreamClock();
   /** Sees the sequences that are read and delivered. */
   readonly rollback: SequenceGuard | undefined;
 
@@ -78,8 +82,10 @@ export class StreamRequests {
     this.rollback = rollback;
   }
 
-  info(timeoutMs?: number): Promise<StreamInfo> {
-    return this.requests.read(`STREAM.INFO.${this.name}`, undefined, timeoutMs);
+  async info(timeoutMs?: number): Promise<StreamInfo> {
+    const info = await this.requests.read<StreamInfo>(`STREAM.INFO.${this.name}`, undefined, timeoutMs);
+    this.clock.sawInfo(info, info.state.last_seq);
+    return info;
   }
 
   /** As {@link info}; undefined if there is no such stream. */

@@ -2,6 +2,7 @@
 // consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
 // gateway was killed, finishes the deletion, so a recreated entity is empty.
 
+import { REQUESTED, type Verdict } from "@amqp/core/ports";
 import { forEachConcurrently } from "@amqp/util";
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { Store } from "../nats/store.ts";
@@ -20,17 +21,24 @@ const CONCURRENT_PURGES = 8;
 const CONCURRENT_DELETIONS = 200;
 const MAX_EMPTYING_PASSES = 3;
 
-/** Returns false if the entity does not exist, or `mayEnd` rejects its record. */
+interface Deletion {
+  readonly verdict: Verdict;
+  mayEnd?(record: EntityRecord): boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Deletes an entity. Resolves to false if it does not exist, the verdict no longer holds, or `mayEnd` rejects its record. */
 export function deleteEntity(
   path: string,
   records: EntityRecords,
   store: Store,
-  { mayEnd, signal }: { mayEnd?(record: EntityRecord): boolean; readonly signal?: AbortSignal | undefined } = {},
+  { verdict, mayEnd, signal }: Deletion,
 ): Promise<boolean> {
   return records.inTurn(path, async () => {
     for (;;) {
       const record = await records.read(path);
-      if (record === undefined || record.isEnding === true || mayEnd?.(record) === false) return false;
+      if (record === undefined || record.isEnding === true) return false;
+      if (!verdict.holds() || mayEnd?.(record) === false) return false;
       const ending = { ...record, isEnding: true } as const;
       if (!(await records.write(ending, record, signal))) continue;
       listDeleted(path, store);
@@ -45,15 +53,16 @@ export async function deleteEntities(
   present: readonly EntityRecord[],
   records: EntityRecords,
   store: Store,
-  signal?: AbortSignal,
+  { verdict, signal }: Omit<Deletion, "mayEnd">,
 ): Promise<void> {
+  if (!verdict.holds()) return;
   const ending = present.map((record) => ({ ...record, isEnding: true }) as const);
   const refused = new Set<EntityRecord>(await records.writeAll(ending, present, signal));
   const ended = ending.filter((record) => !refused.has(record));
   for (const { path } of ended) listDeleted(pathOf(path), store);
   await finishDeletion(ended, records, store);
   // Somebody has changed them meanwhile.
-  for (const { path } of refused) await deleteEntity(pathOf(path), records, store);
+  for (const { path } of refused) await deleteEntity(pathOf(path), records, store, { verdict });
 }
 
 function listDeleted(path: string, store: Store): void {
@@ -68,7 +77,7 @@ export async function finishDeletion(
   const paths = ending.map(({ path }) => pathOf(path));
   await store.catchUp();
   const subscriptions = paths.flatMap((path) => records.subscriptions(path));
-  if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store);
+  if (subscriptions.length > 0) await deleteEntities(subscriptions, records, store, { verdict: REQUESTED });
   const tokens = ending.flatMap(tokensOf);
   await store.consumers.deleteAll(tokens);
   // Later messages belong to a recreated entity.

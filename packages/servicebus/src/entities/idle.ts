@@ -3,10 +3,9 @@
 // to its topic. A forwarding entity is always in use, and a change counts as use.
 //
 // Once a minute, and when it stops, every replica stores which entities it has served. Before a deletion it asks the others and reads
-// the stored use. A replica that has vanished may have used any entity until its lease ended. So an entity is never deleted early.
+// the stored use. Core's verdicts decide how much of the time since the last use counts.
 
-import type { Log } from "@amqp/core/ports";
-import { toNatsTime } from "@amqp/jetstream/util";
+import type { Log, UseVerdicts, Verdict } from "@amqp/core/ports";
 import type { Store } from "../nats/store.ts";
 import { deleteEntity } from "./deletion.ts";
 import type { Entities } from "./entities.ts";
@@ -17,12 +16,15 @@ export interface IdleOptions {
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly store: Store;
+  readonly verdicts: UseVerdicts;
   readonly log: Log;
   /** The monotonic clock. */
   readonly now: () => number;
 }
 
 export const IDLE_SWEEP_INTERVAL_MS = 60_000;
+/** A smaller change of NATS's clock between two sweeps may be drift or a slow answer. */
+const CLOCK_STEP_MS = 5_000;
 
 export class IdleEntities {
   readonly #options: IdleOptions;
@@ -32,16 +34,25 @@ export class IdleEntities {
   readonly #changes: Map<string, number> = new Map<string, number>();
   /** This replica's uses before this time are stored. */
   #storedAt: number = Number.NEGATIVE_INFINITY;
+  /** NATS's clock minus the monotonic one, when they were last compared. */
+  #clockOffsetMs: number = Number.POSITIVE_INFINITY;
 
   constructor(options: IdleOptions) {
     this.#options = options;
   }
 
-  /** Milliseconds since the entity was last used on this replica; undefined if it never was. */
+  /** The entity's idle time on this replica in milliseconds; undefined if it was never used here. */
   idle(path: string): number | undefined {
-    const { entities, now } = this.#options;
+    const { entities, verdicts, now } = this.#options;
     const usedAt = entities.usedAt(path, now());
-    return usedAt === undefined ? undefined : now() - usedAt;
+    return usedAt === undefined ? undefined : verdicts.idleMs(usedAt);
+  }
+
+  /** Deletes a temporary entity whose link has ended, unless another link keeps it. A later sweep decides if that is unknown. */
+  async deleteUnless(path: string, isKept: () => Promise<boolean>): Promise<void> {
+    const { records, store, verdicts } = this.#options;
+    const verdict = await verdicts.unused(isKept);
+    if (verdict !== undefined) await deleteEntity(path, records, store, { verdict });
   }
 
   /** Stores this replica's uses since the last call. A temporary entity lives only by its links. */
@@ -53,7 +64,7 @@ export class IdleEntities {
         records.get(path)?.isTemporary !== true &&
         (entities.usedAt(path, start) ?? Number.NEGATIVE_INFINITY) > this.#storedAt,
     );
-    await storeUse(store, used, toNatsTime(start));
+    await storeUse(store, used, store.clock.at(start));
     this.#storedAt = start;
   }
 
@@ -69,6 +80,7 @@ export class IdleEntities {
   async #deleteIdle(): Promise<void> {
     const { entities, records, log, now } = this.#options;
     const limits = entities.idleLimits();
+    this.#restartAfterClockStep();
     for (const known of [this.#since, this.#changes])
       for (const path of known.keys()) if (!limits.has(path)) known.delete(path);
     for (const [path, limit] of limits) {
@@ -80,8 +92,10 @@ export class IdleEntities {
       this.#changes.set(path, changed);
       const known = Math.max(this.#since.get(path) ?? now(), entities.usedAt(path, now()) ?? 0);
       this.#since.set(path, known);
-      if (now() - known < limit || !(await this.#isIdle(path, limit))) continue;
+      const verdict = await this.#judge(path, limit);
+      if (verdict === undefined) continue;
       const isDeleted = await deleteEntity(path, records, this.#options.store, {
+        verdict,
         mayEnd: ({ updatedAt }) => updatedAt <= changed && (this.idle(path) ?? limit) >= limit,
       });
       if (isDeleted)
@@ -92,15 +106,17 @@ export class IdleEntities {
     }
   }
 
-  /** Whether the entity is certainly idle on the other replicas too, including those that have stopped. */
-  async #isIdle(path: string, limit: number): Promise<boolean> {
-    const { store, records, now } = this.#options;
+  /** Resolves to a verdict if the entity is idle here and on the other replicas, including those that have stopped. */
+  async #judge(path: string, limit: number): Promise<Verdict | undefined> {
+    const { store, records, verdicts, now } = this.#options;
+    const since = (): number => this.#since.get(path) ?? now();
+    if (verdicts.idle(since(), limit) === undefined) return undefined;
     // Asked first, because a replica that stops has stored its uses before it is excused.
     let idle = await store.idle(path, limit);
-    if (idle === undefined) return false;
-    if (idle >= limit && records.get(path)?.isTemporary !== true) idle = await this.#storedIdle(path);
-    if (idle < limit) this.#since.set(path, now() - idle);
-    return idle >= limit;
+    if (idle === undefined) return undefined;
+    if (idle >= limit && records.get(path)?.isTemporary !== true) idle = Math.min(idle, await this.#storedIdle(path));
+    this.#since.set(path, Math.max(since(), now() - idle));
+    return verdicts.idle(since(), limit);
   }
 
   /** The idle time by the stream. The newest message counts too, because NATS stores a due message without a gateway. */
@@ -109,6 +125,17 @@ export class IdleEntities {
     const { target, queue } = entities.find(path) ?? {};
     if (target !== undefined && (await store.subjects(`${target.scheduled}.*`)).size > 0) return 0;
     const newest = target && (await store.get({ last_by_subj: queue?.all ?? target.due }));
-    return toNatsTime(now()) - Math.max(newest?.time ?? 0, await readUse(store, path));
+    const usedAt = Math.max(newest?.time ?? 0, await readUse(store, path));
+    // The answer has the present time of the stream's leader.
+    await store.state();
+    this.#restartAfterClockStep();
+    return store.clock.at(now()) - usedAt;
+  }
+
+  /** Restarts all idle times if NATS's clock has stepped forward, because the stored uses then look older or have expired. */
+  #restartAfterClockStep(): void {
+    const offsetMs = this.#options.store.clock.at(0);
+    if (offsetMs > this.#clockOffsetMs + CLOCK_STEP_MS) this.#since.clear();
+    this.#clockOffsetMs = offsetMs;
   }
 }

@@ -1,5 +1,7 @@
 // Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a reset.
 // A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a client has deleted.
+
+import { REQUESTED } from "@amqp/core/ports";
 import { BootError } from "@amqp/util";
 import { inNamespace, namespaceOf, pathOf, tokenOf } from "../descriptions/addresses.ts";
 import type { EntityDescription } from "../descriptions/description.ts";
@@ -84,7 +86,7 @@ export class Namespaces {
   /** Deletes all entities. A named namespace starts from the file again at its next use. */
   async clear(namespace: string, signal?: AbortSignal): Promise<void> {
     await this.#store.catchUp();
-    await deleteEntities(this.#records.within(namespace), this.#records, this.#store, signal);
+    await deleteEntities(this.#records.within(namespace), this.#records, this.#store, { verdict: REQUESTED, signal });
     if (namespace !== "") await this.#store.purge(this.#markerOf(namespace));
   }
 
@@ -103,7 +105,7 @@ export class Namespaces {
         const entity = wanted.get(pathOf(record.path));
         return entity === undefined || shapeOf(entity) !== shapeOf(record);
       });
-      if (foreign.length > 0) await deleteEntities(foreign, records, store);
+      if (foreign.length > 0) await deleteEntities(foreign, records, store, { verdict: REQUESTED });
       const changed = [...wanted].filter(([path, entity]) => !isAsInFile(entity, records.get(path)));
       const refused = await records.writeAll(
         changed.map(([, entity]) => toRecord(entity, undefined)),

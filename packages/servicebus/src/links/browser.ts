@@ -3,7 +3,6 @@
 import type { Message } from "@amqp/codec10";
 import type { OutcomeEvent, Sender } from "@amqp/engine10";
 import type { StoredMessage } from "@amqp/jetstream";
-import { natsNow } from "@amqp/jetstream/util";
 import { type NodeConnection, type OutgoingLink, readFilters, toError, toSelects } from "@amqp/protocols/shared";
 import { atMost } from "@amqp/util";
 import { readMessage } from "../message.ts";
@@ -79,7 +78,8 @@ export class Browser implements OutgoingLink {
   async #show(stored: StoredMessage): Promise<Message | undefined> {
     const queue = this.#queue;
     const isExpired =
-      queue.deadLetters !== undefined && natsNow() >= queue.expiryOf(readMessage(stored.payload), stored.time);
+      queue.deadLetters !== undefined &&
+      this.#store.clock.now() >= queue.expiryOf(readMessage(stored.payload), stored.time);
     if (isExpired || stored.subject.startsWith(queue.scheduled)) return undefined;
     const record = await queue.records.readIfKnown(stored.sequence);
     const octets =

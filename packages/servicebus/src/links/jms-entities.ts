@@ -3,6 +3,7 @@
 
 import { createHash, randomUUID } from "node:crypto";
 import { ErrorCondition, lookup, TerminusExpiryPolicy } from "@amqp/codec10";
+import { REQUESTED } from "@amqp/core/ports";
 import { type DetachEvent, type ErrorInput, errorOf, type Link, type Receiver, type Sender } from "@amqp/engine10";
 import { natsNow } from "@amqp/jetstream/util";
 import {
@@ -33,6 +34,7 @@ import { DescriptionError, TooManyEntities } from "../descriptions/description-e
 import { DEFAULT_RULE } from "../descriptions/rule.ts";
 import { deleteEntity, finishDeletion } from "../entities/deletion.ts";
 import type { Entities } from "../entities/entities.ts";
+import type { IdleEntities } from "../entities/idle.ts";
 import type { EntityRecord, EntityRecords } from "../entities/records.ts";
 import type { TopicExchanges } from "../exchanges.ts";
 import { type QuestionTerms, RETURN_GRACE_MS, UNTIL_LEASE_ENDS } from "../nats/announcements.ts";
@@ -44,6 +46,7 @@ interface Namespace {
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly exchanges: TopicExchanges;
+  readonly idle: IdleEntities;
   readonly store: Store;
 }
 
@@ -227,6 +230,7 @@ export class JmsEntities {
     if (await this.#mayBeKept(path, except)) throw inUse(path);
     if (
       await deleteEntity(this.#stored(path), this.#shared.records, this.#shared.store, {
+        verdict: REQUESTED,
         signal: this.#connection.signal,
       })
     )
@@ -240,12 +244,11 @@ export class JmsEntities {
   }
 
   #release(link: Link, path: string, key: string): Promise<void> {
-    const { entities, records, store } = this.#shared;
+    const { entities, records, idle } = this.#shared;
     const stored = this.#stored(path);
     entities.keepers.delete(stored, link);
     return entities.keepers.changes.run(key, async () => {
-      if (records.get(stored)?.isTemporary === true && !(await this.#mayBeKept(path)))
-        await deleteEntity(stored, records, store);
+      if (records.get(stored)?.isTemporary === true) await idle.deleteUnless(stored, () => this.#mayBeKept(path));
     });
   }
 

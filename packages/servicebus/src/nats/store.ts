@@ -435,6 +435,11 @@ export class Store {
     await this.#announcements?.announce(path);
   }
 
+  /** The clock by which the age of the stream's messages is judged. */
+  get clock(): Stream["clock"] {
+    return this.#stream.clock;
+  }
+
   /** See {@link Announcements.isAlone}. */
   get isAlone(): boolean {
     return this.#announcements?.isAlone !== false;

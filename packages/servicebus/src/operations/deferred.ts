@@ -1,7 +1,7 @@
 // Receives deferred messages by their sequence numbers: locked, or deleted at once.
 
 import { typed, type Value } from "@amqp/codec10";
-import { natsNow, toNatsTime } from "@amqp/jetstream/util";
+import { toNatsTime } from "@amqp/jetstream/util";
 import { MessageState } from "../annotations.ts";
 import { readMessage, toDelivered } from "../message.ts";
 import { HeldMessage } from "../queue/held-message.ts";
@@ -103,7 +103,7 @@ async function lock(
   const message = readMessage(stored.payload);
   const deliveryCount = queue.deliveriesOf(message, record);
   const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since, lockToken);
-  if (queue.deadLetters !== undefined && natsNow() >= queue.expiryOf(message, stored.time)) {
+  if (queue.deadLetters !== undefined && store.clock.now() >= queue.expiryOf(message, stored.time)) {
     await holder.settlement.expire(held, record);
     return notDeferred(sequence);
   }

@@ -2,7 +2,6 @@
 // JetStream also counts deliveries that reached no client. So a redelivery counts only if a gateway has failed since the message last
 // changed, and neither its record nor a running gateway accounts for the delivery before.
 import type { Delivery } from "@amqp/jetstream/internal";
-import { natsNow } from "@amqp/jetstream/util";
 import type { Store } from "../nats/store.ts";
 import type { MessageRecord } from "./records.ts";
 
@@ -46,7 +45,7 @@ export class OrphanedLocks {
     lockMs: number,
   ): Promise<boolean> {
     const previous = attempts - 1;
-    const unchangedMs = natsNow() - (record?.time ?? time);
+    const unchangedMs = this.#store.clock.now() - (record?.time ?? time);
     if (previous === 0 || previous === record?.attempts || this.#hasReturned(sequence, previous)) return false;
     if (unchangedMs < lockMs || !this.#store.hasLostGateway(unchangedMs)) return false;
     const timeoutMs = lockMs * QUESTION_TIMEOUT_RATIO;

@@ -5,7 +5,7 @@
 import type { Message } from "@amqp/codec10";
 import type { Log, Receiver } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import { natsNow, toNatsTime } from "@amqp/jetstream/util";
+import { toNatsTime } from "@amqp/jetstream/util";
 import { KeyedMutex } from "@amqp/util";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
@@ -439,7 +439,7 @@ export class Queue implements Target {
     const { maxDeliveryCount, timeToLive: longest } = this.options;
     const message = readMessage(pulled.body);
     const deliveryCount = this.deliveriesOf(message, record);
-    const isExpired = natsNow() >= this.expiryOf(message, time);
+    const isExpired = this.#store.clock.now() >= this.expiryOf(message, time);
     const held = new HeldMessage(
       this,
       sequence,

@@ -1,10 +1,12 @@
 // AutoDeleteOnIdle on two replicas, with a clock of their own.
+
 import type { Link } from "@amqp/engine10";
 import { connect } from "@nats-io/transport-node";
-import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../../e2e/harness/owned.ts";
 import type { Gateways } from "../../../core/src/ports/gateways.ts";
+import { Verdicts, type VerdictsParts } from "../../../core/src/replicas/verdicts.ts";
 import { pathOf } from "../../src/descriptions/addresses.ts";
 import { Entities } from "../../src/entities/entities.ts";
 import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../src/entities/idle.ts";
@@ -14,6 +16,7 @@ import { Store } from "../../src/nats/store.ts";
 const log = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
 
 interface Replica {
+  readonly store: Store;
   readonly records: EntityRecords;
   readonly entities: Entities;
   readonly idle: IdleEntities;
@@ -28,9 +31,17 @@ const running = new Map<string, EntityRecords>();
 /** When the leases of silent replicas ended. */
 const absences = new Map<string, number>();
 
+/** All of the test's time counts, except for that before `servingFrom`. */
+let servingFrom = 0;
+const verdicts = new Verdicts({
+  watch: { time: { since: (start: number) => now - Math.max(start, servingFrom) }, replicas: () => new Map() },
+  replicas: { latestAbsenceAt: 0 },
+} as unknown as VerdictsParts);
+
 function gatewaysOf(lease: string): Gateways {
   return {
     lease,
+    verdicts,
     own: [lease],
     get others() {
       return [...running.keys()].filter((other) => other !== lease);
@@ -54,7 +65,7 @@ async function open(): Promise<Replica> {
   await store.open();
   const records = new EntityRecords(store);
   const entities = new Entities(records, { store, log });
-  const idle = new IdleEntities({ entities, records, store, log, now: () => now });
+  const idle = new IdleEntities({ entities, records, store, verdicts, log, now: () => now });
   records.changed = (path) => entities.update(path);
   const lease = crypto.randomUUID();
   running.set(lease, records);
@@ -66,7 +77,7 @@ async function open(): Promise<Replica> {
     await store.close(storesUse);
     await Promise.all([publishing.close(), delivering.close()]);
   };
-  return { records, entities, idle, close };
+  return { store, records, entities, idle, close };
 }
 
 beforeAll(async () => {
@@ -189,4 +200,27 @@ it("a replica that leaves without storing its uses may have used any entity", as
   await pass(5);
   await (await open()).close(false);
   expect(await pass(4)).toContain("unsure");
+});
+
+it("the time of an outage is no idle time", async () => {
+  await make("queue", "unreachable");
+  await pass(1);
+  now += 6 * IDLE_SWEEP_INTERVAL_MS;
+  servingFrom = now;
+  expect(await pass(4)).toContain("unreachable");
+  expect(await pass(1)).not.toContain("unreachable");
+});
+
+it("a stored use does not age by a step of NATS's clock", async () => {
+  await make("queue", "stepped");
+  await pass(5);
+  const leaving = await open();
+  use(leaving, "stepped")();
+  await leaving.close();
+  for (const { store } of replicas) {
+    const offsetMs = store.clock.at(0) + 3_600_000;
+    vi.spyOn(store.clock, "at").mockImplementation((monotonicMs) => monotonicMs + offsetMs);
+  }
+  expect(await pass(5)).toContain("stepped");
+  expect(await pass(1)).not.toContain("stepped");
 });

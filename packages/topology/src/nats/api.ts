@@ -44,6 +44,12 @@ export function isDeleted(headers: MsgHdrs | undefined): boolean {
   return headers?.get("KV-Operation") === "DEL";
 }
 
+/** The time to live in milliseconds, as `Bucket.refresh` writes it. */
+export function ttlOf(headers: MsgHdrs | undefined): number | undefined {
+  const [, seconds] = /^(\d+)s$/.exec(headers?.get("Nats-TTL") ?? "") ?? [];
+  return seconds === undefined ? undefined : Number(seconds) * 1_000;
+}
+
 /** As {@link isGone}, of the header's octets as the API gives them. */
 export function isGoneBlock(block: string): boolean {
   return /^(?:KV-Operation: *(?:DEL|PURGE)|Nats-Marker-Reason:)/im.test(block);

@@ -31,7 +31,7 @@ import {
 } from "@nats-io/nats-core";
 import { type BucketListener, BucketRolledBack, BucketSilent, type Watch } from "../bucket.ts";
 import { latestRevision } from "../sync.ts";
-import { isDeleted, isGone } from "./api.ts";
+import { isDeleted, isGone, ttlOf } from "./api.ts";
 import { Waiters } from "./waiters.ts";
 
 /** The parts of a bucket that a watch needs. */
@@ -248,7 +248,9 @@ export class BucketWatch implements Watch {
     if (gone) this.#reported.delete(key);
     else this.#reported.set(key, revision);
     const value = gone ? undefined : message.data;
-    this.#listener.entry({ key, value, revision, isDeleted: isDeleted(message.headers) });
+    const ttlMs = gone ? undefined : ttlOf(message.headers);
+    const entry = { key, value, revision, isDeleted: isDeleted(message.headers) };
+    this.#listener.entry(ttlMs === undefined ? entry : { ...entry, ttlMs });
   }
 
   /** Asks the stream's leader whether entries are left, while a caller waits or the watch is unsettled. */

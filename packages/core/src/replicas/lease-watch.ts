@@ -1,0 +1,174 @@
+/**
+ * Follows the renewals of all leases in a bucket, including those of its tenants. NATS expires a lease by its wall clock, which is too
+ * early after a step forward and too late after a step back. So this process measures for itself how long a lease has gone unrenewed,
+ * and expires the leases that NATS keeps for too long.
+ */
+
+import { type Bucket, decodeRecord, type Entry, type RawRecord } from "@amqp/topology";
+import type { Log } from "../logger.ts";
+import { LEASE_TTL_MS } from "./replica-lease.ts";
+import type { Replicas } from "./replicas.ts";
+import { ServingTime } from "./serving-time.ts";
+
+/** A tenant's prefix, and then the id of a replica or the leader's key. */
+const LEASE_KEY = /^(o\.[^.]+\.)?(?:r\.([^.]+)|leader)$/;
+/** NATS itself expires a key up to this long after its time to live. */
+const EXPIRY_DELAY_MS = 1_000;
+/** How long a replica is remembered after its last renewal. */
+const RETENTION_MS = 60_000;
+const ASK_TIMEOUT_MS = 500;
+
+/** The latest write of a lease that this process knows. */
+export interface Renewal {
+  readonly revision: number;
+  /** When this process learned of it, by the monotonic clock. */
+  readonly seenAt: number;
+  /** The silence that another gateway had counted by then. */
+  readonly inheritedMs: number;
+  readonly ttlMs: number;
+}
+
+export interface WatchedReplica {
+  readonly renewal: Renewal;
+  /** `gone`: it certainly has no clients, because it has released its lease or was a visitor. */
+  readonly state: "stored" | "expired" | "gone";
+  /** The lease's value, while it is stored. */
+  readonly value?: RawRecord | undefined;
+}
+
+/** A replica without a lease, as one gateway reports it to another. Part of the RPC format. */
+export interface Silence extends Omit<Renewal, "seenAt"> {
+  readonly prefix: string;
+  readonly id: string;
+}
+
+const NO_REPLICAS: ReadonlyMap<string, WatchedReplica> = new Map();
+
+export class LeaseWatch {
+  readonly time: ServingTime = new ServingTime();
+  /** Stands for the leases that had expired before this watch began. */
+  readonly beforeStart: Renewal = renewedNow(0);
+  /** Whether that id is the one under which this process holds its lease. */
+  isHeldHere: (id: string) => boolean = () => false;
+  readonly #bucket: Bucket;
+  readonly #log: Log;
+  /** The leases in the bucket that should expire, by key. */
+  readonly #expiring: Map<string, Renewal> = new Map();
+  /** By the prefix of the virtual host, and then by id. */
+  readonly #replicas: Map<string, Map<string, WatchedReplica>> = new Map();
+
+  constructor(bucket: Bucket, log: Log) {
+    this.#bucket = bucket;
+    this.#log = log;
+  }
+
+  /** Takes each entry of the bucket's log. */
+  apply({ key, value, revision, ttlMs, isDeleted }: Entry): void {
+    const [match, prefix = "", id] = LEASE_KEY.exec(key) ?? [];
+    if (match === undefined) return;
+    const renewal = renewedNow(revision, ttlMs);
+    if (value === undefined || ttlMs === undefined) this.#expiring.delete(key);
+    else this.#expiring.set(key, renewal);
+    if (id === undefined) return;
+    if (value === undefined) {
+      this.#end(prefix, id, isDeleted === true ? "gone" : "expired");
+      return;
+    }
+    this.#set(prefix, id, { renewal, state: "stored", value: decodeRecord(value) });
+    if (this.isHeldHere(id)) this.confirm();
+  }
+
+  /** Lets the time run, expires overdue leases and forgets old ones. Call it only when the watch has just been up to date. */
+  confirm(): void {
+    this.time.confirm();
+    for (const [key, renewal] of this.#expiring)
+      if (this.silentMs(renewal) > renewal.ttlMs + EXPIRY_DELAY_MS) this.#expire(key, renewal);
+    for (const [prefix, replicas] of this.#replicas) {
+      for (const [id, { state, renewal }] of replicas)
+        if (state !== "stored" && this.silentMs(renewal) > RETENTION_MS) replicas.delete(id);
+      if (replicas.size === 0) this.#replicas.delete(prefix);
+    }
+  }
+
+  /** For how much serving time a lease has gone unrenewed. */
+  silentMs({ seenAt, inheritedMs }: Renewal): number {
+    return inheritedMs + this.time.since(seenAt);
+  }
+
+  /** The present and recent replicas of a virtual host, by id. */
+  replicas(prefix: string): ReadonlyMap<string, WatchedReplica> {
+    return this.#replicas.get(prefix) ?? NO_REPLICAS;
+  }
+
+  /** Returns what is known of a replica. The silence of an unknown one begins now. */
+  replica(prefix: string, id: string): WatchedReplica {
+    const replica = this.replicas(prefix).get(id) ?? { renewal: renewedNow(0), state: "expired" };
+    this.#set(prefix, id, replica);
+    return replica;
+  }
+
+  /** Stops waiting for the replicas of a virtual host whose leases have expired. */
+  giveUp(prefix: string): void {
+    for (const [id, replica] of this.replicas(prefix))
+      if (replica.state === "expired") this.#set(prefix, id, { ...replica, state: "gone" });
+  }
+
+  /** Lists the replicas without a lease, for a gateway that has not seen them end. */
+  report(): readonly Silence[] {
+    const silences: Silence[] = [];
+    for (const [prefix, replicas] of this.#replicas) {
+      for (const [id, { state, renewal }] of replicas) {
+        const { revision, ttlMs } = renewal;
+        if (state === "expired")
+          silences.push({ prefix, id, revision, ttlMs, inheritedMs: Math.floor(this.silentMs(renewal)) });
+      }
+    }
+    return silences;
+  }
+
+  /** Lets the time run under a new lease, and continues the other gateways' counts. So a restart does not prolong the wait for a dead gateway. */
+  async join(replicas: Pick<Replicas, "self" | "serving" | "ask">): Promise<void> {
+    if (!this.isHeldHere(replicas.self)) return;
+    this.confirm();
+    const asking = replicas.serving.map(async (id) => {
+      this.#inherit((await replicas.ask<readonly Silence[]>(id, "silences", null, ASK_TIMEOUT_MS)) ?? []);
+    });
+    await Promise.allSettled(asking);
+  }
+
+  #inherit(silences: readonly Silence[]): void {
+    for (const { prefix, id, ...reported } of silences) {
+      const known = this.replica(prefix, id);
+      const isLonger = reported.inheritedMs > this.silentMs(known.renewal);
+      if (known.state === "expired" && reported.revision >= known.renewal.revision && isLonger)
+        this.#set(prefix, id, { ...known, renewal: { ...reported, seenAt: performance.now() } });
+    }
+  }
+
+  /** Records the end of a lease, under its own id and the former ids that it names. */
+  #end(prefix: string, id: string, ending: "expired" | "gone"): void {
+    const replicas = this.replicas(prefix);
+    const ended = replicas.get(id);
+    if (ended?.state !== "stored") return;
+    const { parent, former, visits } = ended.value ?? {};
+    const state = visits === true ? "gone" : ending;
+    // A tenant's lease is renewed through its parent.
+    const renewal = typeof parent === "string" ? this.replica("", parent).renewal : ended.renewal;
+    for (const each of [id, ...(Array.isArray(former) ? former : [])]) this.#set(prefix, each, { state, renewal });
+  }
+
+  #set(prefix: string, id: string, replica: WatchedReplica): void {
+    this.#replicas.set(prefix, (this.#replicas.get(prefix) ?? new Map()).set(id, replica));
+  }
+
+  /** The revision spares a lease that was renewed meanwhile. The next confirmation repeats a write that has failed. */
+  #expire(key: string, { revision }: Renewal): void {
+    void this.#bucket
+      .expire?.(key, revision)
+      .catch((err: unknown) => this.#log.debug({ err, key }, "an overdue lease was not removed"));
+  }
+}
+
+function renewedNow(revision: number, ttlMs: number = LEASE_TTL_MS): Renewal {
+  return { revision, seenAt: performance.now(), inheritedMs: 0, ttlMs };
+}
