@@ -17,6 +17,8 @@ export class NatsTap {
   receivedBytes: number = 0;
   /** Returns true if it takes the publish over. `send` writes a command on that connection. */
   intercept: (passing: Passing, send: (command: string) => void) => boolean = () => false;
+  /** Changes what nats-server sends, chunk by chunk. It must keep the length. */
+  rewriteAnswers: ((text: string) => string) | undefined;
   #holding: RegExp | undefined;
   #holdingText: string = "";
   #redirect: readonly [RegExp, string] | undefined;
@@ -90,10 +92,11 @@ export class NatsTap {
           else far.resume().end();
         });
     }
-    far.pipe(near);
-    far.on("data", ({ length }) => {
-      this.receivedBytes += length;
+    far.on("data", (chunk: Buffer) => {
+      this.receivedBytes += chunk.length;
+      if (this.rewriteAnswers !== undefined) chunk.write(this.rewriteAnswers(chunk.toString("latin1")), "latin1");
     });
+    far.pipe(near);
     let pending = "";
     near.setEncoding("latin1").on("data", (chunk: string) => {
       pending += chunk;

@@ -6,6 +6,13 @@ const WILDCARDS_UNNOTICED: Patch = ["util/wildcards.ts", "!NOT_LITERAL.test(subj
 
 export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   ...PLANTED_IN_OWNER,
+  "expiry-kills": [["replicas/verdicts.ts", 'state === "expired" && isDeadBy(watch, renewal)', 'state === "expired"']],
+  "outage-counts": [["replicas/lease-watch.ts", "this.time.since(seenAt)", "performance.now() - seenAt"]],
+  "silence-forgotten": [["host/answers.ts", "replica.leases.watch.report()", "[]"]],
+  "start-unproved": [["replicas/first-start.ts", "!mayDelete", "true"]],
+  "lease-overdue": [["replicas/lease-watch.ts", "this.#expire(key, renewal)", "undefined"]],
+  "clocks-mixed": [["util/nats-time.ts", "cluster?.name === undefined", "true"]],
+  "step-unnoticed": [["util/nats-time.ts", "sequence <= this.#end.sequence", "true"]],
   "wildcard-planned": [WILDCARDS_UNNOTICED],
   "wildcard-purged": [WILDCARDS_UNNOTICED, ["retention/purge-guard.ts", "each.first < below", "false"]],
   "wildcard-listed": [["src/intervals.ts", "subject.search(STORED_FULL_WILDCARD)", "-1"]],

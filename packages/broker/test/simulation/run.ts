@@ -1,8 +1,10 @@
 // One random run: the seed chooses the site, the limits, the applications and the faults.
+
 import { check, explain } from "../../../../e2e/random/torture/laws/check.ts";
 import { Actor, ROLES, type Role } from "./actors.ts";
 import { storeBallast } from "./cost-rules.ts";
 import { Neighbour } from "./neighbour.ts";
+import { Resident } from "./residents.ts";
 import { type Gateway, note, Site, violate } from "./site.ts";
 import { drawLimits } from "./source.ts";
 import { random, sleep, time, until } from "./time.ts";
@@ -36,6 +38,18 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
     return sleep(ms);
   },
   restart: (site, _, ms) => site.nats.restart(ms),
+  // It outlasts `AMQP_NATS_TIMEOUT`, so the gateways close their ports.
+  "long outage": async (site, { link }) => {
+    const ms = random.pick([40_000, 130_000]);
+    if (random.chance(0.5)) return await site.nats.restart(ms);
+    link.disconnect(ms);
+    await sleep(ms);
+  },
+  "clock step": async ({ nats }) => {
+    const offsetMs = random.pick([-1, 1]) * random.pick([0, 1_500, 2_800, 10_000, 45_000, 300_000]);
+    for (const server of random.chance(0.5) ? nats.servers : [nats.anyServer()])
+      nats.stepClocks(offsetMs - server.clockOffsetMs, [server]);
+  },
   "kill NATS": (site, _, ms) => site.during("nats-kill", -1, () => site.nats.restart(ms, true)),
   "end both": async (site, gateway, ms) => {
     await Promise.all([
@@ -128,11 +142,15 @@ export async function randomRun() {
       .then(() => actor.drain())
       .then(() => stalled.delete(actor));
   if (random.chance(0.5)) void new Neighbour(site).work(() => isOver);
+  const residents = site.gateways
+    .filter(() => random.chance(0.5))
+    .map((gateway) => Resident.on(site, gateway, random.pick([...site.histories.keys()])));
   await injure(site);
   isOver = true;
   await Promise.all([until(() => stalled.size === 0, RECOVERY_MS).then(() => sleep(500)), sleep(REQUEUE_MS)]);
   for (const { queue } of stalled) return violate(`${queue} delivers nothing ${RECOVERY_MS} ms after the faults`);
   await Promise.all(actors.map((actor) => actor.finish()));
+  for (const resident of await Promise.all(residents)) await resident.leave();
   const { nats } = site;
   if (!(await until(() => nats.messages.length + nats.consumers.size === 0, CLEANUP_MS)))
     violate(

@@ -1,7 +1,9 @@
 // One order of events for each known race. A name begins with the fault of planted.ts that the scenario finds.
+
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
+import { ABSENCE_RULES } from "./absence-rules.ts";
 import { Client, type Received } from "./client.ts";
 import { COST_RULES } from "./cost-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
@@ -193,6 +195,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...TTL_RULES,
   ...PROOF_RULES,
   ...USE_RULES,
+  ...ABSENCE_RULES,
   ...racesWith((spec) => prepareSite(spec, { keepsClassicConsumers: true })),
   ...Object.fromEntries(
     Object.entries(racesWith(prepareSite))

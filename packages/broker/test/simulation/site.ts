@@ -51,6 +51,7 @@ export class Gateway {
   readonly hosts = new Map<string, OpenVirtualHost>();
   readonly connections = new Set<{ lose(): Promise<unknown> }>();
   readonly #site: Site;
+  #isStopping = false;
 
   constructor(site: Site, number: number) {
     this.#site = site;
@@ -99,9 +100,15 @@ export class Gateway {
     };
     const root = await openVirtualHost(whole);
     this.hosts.set("/", root);
+    root.health.join({
+      blocked: () => undefined,
+      writable: () => undefined,
+      closing: () => void this.#loseConnections(),
+      serving: () => this.#isStopping || this.#site.gateways.push(this),
+    });
     for (const name of tenants) {
       const namespace = toNamespace(name) as Namespace;
-      const { tenantLeases, purgeFence, gatewayLeases } = root.virtualHost;
+      const { tenantLeases, purgeFence, gatewayLeases, leaseWatch } = root.virtualHost;
       const storage = {
         virtualHost: whole,
         rpc: () => rpcOf(nats, link),
@@ -111,6 +118,7 @@ export class Gateway {
         leases: tenantLeases.within(namespace.keyPrefix),
         purgeFence: purgeFence.within(namespace.consumerPrefix),
         gatewayLeases,
+        leaseWatch,
       };
       this.hosts.set(name, await openVirtualHost({ ...inNamespace(storage, namespace), ...shared }));
     }
@@ -124,6 +132,7 @@ export class Gateway {
 
   /** Resolves to the timers that the closed replicas have left, if the process lives on for that long. */
   async stop(lingerMs = 0) {
+    this.#isStopping = true;
     await this.#site.during("gateway-restart", this.number, async () => {
       await Promise.race([this.#loseConnections(), sleep(5_000)]);
       for (const host of [...this.hosts.values()].reverse()) await this.run(() => host.close());
@@ -152,6 +161,8 @@ export class Site {
   readonly histories = new Map<string, History>();
   /** Those that accept clients. */
   gateways: Gateway[] = [];
+  /** The number of gateways that are starting. */
+  starting = 0;
   /** Of the gateways that start from now on. */
   settings: Settings;
   /** The size to which the next message's body is padded. */
@@ -177,7 +188,9 @@ export class Site {
 
   async start() {
     const gateway = new Gateway(this, this.nextNumber());
+    this.starting++;
     await gateway.run(() => gateway.open(this.settings));
+    this.starting--;
     this.gateways.push(gateway);
     return gateway;
   }

@@ -39,6 +39,8 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "client/memory-budget.ts": { freeBytes: [] },
   "leader/rebinds.ts": { ROUNDS_PER_EXAMINATION: [1, 2] },
   "reader/body-balance.ts": { CHANGE_COST_BYTES: [1, 50_000], SECOND_READ_BYTES: [1] },
+  "util/nats-time.ts": { slowestOffsetMs: [], servers: [] },
+  "replicas/serving-time.ts": { MAX_SPANS: [2] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },
   "storage/checkpoints.ts": { MAX_BYTES: [] },
@@ -99,5 +101,5 @@ export function drawLimits(probability: number): string[] {
 export function setLimit(fileAndName: string, value: number | undefined): void {
   const variable = variables.get(fileAndName);
   if (variable === undefined) throw new Error(`the source has no ${fileAndName}`);
-  variable.set(value ?? variable.real);
+  variable.set(value ?? structuredClone(variable.real));
 }

@@ -1,4 +1,5 @@
 // Core's port to JetStream, on the model of NATS.
+
 import { isDeepStrictEqual } from "node:util";
 import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
 import type {
@@ -10,6 +11,7 @@ import type {
   SideStreams,
   TrimmedStream,
 } from "../../../../core/src/ports/jetstream.ts";
+import { heardNatsTime } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, time } from "../time.ts";
 import { type Find, readsBehindLeaf } from "./leaf.ts";
 import { type Link, NATS_TIMEOUT_MS } from "./link.ts";
@@ -25,7 +27,7 @@ const NO_SIDE_STREAMS = {
 
 function openPull(
   nats: Nats,
-  { delivering, onLoss, process }: Link,
+  { delivering, onLoss, process, clock }: Link,
   find: () => Consumer | undefined,
   sink: PullSink,
 ): Pull {
@@ -54,7 +56,12 @@ function openPull(
         });
       requests.add(request);
       const overdue = at(time.now + OVERDUE_MS, () => requests.has(request) && lose(), process);
-      const send: PullSink["message"] = (message) => nats.losesDelivery() || hear(1, () => sink.message(message));
+      const send: PullSink["message"] = (message) =>
+        nats.losesDelivery() ||
+        hear(1, () => {
+          clock.sawMessage(message);
+          sink.message(message);
+        });
       const ended: PullSink["ended"] = (missing, why) => hear(missing, () => sink.ended(missing, why));
       delivering.up(() => {
         const consumer = find();
@@ -81,6 +88,17 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     <Args extends unknown[], T>(work: (...args: Args) => T) =>
     (...args: Args) =>
       delivering.read(() => work(...args));
+  const readInfo = async <T>(work: () => T) => {
+    const sentAt = time.now;
+    const answer = await delivering.read(() => ({
+      ...nats.stampOf(nats.streamLeader),
+      last: nats.last,
+      value: work(),
+    }));
+    heardNatsTime(answer, sentAt);
+    link.clock.sawInfo(answer, answer.last);
+    return answer.value;
+  };
   const get = isBehindLeaf ? readsBehindLeaf(nats, link) : read((find: Find) => find());
   const settle = (name: string, sequence: number, how: string) =>
     delivering.up(() => {
@@ -149,8 +167,9 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     publishAll: store,
     record: (subject, body) => storeOne({ subject, properties: new Uint8Array(2), body: [body] }),
 
-    streamState: read(() => nats.state),
-    lastSequence: read(() => nats.last),
+    now: () => link.clock.now(),
+    streamState: () => readInfo(() => nats.state),
+    lastSequence: () => readInfo(() => nats.last),
     // As `Consumers.count`, it waits for a server that lags.
     count: async (filters, above) => {
       const server = nats.anyServer();

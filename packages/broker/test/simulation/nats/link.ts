@@ -1,7 +1,9 @@
 // One gateway's two connections to the model of NATS. Each keeps its order, and loses what is on its way when it breaks.
+
 import { JetStreamListeners } from "../../../../core/src/host/health.ts";
 import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
 import type { RpcHandler } from "../../../../core/src/replicas/rpc.ts";
+import { StreamClock } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, Process, random, time } from "../time.ts";
 
 export const NATS_TIMEOUT_MS = 30_000;
@@ -81,12 +83,15 @@ export class Connection {
 export class Link {
   readonly process = new Process();
   readonly listener = new JetStreamListeners();
+  readonly clock = new StreamClock();
   readonly publishing = new Connection(this);
   readonly delivering = new Connection(this);
   readonly onLoss = new Set<() => void>();
   readonly onReturn = new Set<() => void>();
   /** By replica id. */
   readonly served = new Map<string, { answer: RpcHandler; receive: ((frame: Uint8Array) => void) | undefined }>();
+  /** When the bucket stored the gateway's lease. */
+  readonly renewals: number[] = [];
   isUp = true;
   generation = 0;
   stalledUntil = 0;

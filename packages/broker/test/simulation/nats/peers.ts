@@ -1,7 +1,9 @@
 // The bucket, and the calls between replicas, on the model of NATS.
+
 import type { Bucket, Entry } from "@amqp/topology";
 import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../../core/src/replicas/rpc.ts";
+import { heardNatsTime } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, time } from "../time.ts";
 import type { Link } from "./link.ts";
 import type { Nats } from "./server.ts";
@@ -19,9 +21,21 @@ export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
     remove: (key, revision, check) =>
       connection.write(() => nats.write(prefix + key, undefined, revision, { isDeleted: true }), check),
     expire: (key, revision) => connection.write(() => nats.write(prefix + key, undefined, revision)),
-    refresh: (key, value, revision, ttl) => connection.write(() => put(key, value, revision, ttl), undefined, ttl / 3),
+    refresh: (key, value, revision, ttl) => {
+      const write = () => {
+        const written = put(key, value, revision, ttl);
+        if (typeof written === "number" && `${prefix}${key}`.startsWith("r.")) link.renewals.push(time.now);
+        return written;
+      };
+      return connection.write(write, undefined, ttl / 3);
+    },
     read: (key) => connection.write(() => ({ value: undefined, revision: 0, ...nats.entries.get(prefix + key), key })),
-    lastRevision: () => connection.write(() => nats.revision),
+    lastRevision: async () => {
+      const sentAt = time.now;
+      const answer = await connection.write(() => ({ ...nats.stampOf(nats.bucketLeader), revision: nats.revision }));
+      heardNatsTime(answer, sentAt);
+      return answer.revision;
+    },
     watch: async (listener) => {
       let seen = 0;
       let waiting: (readonly [revision: number, resolve: () => void])[] = [];

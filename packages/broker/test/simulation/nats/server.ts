@@ -12,6 +12,8 @@ export interface Server {
   readonly name: string;
   /** Undefined while it is down. */
   id: string | undefined;
+  /** How far its wall clock is ahead. */
+  clockOffsetMs: number;
   /** Its copy of the stream, while that lags. */
   copy?: readonly WholeMessage[] | undefined;
 }
@@ -37,8 +39,14 @@ function matches(filter: string, subject: string) {
   return tokens.length === wanted.length;
 }
 
+const timeOf = ({ clockOffsetMs }: Server) => Date.now() + clockOffsetMs;
+
 export class Nats {
   readonly servers: readonly Server[];
+  /** Its clock expires the bucket's keys. */
+  readonly bucketLeader: Server;
+  /** Its clock stamps the messages. */
+  readonly streamLeader: Server;
   readonly links: Link[] = [];
   readonly consumers = new Map<string, Consumer>();
   readonly cursors = new Set<Consumer>();
@@ -63,10 +71,18 @@ export class Nats {
   /** How long a route holds back a call between gateways. */
   delayOf: (question: string) => number = () => 0;
 
+  /** For each key with a time to live, the check that expires it when it is due. */
+  readonly #expiries = new Map<string, () => void>();
   readonly #matched = new Map<string, Map<string, boolean>>();
 
   constructor(size: number) {
-    this.servers = Array.from({ length: size }, (_, index) => ({ name: `n${index}`, id: `n${index}` }));
+    this.servers = Array.from({ length: size }, (_, index) => ({
+      name: `n${index}`,
+      id: `n${index}`,
+      clockOffsetMs: 0,
+    }));
+    this.bucketLeader = this.servers[0] as Server;
+    this.streamLeader = this.servers.at(-1) as Server;
   }
 
   get isClustered() {
@@ -115,7 +131,8 @@ export class Nats {
   store(messages: readonly Omit<WholeMessage, "sequence" | "time">[]) {
     if (this.isFull) return "full";
     if (messages.some(({ subject }) => this.loses(subject))) return "unknown";
-    for (const message of messages) this.messages.push({ ...message, sequence: ++this.last, time: Date.now() });
+    for (const message of messages)
+      this.messages.push({ ...message, sequence: ++this.last, time: timeOf(this.streamLeader) });
     this.#serve();
     return "stored";
   }
@@ -169,12 +186,36 @@ export class Nats {
   write(key: string, value: Uint8Array | undefined, expected: number, { ttl = 0, isDeleted = false } = {}) {
     const present = this.entries.get(key);
     if (expected === 0 ? present?.value !== undefined : present?.revision !== expected) return "conflict";
-    const entry = { key, value, revision: ++this.revision, isDeleted };
+    const entry = { key, value, revision: ++this.revision, isDeleted, ...(ttl > 0 && { ttlMs: ttl }) };
     this.entries.delete(key);
     this.entries.set(key, entry);
     for (const watcher of this.watchers) watcher(entry);
-    if (ttl > 0) at(time.now + ttl + random.next() * 1_000, () => this.write(key, undefined, entry.revision));
+    this.#expiries.delete(key);
+    if (ttl > 0) this.#expireAt(timeOf(this.bucketLeader) + ttl + random.next() * 1_000, entry);
     return entry.revision;
+  }
+
+  #expireAt(wallTime: number, { key, revision }: Entry) {
+    const check = () => {
+      if (this.#expiries.get(key) !== check) return;
+      const leftMs = wallTime - timeOf(this.bucketLeader);
+      if (leftMs > 0) at(time.now + leftMs + 1, check);
+      else this.write(key, undefined, revision);
+    };
+    this.#expiries.set(key, check);
+    check();
+  }
+
+  /** Sets the wall clocks forward or back. The keys that are overdue then expire in any order. */
+  stepClocks(ms: number, servers = this.servers) {
+    for (const server of servers) server.clockOffsetMs += ms;
+    for (const check of this.#expiries.values()) at(time.now + random.next() * 5, check);
+  }
+
+  /** The time and the leader, as an answer about a stream has them. */
+  stampOf(leader: Server) {
+    const ts = new Date(timeOf(leader)).toISOString();
+    return this.isClustered ? { ts, cluster: { name: "site", leader: leader.name } } : { ts };
   }
 
   /** All servers lose their consumers in memory. A single one that is killed also forgets the others' latest changes. */
