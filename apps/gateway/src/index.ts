@@ -25,6 +25,7 @@ export type { ManagementConfig } from "./config/listeners/management.ts";
 export type { DevelopmentTls, TlsConfig } from "./config/listeners/tls-config.ts";
 export type { TrustProvider } from "./config/listeners/trust-provider.ts";
 export { type Command, parseConfig } from "./config/parse.ts";
+export type { IgnoredSetting } from "./config/rabbitmq/risky-keys.ts";
 export type { ServiceBusConfig } from "./config/servicebus/service-bus-config.ts";
 export type { LOG_LEVELS } from "./config/settings/general.ts";
 export type { Setting } from "./config/settings/setting.ts";

@@ -1,6 +1,7 @@
 /** RabbitMQ's variables and rabbitmq.conf as settings. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
+import { matchesPassword } from "@amqp/broker/internal";
 import { expect, it } from "vitest";
 import { showConfig } from "../src/cli/config.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
@@ -21,6 +22,14 @@ function environment(conf: string, more: Env = {}): Env {
   return { AMQP_PROFILE: "rabbitmq", RABBITMQ_CONFIG_FILE: file("rabbitmq.conf", conf), FILE, ...more };
 }
 
+/** `login` is the name and password of the user that the settings define, or else the auth mode. */
+function expectLogin(env: Env, login: string): void {
+  const { given, defaultUser } = withRabbitMqSettings(gatherSettings({}, env), env);
+  if (!defaultUser?.isCreated) return void expect((given.user ?? given.auth)?.text).toBe(login);
+  const [name, password = ""] = login.split(/:(.*)/);
+  expect([defaultUser.user.name, matchesPassword(defaultUser.user.passwordHash, password)]).toEqual([name, true]);
+}
+
 it.each<[string, Env, string]>([
   ["", {}, "none"],
   [GUEST, {}, "guest:guest"],
@@ -35,9 +44,7 @@ it.each<[string, Env, string]>([
   ["# comment\rdefault_user = a\rdefault_pass = b\r", {}, "a:b"],
   ["default_user = a", { AMQP_USER: "own:secret" }, "own:secret"],
 ])("%j with %j gives the login %s", (conf, more, login) => {
-  const env = environment(conf, more);
-  const { given } = withRabbitMqSettings(gatherSettings({}, env), env);
-  expect((given.user ?? given.auth)?.text).toBe(login);
+  expectLogin(environment(conf, more), login);
 });
 
 it("reads ports and Erlang arguments, and warns about unsupported keys", () => {
@@ -206,6 +213,10 @@ it.each<[string, string, Env?]>([
   ["management.disable_basic_auth = true", "restricts access"],
   ["prometheus.authentication.enabled = true", "restricts access"],
   ["credential_validator.min_length = 20", "restricts access"],
+  ["management.hsts.policy = max-age=1 \u2013 more", "HTTP header"],
+  ["management.login_session_timeout = soon", "cannot be"],
+  ["default_limits.vhosts.1.pattern = (", "not a regular expression"],
+  ["default_limits.vhosts.1.max_conections = 1", "not a known key"],
   ["proxy_protocol = true", "AMQP_TRUSTED_PROXIES"],
   ["default_pass = encrypted:c2VjcmV0", "is encrypted"],
   ["default_pass = $(<missing)", "cannot be read"],
@@ -222,11 +233,10 @@ it("reads values from files, included files and patterns of files", () => {
   const secret = file("conf.d/pass", "$(FILE) #1\n");
   file("conf.d/10.conf", "default_user = first");
   file("conf.d/20.conf", "default_user = second\ndefault_pass = $(<pass)");
-  const loginOf = (env: Env): unknown => withRabbitMqSettings(gatherSettings({}, env), env).given.user?.text;
-  expect(loginOf(environment("include conf.d/*.conf # all\ninclude none/*.conf"))).toBe("second:$(FILE) #1");
-  expect(loginOf(environment("include conf.d/20.conf\ndefault_user = last"))).toBe("last:$(FILE) #1");
-  expect(loginOf(environment("", { RABBITMQ_CONFIG_FILES: `${site.folder}/conf.d/*.conf` }))).toBe("second:$(FILE) #1");
-  expect(loginOf(environment("", { RABBITMQ_DEFAULT_PASS_FILE: secret }))).toBe("guest:$(FILE) #1");
+  expectLogin(environment("include conf.d/*.conf # all\ninclude none/*.conf"), "second:$(FILE) #1");
+  expectLogin(environment("include conf.d/20.conf\ndefault_user = last"), "last:$(FILE) #1");
+  expectLogin(environment("", { RABBITMQ_CONFIG_FILES: `${site.folder}/conf.d/*.conf` }), "second:$(FILE) #1");
+  expectLogin(environment("", { RABBITMQ_DEFAULT_PASS_FILE: secret }), "guest:$(FILE) #1");
 });
 
 it.each([
@@ -271,10 +281,17 @@ const MAC = keyTerm('{map, #{<<"kty">> => <<"MAC">>, <<"alg">> => <<"HMACSHA256"
 it.each<[string, object, string?]>([
   [
     MAC,
-    { signingKeys: { "k.1": { kty: "oct", alg: "HS256", k: "aHVudGVyMiU" } }, algorithms: ["HS256"] },
+    { signingKeys: { "k.1": { kty: "oct", alg: "HS256", k: "aHVudGVyMiU" } }, algorithms: undefined },
     `${OAUTH}auth_oauth2.algorithms.1 = HS256\nauth_oauth2.signing_keys.replaced = /k.pem`,
   ],
   [keyTerm('{json, "{\\"kty\\":" "\\"oct\\"}"}'), { signingKeys: { "k.1": { kty: "oct" } } }],
+  [
+    '{key_config, [{jwks_url, "https://id.example/keys"}]}',
+    { keys: "https://id.example/keys", signingKeys: undefined, defaultKey: undefined },
+    `${OAUTH}auth_oauth2.signing_keys.old = /k.pem\nauth_oauth2.default_key = old`,
+  ],
+  [MAC, { keys: undefined }, `${OAUTH}auth_oauth2.jwks_url = https://old.example`],
+  [MAC.replace("[", '[{algorithms, [<<"HS256">>]}, '), { algorithms: ["HS256"] }],
   [keyTerm('{pem_file, "/k.pem"}'), { signingKeys: { "k.1": resolve("/k.pem") } }],
   [
     '{scope_aliases, #{<<"a.b">> => [<<"mq.read:*/é f"/utf8>>, <<"mq.tag:x">>]}}',

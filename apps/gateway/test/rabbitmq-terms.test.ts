@@ -42,6 +42,27 @@ const APPLIED: readonly [term: string, keys: string, beside?: string][] = [
     'rabbit definitions [{import_backend,rabbit_definitions_import_local_filesystem},{local_path,"@USERS"}]',
     "definitions.local.path = @USERS",
   ],
+  ["rabbit cluster_nodes {['rabbit@a',rabbit@b],disc}", "cluster_formation.classic_config.nodes.1 = rabbit@a"],
+  [
+    "rabbit cluster_formation [{peer_discovery_backend,rabbit_peer_discovery_consul}]",
+    "cluster_formation.peer_discovery_backend = consul",
+  ],
+  ["rabbitmq_management login_session_timeout 5", "management.login_session_timeout = 5"],
+  ['rabbitmq_management strict_transport_security "max-age=5"', "management.hsts.policy = max-age=5"],
+  [
+    'rabbit default_limits [{vhosts,[{<<"a">>,[{<<"pattern">>,"^a"},{<<"max_queues">>,5}]}]}]',
+    "default_limits.vhosts.a.pattern = ^a\ndefault_limits.vhosts.a.max_queues = 5",
+  ],
+  ['rabbit default_policies [{operator,[{<<"a">>,[{<<"expires">>,5}]}]}]', "default_policies.operator.a.expires = 5"],
+  ["rabbit vhost_max 5", "vhost_max = 5"],
+  ["rabbit cluster_queue_limit 5", "cluster_queue_limit = 5"],
+  ["rabbit prevent_startup_if_node_was_reset true", "prevent_startup_if_node_was_reset = true"],
+  ['rabbitmq_amqp1_0 default_vhost <<"shop">>', "amqp1_0.default_vhost = shop"],
+  [
+    "rabbit definitions [{skip_if_unchanged,true}]",
+    "definitions.skip_if_unchanged = true",
+    "load_definitions = @USERS\n",
+  ],
   ["rabbit anonymous_login_user none", "anonymous_login_user = none"],
   ["rabbitmq_amqp1_0 default_user none", "amqp1_0.default_user = none"],
   ['rabbit default_user <<"app">>', "default_user = app"],
@@ -152,7 +173,11 @@ describe.each(["advanced.config", "rabbitmq.config", ARGUMENTS])("in %s", (place
   it.each([
     "rabbit log [{console,[{level,debug}]}]",
     "rabbit disk_free_limit {mem_relative, 1.0e0}",
-    "rabbit cluster_nodes {['rabbit@a',rabbit@b],disc}",
+    "rabbit cluster_nodes {[],disc}",
+    "rabbit cluster_formation [{peer_discovery_backend,rabbit_peer_discovery_classic_config},{lock_retry,{1,2}}]",
+    "rabbit cluster_partition_handling autoheal",
+    "rabbit vhost_max infinity",
+    "rabbit default_limits [{vhosts,[]}]",
     "rabbit tcp_listen_options [binary,{linger,{true,0}},{raw,6,18,<<5000:64/native>>}]",
     "rabbit vm_memory_high_watermark {absolute,2*(1024*1024)}",
     "amqp_client ssl_options [{match_fun,public_key:pkix_verify_hostname_match_fun(https)}]",
@@ -240,4 +265,31 @@ it.each([
   expect(meaning(image({ "rabbitmq.conf": CLIENTS, [place]: content }))).toEqual(
     meaning(image({ "rabbitmq.conf": CLIENTS })),
   );
+});
+
+const NODE = "cluster_formation.classic_config.nodes.1 = rabbit@one";
+
+it.each<[Env, boolean]>([
+  [{ "rabbitmq.conf": NODE, RABBITMQ_NODENAME: "rabbit@two" }, true],
+  [{ "rabbitmq.conf": NODE, RABBITMQ_NODENAME: "rabbit@one" }, false],
+  [{ "rabbitmq.conf": NODE, "rabbitmq-env.conf": "NODENAME=rabbit@one" }, false],
+  [{ "rabbitmq.conf": NODE, NATS_URL: "nats://a", AMQP_USER: "a:b" }, false],
+  [{ "rabbitmq.conf": NODE, AMQP_PROFILE: "", AMQP_USER: "a:b" }, true],
+  [{ "rabbitmq.conf": NODE, "advanced.config": "[{rabbit, [{cluster_nodes, {[], disc}}]}]." }, false],
+  [{ "rabbitmq.config": "[{autocluster, [{backend, k8s}]}]." }, true],
+  [{ "rabbitmq-env.conf": 'SERVER_START_ARGS="-rabbit cluster_nodes [rabbit@one]"' }, true],
+  [{ RABBITMQ_CLUSTER_NODE_NAME: "rabbit@one" }, true],
+  [{ enabled_plugins: "[rabbitmq_peer_discovery_k8s]." }, false],
+])("%j would leave a separate broker: %s", (sources, isSeparate) => {
+  expect(config([], image(sources)).peerSetting !== undefined).toBe(isSeparate);
+});
+
+it.each<[Env, string]>([
+  [{ "advanced.config": "[{rabbitmq_shovel, [{shovels, [{a, [{source, []}]}]}]}]." }, "move no messages"],
+  [{ "advanced.config": '[{ra, [{data_dir, "/volume"}]}].' }, "not stored in that folder"],
+  [{ "rabbitmq-env.conf": "MNESIA_BASE=/volume" }, "not stored in that folder"],
+  [{ "rabbitmq.conf": "load_definitions = @USERS\nmanagement.load_definitions = @EMPTY" }, "only one path"],
+  [{ "rabbitmq.conf": "default_limits.vhosts.1.max_queues = 1", AMQP_VHOSTS: "*" }, "do not get this limit"],
+])("%j needs a health warning", (sources, risk) => {
+  expect(config([], image(sources)).ignoredSettings).toMatchObject([{ risk: expect.stringContaining(risk) }]);
 });

@@ -5,9 +5,11 @@ import type { AddressInfo } from "node:net";
 import { type ChannelModel, connect } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { inImage } from "../../security/logins/image.ts";
 import {
   brokenAddressesOf,
   type Fields,
@@ -88,6 +90,23 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
       expect(await faultsOf(page), name).toEqual([]);
     }
     await page.context().close();
+  });
+
+  it("asks for the login again after its timeout, which a reload does not restart", async () => {
+    const conf = "management.login_session_timeout = 60";
+    const gateway = await bootGateway(inImage(conf));
+    const page = await browser.newPage();
+    await page.clock.install();
+    await page.goto(managementUrl(gateway));
+    await logIn(page, "guest", "guest");
+    await page.clock.fastForward("40:00");
+    await page.reload();
+    await page.getByRole("button", { name: "Log out" }).waitFor();
+    await page.clock.fastForward("21:00");
+    await page.getByLabel("Password").waitFor();
+    expect(await page.evaluate("JSON.stringify(sessionStorage)")).not.toContain(btoa("guest:guest"));
+    await page.close();
+    await gateway.stop();
   });
 
   it("breaks no address on a phone, and keeps the labels of its chart apart", async () => {

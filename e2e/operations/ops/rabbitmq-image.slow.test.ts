@@ -124,6 +124,8 @@ test("guest logs in by default, and the health checks follow readiness", async (
   ])
     await expect.poll(() => status(command)).toBe(0);
   expect(status("rabbitmqctl stop_app")).toBe(64);
+  expect(status("rabbitmqctl join_cluster --ram rabbit@one")).toBe(64);
+  expect(status("rabbitmqctl join_cluster rabbit@one 2>&1 | grep NATS_URL")).toBe(0);
   expect(status("amqp-gateway --version")).toBe(0);
   const nats = Number(gateway.lines.find(({ msg }) => msg.startsWith("embedded nats-server runs"))?.pid);
   process.kill(nats, "SIGSTOP");

@@ -9,9 +9,17 @@ export interface PluginRow {
   readonly advice?: string;
 }
 
+export const CLUSTER_REMEDY =
+  "give all gateways the same NATS_URL, as deploy/production does (docs/users/from-rabbitmq.md#move-a-cluster), or set AMQP_SINGLE_NODE=1 if this is the only node";
+
 export const RABBITMQ_PLUGINS: readonly PluginRow[] = [
   { names: ["management_exchange"], isBuiltIn: false },
-  { names: ["management", "web_dispatch", "prometheus", "amqp1_0", "shovel", "peer_discovery"], isBuiltIn: true },
+  { names: ["management", "web_dispatch", "prometheus", "amqp1_0", "shovel"], isBuiltIn: true },
+  {
+    names: ["peer_discovery"],
+    isBuiltIn: true,
+    advice: "gateways do not discover each other: give all of them the same NATS_URL",
+  },
   { names: ["consistent_hash_exchange", "delayed_message_exchange"], isBuiltIn: true },
   {
     names: ["auth_backend_oauth2"],

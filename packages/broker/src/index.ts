@@ -131,3 +131,4 @@ export type BrokerHandle = RunningBroker;
  * @deprecated Use {@link BrokerOptions}.
  */
 export type PlaceOptions = BrokerOptions;
+export type { InitialLimits } from "@amqp/topology";

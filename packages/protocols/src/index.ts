@@ -35,8 +35,10 @@ export {
 export { RefCounted } from "./auth/ref-counted.ts";
 export { isSharedSecret, SHARED_SECRET_ALGORITHMS, type SigningKey } from "./auth/signing-keys.ts";
 export { type OpenPermitted, UsersAuthenticator } from "./auth/users/authenticator.ts";
+export { hasInitialPassword } from "./auth/users/default-user.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
 export { GuardedVirtualHost } from "./auth/users/guarded-virtual-host.ts";
+export { Matcher } from "./auth/users/matcher.ts";
 export { discoveryUrlOf, type OAuthOptions, openTokens } from "./auth/users/oauth.ts";
 export { algorithmOf, matchesPassword } from "./auth/users/passwords.ts";
 export { checkRight, Rights } from "./auth/users/rights.ts";

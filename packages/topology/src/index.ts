@@ -100,6 +100,6 @@ export {
 } from "./queue-settings.ts";
 export { decodeRecord, type RawRecord } from "./records.ts";
 export { type RoutedBinding, type RoutedBindings, type RoutedPlace, type RoutedRecord, routedKey } from "./routed.ts";
-export type { Parameter, Policy, Settings, VirtualHostMetadata } from "./settings.ts";
+export type { InitialLimits, Parameter, Policy, Settings, VirtualHostMetadata } from "./settings.ts";
 export { Sync } from "./sync.ts";
 export { Topology, type TopologyOptions } from "./topology.ts";

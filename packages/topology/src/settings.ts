@@ -11,6 +11,13 @@ export interface Policy {
   readonly definition: Readonly<Record<string, unknown>>;
 }
 
+/** The limits that a virtual host starts with if its name matches the regular expression. */
+export interface InitialLimits {
+  readonly pattern: string;
+  readonly maxConnections?: number;
+  readonly maxQueues?: number;
+}
+
 /** The properties that RabbitMQ's HTTP API sets on a virtual host. */
 export interface VirtualHostMetadata {
   readonly description?: string;
@@ -18,6 +25,8 @@ export interface VirtualHostMetadata {
   readonly defaultQueueType?: "classic" | "quorum" | "stream";
   /** Only of `/`: the default queue type that new virtual hosts start with. */
   readonly initialQueueType?: "classic" | "quorum" | "stream";
+  /** Only of `/`. The first entry that matches applies. */
+  readonly initialLimits?: readonly InitialLimits[];
   /** A negative limit is none. */
   readonly maxConnections?: number;
   readonly maxQueues?: number;

@@ -19,8 +19,13 @@ export async function logIn(user: string, password: string, session?: ProviderSe
   const isToken = user === "" && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
   const credential = isToken ? password : btoa(String.fromCharCode(...octets));
   try {
-    await request("whoami", {}, undefined, credential);
-    startLogin({ credential, ...(session && { session }) });
+    const response = await request("whoami", {}, undefined, credential);
+    const { login_session_timeout: minutes } = (await response.json()) as { readonly login_session_timeout?: number };
+    startLogin({
+      credential,
+      ...(session && { session }),
+      ...(minutes !== undefined && { endsAt: Date.now() + minutes * 60_000 }),
+    });
   } catch (error) {
     const text = isToken
       ? "This token is not accepted, or has no management tag."

@@ -10,6 +10,8 @@ export interface Login {
   readonly credential: string;
   /** Present after a single sign-on. */
   readonly session?: ProviderSession;
+  /** When the page asks for the login again, in milliseconds since the epoch. Renewing a token does not move it. */
+  readonly endsAt?: number;
 }
 
 interface SharedLogin extends Login {
@@ -28,6 +30,8 @@ interface TabMessage {
 
 /** Brokers below different paths of one origin have separate logins. */
 const STORAGE_KEY: string = `login ${location.pathname}`;
+/** The clock is polled, because a timer stands still while the computer sleeps. */
+const TIMEOUT_POLL_MS = 1_000;
 
 const tabs: BroadcastChannel = new BroadcastChannel(STORAGE_KEY);
 const listeners: Set<() => void> = new Set();
@@ -53,6 +57,7 @@ export function shareLogin(): void {
   };
   addEventListener("storage", dropIfLoggedOut);
   addEventListener("pageshow", dropIfLoggedOut);
+  setInterval(dropIfLoggedOut, TIMEOUT_POLL_MS);
   dropIfLoggedOut();
   acceptsOffers = login === undefined;
   // A tab with a login asks too, because it may have missed a renewal.
@@ -87,8 +92,8 @@ export function endLogins(): void {
   store(undefined);
 }
 
-function isLoggedOut({ marker }: SharedLogin): boolean {
-  return marker !== localStorage.getItem(STORAGE_KEY);
+function isLoggedOut({ marker, endsAt = Number.POSITIVE_INFINITY }: SharedLogin): boolean {
+  return Date.now() >= endsAt || marker !== localStorage.getItem(STORAGE_KEY);
 }
 
 function dropIfLoggedOut(): void {

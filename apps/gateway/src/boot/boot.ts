@@ -4,10 +4,10 @@
  */
 
 import cluster from "node:cluster";
-import { HealthWatch, loadDefinitions, report, runsShovels } from "@amqp/admin";
+import { HealthWatch, loadAccountDefinitions, loadDefinitions, report, runsShovels } from "@amqp/admin";
 import type { Reporting } from "@amqp/admin/ops";
 import { type BrokerOptions, openAccounts, openBroker, type Profile, type RunningBroker } from "@amqp/broker";
-import { serves } from "@amqp/broker/internal";
+import { type Management, serves } from "@amqp/broker/internal";
 import {
   createIssuerSeed,
   createStreamSync,
@@ -34,11 +34,16 @@ import { readVersion } from "../version.ts";
 import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { storeFeatures, withFeaturesOfAccounts, withStoredFeatures } from "./features.ts";
 import { healthOptions } from "./health.ts";
+import type { History, HistoryLink } from "./history.ts";
+import { checkPeers } from "./ignored-settings.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
-import { startShovels, storeDefaultQueueType } from "./profile.ts";
+import { startShovels, storeVhostDefaults } from "./profile.ts";
 import { serveReopening } from "./reopen.ts";
 import { SELF_LIMITED_TIMEOUT_MS, Steps } from "./steps.ts";
 import { bootWorkers } from "./workers.ts";
+
+const NO_USERS =
+  "logins are required, but no user exists: add one to the definitions, run rabbitmqctl add_user or amqp-gateway user set, or start with AMQP_USER=NAME:PASSWORD";
 
 /** A gateway that serves. Its ports are the configured ones unless those were 0. */
 export interface Gateway extends Ports {
@@ -76,7 +81,16 @@ export interface Gateway extends Ports {
  * @throws BootError
  */
 export async function boot(given: Config | LegacyConfig, log: Logger, signal?: AbortSignal): Promise<Gateway> {
-  const config = upgradeConfig(given);
+  return await bootWithHistory(upgradeConfig(given), log, signal, {});
+}
+
+/** Boots a gateway, or a worker that continues the history of its parent. @throws BootError */
+export async function bootWithHistory(
+  config: Config,
+  log: Logger,
+  signal: AbortSignal | undefined,
+  link: HistoryLink,
+): Promise<Gateway> {
   const steps = new Steps(log, signal);
   try {
     const { tls, serviceBus } = config;
@@ -85,6 +99,7 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     // Logged once the gateway serves, so that a failed start prints only its cause.
     const warnings: string[] = [];
     const warn = (text: string): unknown => warnings.push(text);
+    checkPeers(config, warn);
     const ops = await steps.take(
       async () => {
         if (config.ops === undefined) return undefined;
@@ -101,7 +116,7 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
     const { tenantStreams } = config;
     if (tenantStreams !== undefined) await steps.take(() => readTenantStreams(tenantStreams));
     const nats = await startNats(config, log, steps);
-    const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps);
+    const served = await (config.workers > 1 ? bootWorkers : bootAlone)({ ...config, nats }, log, steps, link);
     steps.done();
     for (const warning of warnings) log.warn(warning);
     if (identity !== undefined) announceIdentity(identity, config, served, log);
@@ -119,7 +134,7 @@ export async function boot(given: Config | LegacyConfig, log: Logger, signal?: A
   }
 }
 
-async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
+async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps, link: HistoryLink): Promise<Served> {
   const tracing = await steps.take(
     () => startTracing(process.env, log),
     async (started) => started?.stop(),
@@ -127,13 +142,20 @@ async function bootAlone(config: ConfigOnNats, log: Logger, steps: Steps): Promi
   const told = { log, tracer: tracing?.tracer };
   return await serveReopening(
     config,
-    (current, nested, afterRollback) => openAndListen(current, { ...told, afterRollback }, nested),
+    (current, nested, { afterRollback, ...history }) =>
+      openAndListen(current, { ...told, afterRollback }, nested, history),
     log,
     steps,
+    link,
   );
 }
 
-async function openAndListen(chosen: ConfigOnNats, told: Told, steps: Steps): Promise<Served> {
+async function openAndListen(
+  chosen: ConfigOnNats,
+  told: Told,
+  steps: Steps,
+  history: History,
+): Promise<Served & History> {
   const { log } = told;
   const connect = (nats: NatsAddress): Promise<NatsConnections> =>
     steps.takeLong(
@@ -162,10 +184,14 @@ async function openAndListen(chosen: ConfigOnNats, told: Told, steps: Steps): Pr
   };
   const { definitions } = config;
   const hasShovels = runsShovels(config.auth.kind);
-  if (config.defaultQueueType !== undefined) await steps.take(() => storeDefaultQueueType(config, broker));
-  if (definitions !== undefined && !told.afterRollback)
+  await steps.take(() => storeVhostDefaults(config, broker));
+  // A second import into the same store would undo the changes since the first. NATS accounts watch their own stores.
+  const importedInto = definitions && ((await steps.take(async () => broker.storeId?.())) ?? "accounts");
+  if (definitions !== undefined && importedInto !== history.importedInto)
     await steps.take(() => loadDefinitions(definitions, broker, log, config.limits, hasShovels));
-  const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers, profile: config.profile };
+  if (config.oauth === undefined && (await steps.take(async () => broker.users?.list()))?.length === 0)
+    log.warn(NO_USERS);
+  const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers, importedInto, profile: config.profile };
   if (serves(config.profile, "shovels") && hasShovels) await startShovels(config, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
     const { openManagement } = await import("./management.ts");
@@ -261,7 +287,12 @@ async function openWithAccountLogins(chosen: ConfigOnNats, { log, tracer }: Told
   const accounts = new Map(names.map((name) => [name, () => connect(name)]));
   const config = await withFeaturesOfAccounts(chosen, accounts.values(), log);
   const options = { ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer };
-  return { config, accounts: connected, open: () => openAccounts(options) };
+  const { definitions, limits } = config;
+  const restore =
+    definitions &&
+    ((account: string, management: Management) =>
+      loadAccountDefinitions(definitions, { account, management }, log, limits));
+  return { config, accounts: connected, open: () => openAccounts({ ...options, restore }) };
 }
 
 /** Returns the configured NATS servers, or starts the embedded one. */

@@ -5,6 +5,7 @@ import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
 import { probeServers } from "../nats/reachability.ts";
 import { servedCertificate } from "../tls/certificate.ts";
+import { settingTroubles } from "./ignored-settings.ts";
 
 export function healthOptions(config: ConfigOnNats): HealthOptions {
   const { stream, bucket, streamReplicas, queueTroubleAfterMs, nats, tls, management } = config;
@@ -16,6 +17,8 @@ export function healthOptions(config: ConfigOnNats): HealthOptions {
     storeDir: nats.storeDir,
     queueTroubleAfterMs,
     acceptsRemotePasswords: isReachableRemotely(config) && !config.oauth?.isExclusive,
+    importedUsers: config.importedUsers,
+    settingTroubles: settingTroubles(config),
     probeServers: (timeoutMs) => probeServers(nats, timeoutMs),
     readExpectedGateways: () => readExpectedGateways(config),
     servedCertificates: () =>

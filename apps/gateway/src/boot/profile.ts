@@ -1,4 +1,7 @@
 /** The steps of a start that only the RabbitMQ profile has. */
+import { isDeepStrictEqual } from "node:util";
+import { initialMetadata } from "@amqp/admin";
+import { hasTenants } from "@amqp/admin/util";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
 import { BootError } from "@amqp/util";
@@ -6,19 +9,27 @@ import type { Config } from "../config/config.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Steps } from "./steps.ts";
 
-/** As in RabbitMQ, a virtual host keeps the default queue type that it was given. @throws BootError */
-export async function storeDefaultQueueType({ defaultQueueType }: Config, broker: RunningBroker): Promise<void> {
-  if (defaultQueueType === undefined) return;
-  for (const vhost of await broker.virtualHosts()) {
+/** Stores the default queue type and limits in each virtual host that lacks them, and in `/` for later ones. @throws BootError */
+export async function storeVhostDefaults(
+  { defaultQueueType, defaultLimits, auth }: Config,
+  broker: RunningBroker,
+): Promise<void> {
+  if (hasTenants(auth.kind)) return;
+  const hasDefaults = defaultQueueType !== undefined || defaultLimits !== undefined;
+  // Without defaults, only the limits of an earlier start need to be withdrawn.
+  for (const vhost of hasDefaults ? await broker.virtualHosts() : ["/"]) {
     const management = await broker.manage(vhost);
-    const metadata = management?.settings?.metadata;
-    const merge = {
-      ...(metadata?.defaultQueueType === undefined && { defaultQueueType }),
-      ...(vhost === "/" && metadata?.initialQueueType !== defaultQueueType && { initialQueueType: defaultQueueType }),
+    const metadata = management?.settings?.metadata ?? {};
+    const defaults = {
+      ...(defaultQueueType && { initialQueueType: defaultQueueType }),
+      ...((defaultLimits ?? metadata.initialLimits) && { initialLimits: defaultLimits ?? [] }),
     };
+    const merge = { ...initialMetadata(vhost, metadata, defaults), ...(vhost === "/" && defaults) };
     try {
-      const refusal = Object.keys(merge).length > 0 && (await management?.changeSettings({ part: "metadata", merge }));
-      if (refusal) throw new BootError(`the default queue type of vhost ${vhost} cannot be stored`, refusal.text);
+      if (isDeepStrictEqual({ ...metadata, ...merge }, metadata)) continue;
+      const refusal = await management?.changeSettings({ part: "metadata", merge });
+      if (refusal)
+        throw new BootError(`the default queue type and limits of vhost ${vhost} cannot be stored`, refusal.text);
     } finally {
       await management?.close();
     }

@@ -7,7 +7,7 @@ import process from "node:process";
 import type { Detail } from "@amqp/admin";
 import { BootError } from "@amqp/util";
 import { createLog, type Logger } from "../telemetry/log.ts";
-import { boot, type Gateway } from "./boot.ts";
+import { bootWithHistory, type Gateway } from "./boot.ts";
 import { tuneHeap } from "./heap.ts";
 import type { FromWorker, ToWorker } from "./workers.ts";
 
@@ -24,7 +24,7 @@ const serve = new Promise<Extract<ToWorker, { readonly kind: "serve" }>>((resolv
   });
 });
 await say({ kind: "ready" });
-const { config, name } = await serve;
+const { config, name, history } = await serve;
 const log = createLog(config.logLevel).child({ worker: name });
 process.exit(await run(log));
 
@@ -40,7 +40,10 @@ async function run(log: Logger): Promise<number> {
   });
   try {
     tuneHeap();
-    gateway = await boot({ ...config, workers: 1 }, log, stopping.signal);
+    gateway = await bootWithHistory({ ...config, workers: 1 }, log, stopping.signal, {
+      inherited: history,
+      changed: (next) => void say({ kind: "history", history: next }),
+    });
   } catch (error) {
     if (stopping.signal.aborted) return 0;
     if (!(error instanceof BootError)) log.fatal({ err: error }, "internal error: the gateway cannot start");

@@ -16,6 +16,7 @@ import type { Reporting } from "@amqp/admin/ops";
 import { BootError, within } from "@amqp/util";
 import type { ConfigOnNats } from "../config/config.ts";
 import type { Logger } from "../telemetry/log.ts";
+import type { History } from "./history.ts";
 import { fixPorts, type Served } from "./ports.ts";
 import type { Steps } from "./steps.ts";
 
@@ -24,14 +25,20 @@ export type FromWorker =
   | { readonly kind: "ready" }
   | { readonly kind: "serving"; readonly inForce: InForce }
   | { readonly kind: "report"; readonly id: number; readonly report: Report | undefined }
+  | { readonly kind: "history"; readonly history: History }
   | { readonly kind: "refused"; readonly text: string };
 
 /** The settings that the stored data can change. */
 type InForce = Pick<Served, "hasUsers" | "profile">;
 
+/** The state that the supervisors of all workers share. */
+interface Shared {
+  history: History;
+}
+
 /** The parent's messages to a worker. */
 export type ToWorker =
-  | { readonly kind: "serve"; readonly config: ConfigOnNats; readonly name: string }
+  | { readonly kind: "serve"; readonly config: ConfigOnNats; readonly name: string; readonly history: History }
   | { readonly kind: "reload" }
   | { readonly kind: "report"; readonly id: number; readonly detail: Detail }
   | { readonly kind: "stop" };
@@ -59,11 +66,11 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
     new URL(`./worker${import.meta.url.slice(import.meta.url.lastIndexOf("."))}`, import.meta.url),
   );
   cluster.setupPrimary({ exec, args: [], serialization: "advanced" });
+  const shared: Shared = { history: {} };
   const workers = Array.from({ length: config.workers }, (_, number) => {
     // The first worker serves the management API for all, and asks the others for their state.
-    const own =
-      number === 0 ? { management } : { management: undefined, controlSocket: undefined, definitions: undefined };
-    return new WorkerSupervisor(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log);
+    const own = number === 0 ? { management } : { management: undefined, controlSocket: undefined };
+    return new WorkerSupervisor(`${number + 1}`, { ...config, port, tls, ops: undefined, ...own }, log, shared);
   });
   const [first, ...others] = workers;
   const started = await steps.take(
@@ -106,7 +113,8 @@ async function gather(workers: readonly WorkerSupervisor[], detail: Detail): Ret
 class WorkerSupervisor {
   inForce: InForce = {};
   readonly name: string;
-  #config: ConfigOnNats;
+  readonly #shared: Shared;
+  readonly #config: ConfigOnNats;
   readonly #log: Logger;
   readonly #stopping = new AbortController();
   #worker: Worker | undefined;
@@ -115,7 +123,8 @@ class WorkerSupervisor {
   readonly #pendingReports: Map<number, (report: Report | undefined) => void> = new Map();
   #lastReportId = 0;
 
-  constructor(name: string, config: ConfigOnNats, log: Logger) {
+  constructor(name: string, config: ConfigOnNats, log: Logger, shared: Shared) {
+    this.#shared = shared;
     this.name = name;
     this.#config = config;
     this.#log = log;
@@ -125,8 +134,6 @@ class WorkerSupervisor {
   async start(): Promise<Error | undefined> {
     const { exited, serving } = this.#fork();
     const refused = await serving;
-    // A replacement must not undo the changes made since the start.
-    this.#config = { ...this.#config, definitions: undefined };
     if (refused === undefined) this.#supervising = this.#supervise(exited);
     return refused;
   }
@@ -203,7 +210,15 @@ class WorkerSupervisor {
     const serving = new Promise<Error | undefined>((resolve) => {
       worker.on("message", (message: FromWorker) => {
         if (message.kind === "ready") {
-          worker.send({ kind: "serve", config: this.#config, name: this.name } satisfies ToWorker);
+          worker.send({
+            kind: "serve",
+            config: this.#config,
+            name: this.name,
+            history: this.#shared.history,
+          } satisfies ToWorker);
+        } else if (message.kind === "history") {
+          const hasUsers = this.#shared.history.hasUsers || message.history.hasUsers;
+          this.#shared.history = { ...message.history, hasUsers };
         } else if (message.kind === "report") this.#pendingReports.get(message.id)?.(message.report);
         else if (message.kind === "serving") {
           this.inForce = message.inForce;

@@ -5,7 +5,7 @@
 
 import type { OpsConfig, SignOn } from "@amqp/admin";
 import { type NamedFile, toFile } from "@amqp/admin/util";
-import type { CertificateLogin, Keep, Limits, NameRule, OAuthOptions, Profile } from "@amqp/broker";
+import type { CertificateLogin, InitialLimits, Keep, Limits, NameRule, OAuthOptions, Profile } from "@amqp/broker";
 import type { SyncMode } from "@amqp/embedded-nats";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { type AuthConfig, readAuth } from "./auth/auth-config.ts";
@@ -28,7 +28,8 @@ import {
 } from "./listeners/listeners.ts";
 import { type ManagementConfig, readManagement } from "./listeners/management.ts";
 import { readTls, type TlsConfig } from "./listeners/tls-config.ts";
-import { withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
+import { type ResolvedSettings, withRabbitMqSettings } from "./rabbitmq/rabbitmq.ts";
+import type { IgnoredSetting } from "./rabbitmq/risky-keys.ts";
 import { readIdentityFolder, withDevelopmentIdentity } from "./servicebus/development-identity.ts";
 import { withEmulatorSettings } from "./servicebus/emulator.ts";
 import { readServiceBusFiles, readStoredServiceBus, type ServiceBusConfig } from "./servicebus/service-bus-config.ts";
@@ -95,6 +96,13 @@ export interface Config {
   readonly bucket: string;
   /** RabbitMQ definitions to import before the ports open. */
   readonly definitions?: NamedFile | undefined;
+  /** The users of the definitions, if those take the place of RabbitMQ's default user. Another default user raises a health warning. */
+  readonly importedUsers?: readonly string[];
+  /** A setting of RabbitMQ that names or discovers other nodes. It stops a first start, and raises a health warning at later ones. */
+  readonly peerSetting?: { readonly from: string };
+  readonly ignoredSettings?: readonly IgnoredSetting[];
+  /** The first entry that matches a virtual host is stored there, unless that has limits of its own. */
+  readonly defaultLimits?: readonly InitialLimits[];
   /** Which names and routing keys clients may use. */
   readonly names: NameRule;
   /** If absent, the stored profile, or else `hip`. */
@@ -157,15 +165,13 @@ export interface ConfigOnNats extends Config {
 }
 
 /** Adds the settings that follow from the data folder, the image, other settings, and those of RabbitMQ and the emulator. @throws BadSetting */
-export function resolveSettings(
-  gathered: Gathered,
-  machine: Machine,
-  isDev: boolean = false,
-): { given: Gathered; warnings: string[] } {
+export function resolveSettings(gathered: Gathered, machine: Machine, isDev: boolean = false): ResolvedSettings {
   const image = withImageDefaults(gathered, machine.env, isDev);
   const rabbitMq = withRabbitMqSettings(withRememberedProfile(image.given, machine), image.env, image.replacesRabbitMq);
   const { given, warnings } = withEmulatorSettings(withDevelopmentIdentity(rabbitMq.given), machine.env);
   return {
+    ...rabbitMq,
+    peerSetting: rabbitMq.peerSetting ?? image.peerSetting,
     given: isDev ? withDevTls(given, image.env) : given,
     warnings: [...unknownVariables(machine.env), ...image.warnings, ...rabbitMq.warnings, ...warnings],
   };
@@ -173,9 +179,17 @@ export function resolveSettings(
 
 /** @throws BadSetting */
 export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean = false): Config {
-  const { given, warnings: settingWarnings } = resolveSettings(gathered, machine, isDev);
+  const resolved = resolveSettings(gathered, machine, isDev);
+  const {
+    given,
+    warnings: settingWarnings,
+    importedUsers,
+    peerSetting,
+    ignoredSettings = [],
+    defaultLimits = [],
+  } = resolved;
   const nats = readNatsConfig(given, machine);
-  const auth = readAuth(given);
+  const auth = readAuth(given, resolved);
   const { streamReplicas: replicas } = given;
   const streamReplicas = read(given, "streamReplicas");
   if (replicas && nats.kind === "embedded" && streamReplicas !== 1) {
@@ -216,6 +230,12 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     stream: read(given, "stream"),
     bucket: read(given, "bucket"),
     ...(given.definitions && { definitions: toFile(given.definitions) }),
+    ...(importedUsers && { importedUsers }),
+    ...(!read(given, "singleNode") &&
+      nats.kind === "embedded" &&
+      peerSetting && { peerSetting: { from: peerSetting.from } }),
+    ...(ignoredSettings.length > 0 && { ignoredSettings }),
+    ...(defaultLimits.length > 0 && { defaultLimits }),
     ...readProfile(given),
     ...(read(given, "autoCreate") && { autoCreate: true }),
     ...readProfileSettings(given),

@@ -266,6 +266,30 @@ groups:
           summary: "Other machines can log in as {{ $labels.user }} with the default password"
           description: "Change the password, or name the user in AMQP_LOOPBACK_USERS."
 
+      - alert: AmqpDefaultUserLeft
+        expr: max by (job, namespace, user) (amqp_trouble{kind="default-user-left"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The default user {{ $labels.user }} can log in beside the definitions"
+          description: "Delete the user, change its password, or add it to the definitions."
+
+      - alert: AmqpSeparateBroker
+        expr: max by (job, namespace) (amqp_trouble{kind="separate-broker"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A gateway with the settings of a cluster is a separate broker"
+          description: "Give all gateways the same NATS_URL, or set AMQP_SINGLE_NODE=1 if this is the only node."
+
+      - alert: AmqpSettingIgnored
+        expr: max by (job, namespace, setting) (amqp_trouble{kind="setting-ignored"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.setting }} has no effect"
+          description: "amqp-gateway status names the consequence and the remedy."
+
       - alert: AmqpGatewayBusy
         expr: rate(process_cpu_seconds_total[5m]) / on (job, namespace, instance) amqp_workers > 0.9
         for: 15m

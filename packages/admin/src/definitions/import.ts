@@ -7,12 +7,13 @@ import { isPlacementKey } from "@amqp/core";
 import { isRefusal } from "@amqp/core/ports";
 import type { JsonObject, Management, Preview, Users } from "@amqp/protocols";
 import { forEachConcurrently } from "@amqp/util";
+import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
-import { metadataIn, planSettings, toStep, withInitialQueueType } from "./settings.ts";
+import { metadataIn, planSettings, toStep } from "./settings.ts";
 import type { Step } from "./step.ts";
 import { planUsers } from "./users.ts";
 
@@ -77,7 +78,10 @@ export async function planImport(
       );
     const { settings } = management;
     const own = metadataIn(definitions, vhost);
-    const merge = typeof own === "string" || !isLive ? own : withInitialQueueType(own, settings?.metadata, root);
+    const merge =
+      typeof own === "string" || !isLive
+        ? own
+        : { ...initialMetadata(vhost, settings?.metadata, root.settings?.metadata), ...own };
     if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings, merge));
     const metadata = typeof merge === "string" || !isLive ? {} : merge;
     const planned = await new VirtualHostPlan(management, policies, where).make(

@@ -1,5 +1,6 @@
 /** Imports the definitions of AMQP_DEFINITIONS at start, before any client can connect. */
 import type { RunningBroker } from "@amqp/broker";
+import type { Management } from "@amqp/protocols";
 import { BootError } from "@amqp/util";
 import type { Logger } from "pino";
 import { jsonContent } from "../input/encoding.ts";
@@ -29,6 +30,36 @@ export async function loadDefinitions(
   const files = jsonFilesOf(source);
   if (files.length === 0) throw refused(source, ["the folder has no .json file"]);
   for (const file of files) await loadFile(file, broker, log, limits, hasShovels);
+}
+
+/** Loads only the exchanges, queues and bindings of one NATS account. @throws BootError */
+export async function loadAccountDefinitions(
+  source: NamedFile,
+  { account, management }: { readonly account: string; readonly management: Management },
+  log: Logger,
+  limits: NamespaceLimits,
+): Promise<void> {
+  const isOwn = ({ vhost }: { readonly vhost: string }): boolean => vhost === account;
+  const manage = async (vhost: string): Promise<Management | undefined> => (isOwn({ vhost }) ? management : undefined);
+  for (const file of jsonFilesOf(source)) {
+    const { exchanges, queues, bindings, policies } = await readDefinitionsFile(file);
+    const own = {
+      exchanges: exchanges.filter(isOwn),
+      queues: queues.filter(isOwn),
+      bindings: bindings.filter(isOwn),
+      policies: policies.filter(isOwn),
+    };
+    const plan = await planImport(
+      { ...parseDefinitions('{"queues":[]}', account), ...own },
+      manage,
+      false,
+      undefined,
+      limits,
+    );
+    const problems = plan.problems.length > 0 ? plan.problems : await runImport(plan, () => undefined);
+    if (problems.length > 0) throw refused(file, problems);
+    log.info({ vhost: account }, `loaded the definitions in ${file.path}`);
+  }
 }
 
 /** Creates everything in the file that is missing, or nothing if any item is refused. @throws BootError */

@@ -39,14 +39,6 @@ export function metadataIn({ vhosts, parameters }: Definitions, vhost: string): 
   return parts.find((part) => typeof part === "string") ?? Object.assign({}, ...parts);
 }
 
-/** Gives a virtual host without a default queue type that of the gateways' settings. `root` is the virtual host `/`. */
-export function withInitialQueueType(merge: Metadata, present: Metadata | undefined, root: Management): Metadata {
-  const initial = root.settings?.metadata.initialQueueType;
-  return initial === undefined || present?.defaultQueueType !== undefined
-    ? merge
-    : { defaultQueueType: initial, ...merge };
-}
-
 export function planSettings(
   definitions: Definitions,
   vhost: string,

@@ -1,5 +1,7 @@
 /** The kinds of trouble that `status`, `check`, the metrics, the alerts and the page all report, with their remedies. */
+
 import type { ReturnCause } from "@amqp/broker";
+import { CLUSTER_REMEDY } from "../rabbitmq-plugins.ts";
 
 export const STORAGE_REMEDY =
   "raise the limit, free disk space, or consume the queues with the most bytes (not always those with the most messages)";
@@ -101,6 +103,13 @@ const KINDS = {
     "Default password in use",
     "change the password, or name the user in AMQP_LOOPBACK_USERS",
   ],
+  "default-user-left": [
+    "warning",
+    "Default user left over",
+    "delete the user; if clients need it, change its password or add it to the definitions",
+  ],
+  "separate-broker": ["warning", "Cluster not formed", CLUSTER_REMEDY],
+  "setting-ignored": ["warning", "Setting ignored", "replace or remove the setting"],
   "certificate-expiring": [
     "warning",
     "Certificate expiring",

@@ -11,7 +11,7 @@ import { Backlogs, ENTITY_USES_TOPIC } from "./backlogs.ts";
 import { BlockedPublishers } from "./blocked.ts";
 import { ofCertificate } from "./certificates.ts";
 import { DeadLetters } from "./dead-letters.ts";
-import { ofDefaultPasswords } from "./default-passwords.ts";
+import { ofDefaultPasswords, ofLeftDefaultUsers } from "./default-users.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
 import { ofKeys } from "./keys.ts";
@@ -65,6 +65,10 @@ export interface HealthOptions {
   readonly queueTroubleAfterMs: number | undefined;
   /** Other machines can log in with a password. */
   readonly acceptsRemotePasswords: boolean;
+  /** The users of the definitions, if those take the place of the default user. */
+  readonly importedUsers?: readonly string[] | undefined;
+  /** The troubles that follow from the settings alone. */
+  readonly settingTroubles?: readonly Trouble[];
   readonly probeServers: ServerProbe;
   /** Resolves to the number of gateways that should run now. */
   readExpectedGateways(): Promise<number>;
@@ -90,6 +94,7 @@ export class HealthWatch {
   #expectedGateways: number = 1;
   #freeDiskBytes: number | undefined;
   #defaultPasswords: readonly Trouble[] = [];
+  #leftDefaultUsers: readonly Trouble[] = [];
   #keys: readonly Trouble[] = [];
 
   constructor(broker: RunningBroker, options: HealthOptions) {
@@ -178,6 +183,11 @@ export class HealthWatch {
         this.#keys = await ofKeys(this.#options.storeDir).catch(() => this.#keys);
         if (this.#options.acceptsRemotePasswords)
           this.#defaultPasswords = await ofDefaultPasswords(this.#broker).catch(() => this.#defaultPasswords);
+        const { importedUsers } = this.#options;
+        if (importedUsers !== undefined)
+          this.#leftDefaultUsers = await ofLeftDefaultUsers(this.#broker, importedUsers).catch(
+            () => this.#leftDefaultUsers,
+          );
         await this.#deadLetters.count(this.#broker);
         // A deep backlog takes a while to measure, so that begins before an operator asks.
         if (this.#broker.statistics().fullStreams?.length) void this.#largest.refresh();
@@ -235,6 +245,7 @@ export class HealthWatch {
       troubles.push(limit === SUBJECT_LIMIT ? { ...full, remedy: KEYS_REMEDY } : full);
     }
     troubles.push(...ofDisk(this.#freeDiskBytes), ...this.#defaultPasswords, ...this.#keys, ...this.#backlogs.troubles);
+    troubles.push(...this.#leftDefaultUsers, ...(this.#options.settingTroubles ?? []));
     troubles.push(...this.#blocked.troubles(troubles.some(({ kind }) => kind === "storage-full")));
     const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
       if (recent > 0)

@@ -28,11 +28,16 @@ export function withFeatures(metadata: Metadata | undefined, changes: StoredFeat
   return { ...metadata, [METADATA_KEY]: JSON.stringify({ ...featuresIn(metadata), ...changes }) };
 }
 
+/** Returns the folder in which the embedded server keeps the bucket. */
+export function bucketFolder(dataDir: string, bucket: string): string {
+  return join(dataDir, "jetstream", "$G", "streams", `KV_${bucket}`);
+}
+
 /** The profile of the embedded server's data, whether that server runs or not. */
 export function profileInFolder(dataDir: string, bucket: string): Profile | undefined {
   if (existsSync(join(dataDir, PROFILE_FILE))) return "rabbitmq";
   try {
-    const file = join(dataDir, "jetstream", "$G", "streams", `KV_${bucket}`, "meta.inf");
+    const file = join(bucketFolder(dataDir, bucket), "meta.inf");
     return featuresIn(JSON.parse(readFileSync(file, "utf8")).metadata).profile;
   } catch {
     // The start also asks the running server.

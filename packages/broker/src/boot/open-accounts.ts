@@ -7,7 +7,7 @@ import { Health } from "@amqp/core";
 import { NatsPermissions } from "@amqp/core/nats";
 import { childLogger } from "@amqp/core/ports";
 import { StorageRolledBack } from "@amqp/jetstream/internal";
-import { type Account, NatsAuthenticator, type NatsLogin, type NatsPair } from "@amqp/protocols";
+import { type Account, Management, NatsAuthenticator, type NatsLogin, type NatsPair } from "@amqp/protocols";
 import { atMost } from "@amqp/util";
 import { upgradeAccount, upgradeOptions } from "../deprecated.ts";
 import { Monitored } from "./monitor.ts";
@@ -15,8 +15,9 @@ import { type BrokerOptions, type RunningBroker, toRunningBroker, withBootError 
 import { openLogin } from "./open-login.ts";
 import type { VirtualHosts } from "./open-management.ts";
 import { openStorage } from "./open-storage.ts";
-import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
+import { closeOnFailure, type OpenVirtualHost, openVirtualHost, type Storage } from "./open-virtual-host.ts";
 import { type OpenAccount, ServedAccount } from "./served-account.ts";
+import { readStoreId } from "./store-id.ts";
 
 export type { NatsLogin, NatsPair } from "@amqp/protocols";
 
@@ -30,7 +31,12 @@ export interface AccountsOptions extends BrokerOptions {
   readonly accounts: ReadonlyMap<string, (() => Promise<NatsPair>) | Omit<NatsPair, "close">>;
   /** Connects to NATS as that login; rejects with the client's own error where NATS refuses it. */
   dial(login: NatsLogin): Promise<NatsPair>;
+  /** Called when an account has returned with an empty store, before its clients are served again. */
+  readonly restore?: ((account: string, management: Management) => Promise<void>) | undefined;
 }
+
+/** Runs each time that an account is opened, before its clients are served. */
+type Prepare = (storage: Storage, opened: OpenVirtualHost) => Promise<void>;
 
 const CLOSE_STEP_TIMEOUT_MS = 5_000;
 
@@ -53,9 +59,19 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   const accounts = new Map(
     [...options.accounts].map(([name, connect]) => {
       let { afterRollback = false } = options;
+      let knownStore: string | undefined;
+      const prepare: Prepare = async (storage, { virtualHost }) => {
+        if (options.restore === undefined) return;
+        const id = await readStoreId(storage);
+        if (knownStore !== undefined && id !== knownStore) {
+          const management = new Management(virtualHost);
+          await options.restore(name, management).finally(() => management.close());
+        }
+        knownStore = id;
+      };
       const open = (lose: (error: Error) => void): Promise<OpenAccount> =>
         openAccount(
-          { ...options, afterRollback },
+          { ...options, afterRollback, prepare },
           name,
           upgradeAccount(connect),
           (error) => {
@@ -105,7 +121,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
 
 /** Opens an account's stream, bucket and topology with the gateway's own login. It leads if no other replica does. */
 async function openAccount(
-  options: AccountsOptions,
+  options: AccountsOptions & { readonly prepare: Prepare },
   name: string,
   connect: () => Promise<NatsPair>,
   lose: (error: Error) => void,
@@ -124,6 +140,9 @@ async function openAccount(
     await connections.close();
   };
   const leading = await closeOnFailure(withBootError(openVirtualHost(virtualHost)), { close });
+  await closeOnFailure(options.prepare(storage, leading), {
+    close: () => atMost(CLOSE_STEP_TIMEOUT_MS, leading.close()).finally(close),
+  });
   /** The functions that close each login's virtual host. */
   const logins = new Set<(reason: string) => void>();
 

@@ -58,7 +58,7 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const { callout } = broker;
   const hasCallout = visits === true ? broker.lacksCallout !== true : callout !== undefined;
   const enforcer = serves(root.profile, "gateway-permissions") ? "gateway" : hasCallout ? "callout" : "none";
-  const users = new UserStore(bucket, root, enforcer);
+  const users = new UserStore(bucket, root, enforcer, () => virtualHosts.names());
   const close = async (): Promise<void> => undefined;
   if (visits === true) return { authenticator: keysOnly(root), users, close };
   const { oauth } = broker;
@@ -103,14 +103,21 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
 
 /** A gateway whose settings define no user leaves those of the other running gateways alone. */
 async function configure(store: UserStore, { auth, root, broker, storage }: UsersOptions): Promise<void> {
-  const { users = [], keepsConfigured } = auth;
-  const isJoining = users.length === 0 && broker.callout === undefined && root.isServedElsewhere;
+  const { users = [], keptDefaultUser, keepsConfigured } = auth;
+  const definesUsers = users.length > 0 || keptDefaultUser !== undefined;
+  const isJoining = !definesUsers && broker.callout === undefined && root.isServedElsewhere;
   if (keepsConfigured === true || isJoining) return;
   const audit = (action: string, name: string): void =>
     storage.virtualHost.log.info({ source: "settings", audit: `user ${action}`, object: name }, "audit");
-  await store.configure(users, audit).catch((error: unknown) => {
+  await store.configure(users, audit, keptDefaultUser).catch((error: unknown) => {
     throw error instanceof InvalidUser ? new BootError(error.message) : error;
   });
+  for (const { name } of users.filter(({ followsSettings }) => followsSettings !== undefined))
+    if ((await store.find(name))?.followsSettings?.includes("password") !== true)
+      storage.virtualHost.log.warn(
+        {},
+        `the default password does not apply to ${name}, because the stored users have been changed: use amqp-gateway user set`,
+      );
 }
 
 /** Opens virtual hosts on NATS connections that the callout restricts. */

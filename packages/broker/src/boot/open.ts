@@ -60,6 +60,7 @@ import { Tenants } from "./open-tenants.ts";
 import { openUsers } from "./open-users.ts";
 import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens } from "./options.ts";
+import { readStoreId } from "./store-id.ts";
 import { authInForce } from "./stored-users.ts";
 
 export type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens };
@@ -70,6 +71,8 @@ export interface RunningBroker extends BrokerManagement {
   listen(options: ListenOptions): Promise<Listening>;
   /** The users that may log in only from this machine. */
   readonly loopbackUsers?: readonly string[];
+  /** Resolves to a text that changes when NATS returns with an empty store. Absent with NATS accounts. */
+  storeId?(): Promise<string>;
   /** The URLs from which the keys for tokens could last not be read. A call also repeats the fetches that are due. */
   failingIssuers?(): readonly { readonly issuer: string; readonly reason: string }[];
   /** AMQP of any version, for connections that come over another protocol of a port: WebSockets. */
@@ -192,6 +195,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       virtualHosts,
       issuers,
       users: logins?.users,
+      storeId: () => readStoreId(storage),
       close: async () => {
         await logins?.close();
         await end();
@@ -230,6 +234,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     lost,
     virtualHosts,
     close,
+    storeId: () => readStoreId(storage),
     issuers,
     monitored,
     profile: options.profile,
@@ -314,6 +319,7 @@ export interface Opened {
   readonly unconfirmed?: number | undefined;
   readonly loopbackUsers?: readonly string[] | undefined;
   readonly issuers?: Issuers;
+  storeId?(): Promise<string>;
   readonly authenticator: Authenticator;
   readonly users?: Users | undefined;
   readonly log: Log;
@@ -344,6 +350,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
     loopbackUsers,
+    ...(opened.storeId && { storeId: opened.storeId }),
     failingIssuers: () =>
       [...(opened.issuers ?? [])].flatMap(([issuer, check]) => {
         const reason = check();

@@ -161,6 +161,8 @@ export type AuthOptions =
       readonly kind: "users";
       readonly vhosts?: readonly string[] | "*";
       readonly users?: readonly User[];
+      /** A default user that is not created, but stays if an earlier start has stored it. */
+      readonly keptDefaultUser?: User;
       readonly keepsConfigured?: boolean;
     }
   | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }

@@ -1,5 +1,6 @@
 import { type NamedFile, toFile } from "@amqp/admin/util";
 import type { AuthOptions as BrokerAuth } from "@amqp/broker";
+import type { Logins } from "../rabbitmq/logins.ts";
 import { servesOnlyServiceBusRemotely } from "../servicebus/emulator.ts";
 import { hasServiceBus } from "../servicebus/service-bus-config.ts";
 import type { SettingName } from "../settings/settings.ts";
@@ -23,7 +24,7 @@ const AUTH_MODE_OF_SETTING: readonly (readonly [SettingName, AuthConfig["kind"]]
 const NATS_LOGIN_SETTINGS = ["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey"] as const;
 
 /** @throws BadSetting */
-export function readAuth(given: Gathered): AuthConfig {
+export function readAuth(given: Gathered, { defaultUser }: Logins = {}): AuthConfig {
   const mode = read({ auth: readAuthMode(given) }, "auth");
   // These modes have the virtual hosts and Service Bus settings of `none`.
   const family = mode === "users" || mode === "keys" ? "none" : mode;
@@ -36,7 +37,15 @@ export function readAuth(given: Gathered): AuthConfig {
   const hosts = given.vhosts && readVirtualHosts(given.vhosts, profileHas(given, "escaped-names"));
   if (servesOnlyServiceBusRemotely(given)) return { ...hosts, kind: "none", isLocalOnly: true };
   if (mode === "none" || mode === "keys") return { ...hosts, kind: mode };
-  if (mode === "users") return { ...hosts, kind: "users", users: readUsers(given) };
+  if (mode === "users") {
+    const users = readUsers(given, defaultUser?.isCreated ? defaultUser.user : undefined);
+    return {
+      ...hosts,
+      kind: "users",
+      users,
+      ...(defaultUser?.isCreated === false && { keptDefaultUser: defaultUser.user }),
+    };
+  }
   if (mode === "nats") return readNats(given);
   return { kind: "jwt", orgClaim: needed(given, "jwtOrgClaim").text, ...readTokens(given, "AMQP_AUTH=jwt") };
 }

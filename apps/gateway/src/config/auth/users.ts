@@ -57,10 +57,11 @@ export function readAuthMode(given: Gathered): Given {
 }
 
 /** @throws BadSetting */
-export function readUsers(given: Gathered): readonly User[] {
+export function readUsers(given: Gathered, defaultUser: User | undefined): readonly User[] {
   const { user, users, natsUrl } = given;
   const enforcer = profileHas(given, "gateway-permissions") ? "gateway" : natsUrl === undefined ? "callout" : "none";
   const all = [
+    ...(defaultUser === undefined ? [] : [defaultUser]),
     ...(user === undefined || isClientVariable(user) ? [] : [readAdministrator(user)]),
     ...(users === undefined ? [] : readList(users, enforcer)),
   ];
@@ -75,7 +76,6 @@ function readAdministrator(given: Given): User {
   return explained(given.from, () => ({
     ...readUser(name, { password, tags: ["administrator"] }),
     permissions: "all",
-    ...(given.isDefault && { isDefault: true }),
   }));
 }
 
@@ -112,7 +112,8 @@ function table(value: unknown, name: string, keys?: readonly string[]): Readonly
   return value;
 }
 
-function explained(place: string, read: () => User): User {
+/** Names `place` in the error for an invalid user. @throws BadSetting */
+export function explained(place: string, read: () => User): User {
   try {
     return read();
   } catch (error) {

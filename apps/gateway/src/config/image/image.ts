@@ -29,6 +29,8 @@ export interface ImageStart {
   readonly env: Env;
   /** The defaults of RabbitMQ's image apply. */
   readonly replacesRabbitMq: boolean;
+  /** A setting that names or discovers another node, in files that are not applied. */
+  readonly peerSetting?: Given | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -41,7 +43,7 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   const warnings: string[] = [];
   let given = withEmulatorSigns(withRabbitMqVolume(own, warnings), env, warnings);
   const sign = findRabbitMqSign(env);
-  const { login, restriction } = findRabbitMqRules(env);
+  const { login, restriction, peerSetting } = findRabbitMqRules(env);
   const rule = restriction ?? login;
   const rabbitMq = findRabbitMqCause(given, sign, rule);
   if (rabbitMq !== undefined) {
@@ -61,7 +63,13 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   if (read(given, "allowAnonymous"))
     given = withDefaults(given, given.allowAnonymous?.from ?? "", { serviceBusEmulatorKey: "remote" });
   if (publishesPage(given, isDev)) given = withDefaults(given, "the image", { managementHost: EVERY_ADDRESS });
-  return { given, env, replacesRabbitMq: rabbitMq !== undefined, warnings };
+  return {
+    given,
+    env,
+    replacesRabbitMq: rabbitMq !== undefined,
+    warnings,
+    ...(rabbitMq === undefined && { peerSetting }),
+  };
 }
 
 /** Applies the emulator's variables and its mounted Config.json. @throws BadSetting */

@@ -3,9 +3,10 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { isFile } from "../rabbitmq/conf.ts";
+import { findPeerSetting } from "../rabbitmq/peers.ts";
 import { type AccessKeys, findAccessKeys } from "../rabbitmq/restrictions.ts";
 import { ADVANCED_FILE, PLUGINS_FILE, readSources, SHELL_FILE } from "../rabbitmq/sources.ts";
-import { BadSetting } from "../sources/gather.ts";
+import { BadSetting, type Given } from "../sources/gather.ts";
 
 type Env = Machine["env"];
 
@@ -25,9 +26,10 @@ const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
 const findVariable = (env: Env, names: RegExp): string | undefined =>
   Object.keys(env).find((name) => names.test(name) && env[name]);
 
-/** The first variable or mounted key that defines a login, and the first that restricts access in another way. @throws BadSetting */
-export function findRabbitMqRules(env: Env): AccessKeys {
-  return findAccessKeys(readSources(withRabbitMqFiles(env, []), [], { isPreview: true }));
+/** Finds the variables and mounted keys that count even if RabbitMQ's settings are not applied. @throws BadSetting */
+export function findRabbitMqRules(env: Env): AccessKeys & { readonly peerSetting: Given | undefined } {
+  const conf = readSources(withRabbitMqFiles(env, []), [], { isPreview: true });
+  return { ...findAccessKeys(conf), peerSetting: findPeerSetting(conf) };
 }
 
 /** A variable or a file that only RabbitMQ's image would be given. */

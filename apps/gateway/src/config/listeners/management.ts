@@ -22,6 +22,10 @@ export interface ManagementConfig {
   readonly pathPrefix?: string;
   /** Only a `Bearer` with a token logs in. */
   readonly isTokensOnly?: boolean;
+  /** The page asks for the login again after this time. */
+  readonly loginTimeoutMinutes?: number;
+  /** The value of the header `Strict-Transport-Security`. */
+  readonly hstsPolicy?: string;
 }
 
 /** Where RabbitMQ serves HTTPS. */
@@ -45,6 +49,7 @@ export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined):
     throw bad(plain, "is also the port for HTTPS", { instead: "set it to none, or to another port" });
   const isReadOnly = read(given, "managementReadOnly");
   const url = readUrl(given);
+  const loginTimeoutMinutes = read(given, "managementLoginTimeout");
   return {
     host: host.text,
     port,
@@ -53,6 +58,8 @@ export function readManagement(given: Gathered, amqpTls: TlsConfig | undefined):
     ...(isTlsOnly && { isTlsOnly }),
     ...(url && { url }),
     ...readPathPrefix(given),
+    ...readHsts(given),
+    ...(loginTimeoutMinutes !== undefined && { loginTimeoutMinutes }),
     ...(read(given, "managementTokensOnly") && { isTokensOnly: true }),
   };
 }
@@ -83,6 +90,12 @@ function readPathPrefix({ managementPathPrefix: given }: Gathered): Pick<Managem
   if (given === undefined || path === "") return {};
   if (/^(\/[\w~-][\w.~-]*)+$/.test(`/${path}`)) return { pathPrefix: `/${path}` };
   throw bad(given, "is not a path", { instead: "write /mq, with letters, digits and . _ ~ -" });
+}
+
+function readHsts({ managementHsts: given }: Gathered): Pick<ManagementConfig, "hstsPolicy"> {
+  if (given === undefined) return {};
+  if (/^[\t -~]+$/.test(given.text)) return { hstsPolicy: given.text };
+  throw bad(given, "is not the value of an HTTP header", { instead: "write max-age=31536000" });
 }
 
 function readUrl({ managementUrl: given }: Gathered): string | undefined {

@@ -78,6 +78,8 @@ class Listeners {
     const plain = chosen ?? (isLegacyTls ? undefined : port);
     this.#set("managementPort", plain);
     this.#set("managementPathPrefix", take(conf, "management.path_prefix"));
+    this.#set("managementLoginTimeout", take(conf, "management.login_session_timeout"));
+    this.#set("managementHsts", take(conf, "management.hsts.policy"));
     this.#set("managementTokensOnly", take(conf, "management.disable_basic_auth"));
     this.#set("managementOauth", takeJson(conf, "management.oauth_"));
     this.narrow("managementHost", [tcpAddress, address, secure && take(conf, "management.ssl.ip")]);

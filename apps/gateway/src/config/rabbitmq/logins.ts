@@ -1,10 +1,14 @@
 /** Maps RabbitMQ's default user, its tags and permissions, and the users of loaded definitions onto settings. */
 import { readFileSync } from "node:fs";
 import { decodeText, isObject, jsonContent, jsonFilesOf, toFile, unreadable } from "@amqp/admin/util";
+import { readUser, type User } from "@amqp/broker";
+import { withPermission } from "@amqp/broker/internal";
+import { explained } from "../auth/users.ts";
 import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
 import { bad, required, toggle } from "../sources/values.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { isImageDefault } from "./listeners.ts";
+import { findLoginRule, type LoginFacts, type LoginRule } from "./login-rules.ts";
 
 export const RIGHTS: readonly string[] = ["configure", "write", "read"];
 
@@ -15,8 +19,20 @@ interface Context {
   readonly warnings: string[];
 }
 
+/** The results that no setting of the gateway expresses. */
+export interface Logins {
+  readonly defaultUser?: {
+    readonly user: User;
+    readonly from: string;
+    /** Otherwise it only stays if it is stored. */
+    readonly isCreated: boolean;
+  };
+  /** The users of the definitions, if those take the default user's place. */
+  readonly importedUsers?: readonly string[];
+}
+
 /** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
-export function applyLogins(given: Gathered, conf: Conf, context: Context): void {
+export function applyLogins(given: Gathered, conf: Conf, context: Context): Logins {
   const none = take(conf, "loopback_users");
   if (none !== undefined && none.text !== "none")
     throw bad(none, "can only be none", { instead: "write loopback_users.NAME = true" });
@@ -27,70 +43,100 @@ export function applyLogins(given: Gathered, conf: Conf, context: Context): void
   const local = none === undefined ? named.filter(([, value]) => toggle(value)) : [];
   const guest = named.find(([name]) => name === "guest")?.[1];
   const remoteGuest = none ?? (guest === undefined || toggle(guest) ? undefined : guest);
-  Object.assign(given, readLogins(given, conf, remoteGuest, context));
+  const logins = applyLoginRule(given, conf, remoteGuest, context);
   // The image opens only a guest that the settings define. An imported one has a password that nobody chose for this broker.
-  const isGuestLocal = isImageDefault(remoteGuest) && !definesGuest(given);
+  const isGuestLocal = isImageDefault(remoteGuest) && !definesGuest(given, logins);
   const source = local[0]?.[1] ?? none ?? named.find(([, value]) => !(isGuestLocal && isImageDefault(value)))?.[1];
   const names = [...local.map(([name]) => name), ...(isGuestLocal ? ["guest"] : [])];
   if (source !== undefined) given.loopbackUsers ??= { ...source, text: names.join(",") || "none" };
+  return logins;
 }
 
-function definesGuest(given: Gathered): boolean {
-  return [given.user?.text.match(/^([^:]+):/)?.[1], ...namesOf(listedUsers(given))].includes("guest");
+function definesGuest(given: Gathered, { defaultUser }: Logins): boolean {
+  const names = [defaultUser?.user.name, given.user?.text.match(/^([^:]+):/)?.[1], ...namesOf(listedUsers(given))];
+  return names.includes("guest");
 }
 
-function readLogins(given: Gathered, conf: Conf, remoteGuest: Given | undefined, context: Context): Gathered {
-  const { loadsDefinitions, warnings } = context;
-  const [user, password] = [take(conf, "default_user"), take(conf, "default_pass")];
-  const rights = readRights(conf, context.defaultVhost);
-  const explicit = user ?? password ?? rights?.source;
+/** Gathers the facts for the table in login-rules.ts, and applies its row. @throws BadSetting */
+function applyLoginRule(given: Gathered, conf: Conf, remoteGuest: Given | undefined, context: Context): Logins {
+  const keys = takeDefaultUser(conf);
+  const name = keys.user?.text ?? "guest";
+  const ownLogin = findOwnLogin(given);
+  const implied = hasOtherAccess(given) ? undefined : remoteGuest;
+  const source = keys.source ?? implied ?? (context.loadsDefinitions ? given.definitions : undefined);
+  // The files are read only where their users can change the result.
+  const importedUsers = source !== undefined && ownLogin === undefined ? definedUsers(given) : [];
+  const facts: LoginFacts = {
+    hasOwnLogin: ownLogin !== undefined,
+    defaultUser: keys.source ? "named" : implied ? "implied" : "none",
+    loadedBy: context.loadsDefinitions ? "rabbitmq" : given.definitions ? "gateway" : "nobody",
+    imports: importedUsers.includes(name) ? "default" : importedUsers.length > 0 ? "others" : "none",
+  };
+  const rule = findLoginRule(facts);
+  context.warnings.push(...warningsOf(rule, keys, ownLogin ?? given.definitions));
+  if (rule.logins === "unchanged" || source === undefined) return {};
+  given.auth = { text: "users", from: source.from };
+  if (rule.defaultUser === "ignored") return { importedUsers };
+  const user = explained(source.from, () => toUser(keys, context.defaultVhost));
+  const isCreated = rule.defaultUser === "created";
+  return { defaultUser: { user, from: source.from, isCreated }, ...(!isCreated && { importedUsers }) };
+}
+
+function findOwnLogin(given: Gathered): Given | undefined {
+  if (given.user?.text.includes(":")) return given.user;
   const auth = required(given, "auth");
-  const ownLogin = given.user?.text.includes(":")
-    ? given.user
-    : auth.isDefault || auth.text === "users"
-      ? undefined
-      : auth;
-  if (ownLogin !== undefined) {
-    if (explicit !== undefined) warnings.push(`${explicit.from} is ignored because ${ownLogin.from} is set`);
-    return {};
-  }
-  const hasOtherAccess =
-    !auth.isDefault ||
-    given.users ||
-    given.oauth ||
-    given.certificateLogin ||
-    given.natsUrl ||
-    given.serviceBusKeys ||
-    toggle(required(given, "allowAnonymous"));
-  const source =
-    explicit ?? (hasOtherAccess ? undefined : remoteGuest) ?? (loadsDefinitions ? given.definitions : undefined);
-  if (source === undefined) return {};
-  const [name, secret] = [user?.text ?? "guest", password?.text ?? "guest"];
-  const defined = definedUsers(given);
-  if (explicit === undefined ? defined.length > 0 : defined.includes(name)) {
-    if (explicit !== undefined)
-      warnings.push(`${explicit.from} is ignored because the definitions have the user ${name}`);
-    return { auth: { ...source, text: "users" } };
-  }
-  if (source === given.definitions) return {};
+  return auth.isDefault || auth.text === "users" ? undefined : auth;
+}
+
+function hasOtherAccess(given: Gathered): boolean {
+  const other = given.users ?? given.oauth ?? given.certificateLogin ?? given.natsUrl ?? given.serviceBusKeys;
+  return other !== undefined || !required(given, "auth").isDefault || toggle(required(given, "allowAnonymous"));
+}
+
+/** `rival`: the setting because of which no default user is created. */
+function warningsOf({ defaultUser }: LoginRule, keys: DefaultUserKeys, rival: Given | undefined): readonly string[] {
+  const { source, user, password, rights } = keys;
+  if (defaultUser === "ignored") return source ? [`${source.from} is ignored because ${rival?.from} is set`] : [];
+  const name = user?.text ?? "guest";
+  if (defaultUser === "kept")
+    return [`as in RabbitMQ, the default user ${name} is not created because ${rival?.from} is set`];
+  if (source === undefined)
+    return [
+      "on data without users, the administrator guest is created with the default password: set RABBITMQ_DEFAULT_PASS",
+    ];
+  if ((password?.text ?? "guest") !== "guest") return [];
+  return [`the ${rights ? "user" : "administrator"} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`];
+}
+
+interface DefaultUserKeys {
+  readonly user: Given | undefined;
+  readonly password: Given | undefined;
+  readonly rights: Rights | undefined;
+  /** The first of these that is set. */
+  readonly source: Given | undefined;
+}
+
+interface Rights {
+  readonly source: Given;
+  readonly tags: readonly string[];
+  readonly patterns: Readonly<Record<string, string>>;
+}
+
+function takeDefaultUser(conf: Conf): DefaultUserKeys {
+  const [user, password, rights] = [take(conf, "default_user"), take(conf, "default_pass"), takeRights(conf)];
+  return { user, password, rights, source: user ?? password ?? rights?.source };
+}
+
+/** @throws BadSetting, InvalidUser */
+function toUser({ user, password, rights, source }: DefaultUserKeys, vhost: string): User {
   checkDefaultUser(user, password);
   if (password?.text === "" && rights === undefined) throw bad(password, "is empty", { instead: "set a password" });
-  if (explicit === undefined) {
-    warnings.push(
-      "on data without users, the administrator guest is created with the default password: set RABBITMQ_DEFAULT_PASS",
-    );
-    return { user: { ...source, text: "guest:guest", isDefault: true } };
-  }
-  if (secret === "guest")
-    warnings.push(
-      `the ${rights ? "user" : "administrator"} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`,
-    );
-  if (rights === undefined) return { user: { ...source, text: `${name}:${secret}` } };
-  const listed = listedUsers(given);
-  // An invalid list is reported where it is read.
-  if (listed === undefined) return {};
-  const restricted = { name, password: secret, tags: rights.tags, permissions: rights.permissions };
-  return { users: { ...(given.users ?? rights.source), text: JSON.stringify([...listed, restricted]) } };
+  const login = readUser(user?.text ?? "guest", {
+    password: password?.text ?? "guest",
+    tags: rights?.tags ?? ["administrator"],
+  });
+  const record: User = rights ? withPermission(login, vhost, rights.patterns) : { ...login, permissions: "all" };
+  return source === undefined ? { ...record, isDefault: true } : { ...record, followsSettings: ["password", "rights"] };
 }
 
 /** @throws BadSetting */
@@ -102,17 +148,14 @@ function checkDefaultUser(user: Given | undefined, password: Given | undefined):
 }
 
 /** Undefined if the default user is an administrator with every right. */
-function readRights(
-  conf: Conf,
-  vhost: string,
-): { readonly source: Given; readonly tags: readonly string[]; readonly permissions: object } | undefined {
+function takeRights(conf: Conf): Rights | undefined {
   const named = takeAll(conf, "default_user_tags.");
   const tags = named.length === 0 ? ["administrator"] : named.flatMap(([tag, value]) => (toggle(value) ? tag : []));
   const patterns = RIGHTS.map((right) => take(conf, `default_permissions.${right}`));
   const isAdministrator = tags.includes("administrator") && !tags.includes("impersonator");
   const source = patterns.find((each) => each && each.text !== ".*") ?? (isAdministrator ? undefined : named[0]?.[1]);
   const rights = Object.fromEntries(RIGHTS.map((right, at) => [right, patterns[at]?.text ?? ".*"]));
-  return source && { source, tags, permissions: { [vhost]: rights } };
+  return source && { source, tags, patterns: rights };
 }
 
 /** The users of AMQP_USERS; undefined if it is not a list. */
@@ -125,7 +168,7 @@ function listedUsers({ users }: Gathered): readonly unknown[] | undefined {
   }
 }
 
-function definedUsers({ definitions }: Gathered): readonly unknown[] {
+function definedUsers({ definitions }: Gathered): readonly string[] {
   if (definitions === undefined) return [];
   return jsonFilesOf(toFile(definitions)).flatMap((file) => {
     try {
@@ -137,6 +180,6 @@ function definedUsers({ definitions }: Gathered): readonly unknown[] {
   });
 }
 
-function namesOf(users: unknown): readonly unknown[] {
-  return Array.isArray(users) ? users.filter(isObject).map(({ name }) => name) : [];
+function namesOf(users: unknown): readonly string[] {
+  return Array.isArray(users) ? users.filter(isObject).map(({ name }) => String(name)) : [];
 }

@@ -6,10 +6,15 @@ import { isTexts, pairOf, pairsOf, type Term } from "./erlang-terms.ts";
 export const OAUTH_PLUGIN: string = "rabbitmq_auth_backend_oauth2";
 const HTTPS_KEYS = /^(cacertfile|depth|peer_verification|hostname_verification|fail_if_no_peer_cert|crl_check)$/;
 
+/** The keys of rabbitmq.conf that RabbitMQ's schema file puts into `key_config`. */
+const KEY_CONFIG = /^auth_oauth2\.(default_key|signing_keys|jwks_url|https|algorithms)(\.|$)/;
+
 type Entry = readonly [key: string, text: string];
 
 /** A term replaces the same key or table of rabbitmq.conf. `place`: the file or variable. @throws BadSetting */
 export function applyOAuthTerms(conf: Conf, section: Term, place: string): void {
+  if (pairsOf(section, `${OAUTH_PLUGIN} in ${place}`).some(([name]) => name === "key_config"))
+    for (const key of conf.keys()) if (KEY_CONFIG.test(key)) conf.delete(key);
   for (const [name, term] of propertiesOf(section, place)) {
     const source = { text: "", from: `${name} in ${place}` };
     const key = `auth_oauth2.${keyOf(name)}`;

@@ -3,6 +3,7 @@
  * A key that restricts access is applied, or stops the start.
  */
 
+import type { InitialLimits } from "@amqp/broker";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { storesQueueType } from "../broker/profile-settings.ts";
 import { integer } from "../settings/setting-types.ts";
@@ -11,9 +12,12 @@ import type { Gathered, Given } from "../sources/gather.ts";
 import { bad, parseAs, profileHas, quoted } from "../sources/values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
+import { takeDefaultLimits } from "./default-limits.ts";
 import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
-import { applyLogins } from "./logins.ts";
+import { applyLogins, type Logins } from "./logins.ts";
+import { findPeerSetting } from "./peers.ts";
 import { checkRestrictions, restrictAnonymous, TRUST_STORE_PLUGIN } from "./restrictions.ts";
+import { type IgnoredSetting, takeRisky } from "./risky-keys.ts";
 import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
 /** They are always served. */
@@ -40,12 +44,22 @@ const REPLACED: Readonly<Record<string, string>> = {
   "disk_free_limit.": "the reserve is not adjustable; set AMQP_STREAM_MAX_BYTES to limit the storage",
 };
 
+/** The gateway's settings, and the results of RabbitMQ's that none of them expresses. */
+export interface ResolvedSettings extends Logins {
+  readonly given: Gathered;
+  readonly warnings: string[];
+  /** The first setting that names or discovers another node. */
+  readonly peerSetting?: Given | undefined;
+  readonly ignoredSettings?: readonly IgnoredSetting[];
+  readonly defaultLimits?: readonly InitialLimits[];
+}
+
 /** @throws BadSetting */
 export function withRabbitMqSettings(
   own: Gathered,
   env: Machine["env"],
   hasImageDefaults: boolean = false,
-): { given: Gathered; warnings: string[] } {
+): ResolvedSettings {
   if (!profileHas(own, "rabbitmq-configuration")) {
     const ignored = SUPPORTED_VARIABLES.filter((name) => env[name]);
     return { given: own, warnings: ignored.map((name) => `${name} is ignored without AMQP_PROFILE=rabbitmq`) };
@@ -54,15 +68,9 @@ export function withRabbitMqSettings(
   const conf = readSources(env, warnings, { defaults: hasImageDefaults ? IMAGE_DEFAULTS : undefined });
   const given = { ...own };
   applyDefinitions(given, conf);
-  for (const [key, [name, convert]] of Object.entries(LIMITS)) {
-    const value = take(conf, key);
-    if (value !== undefined && key === "max_message_size" && toNumber(value) > 2 ** 24)
-      warnings.push(
-        `${value.from} cannot raise the limit above max_payload of NATS, which is 16 MiB on the embedded server`,
-      );
-    if (value !== undefined && given[name]?.isDefault) given[name] = toLimit(name, value, convert(toNumber(value)));
-  }
+  applyLimits(given, conf, warnings);
   if (conf.get(OLD_ADDRESSES)?.text === "true") conf.delete(OLD_ADDRESSES);
+  const peerSetting = findPeerSetting(conf);
   for (const name of NODE_NAME_VARIABLES) conf.delete(name);
   applyListeners(given, conf, warnings);
   const perObject = take(conf, "prometheus.return_per_object_metrics");
@@ -72,10 +80,12 @@ export function withRabbitMqSettings(
     given.vhosts = { ...vhost, text: own.vhosts ? `${own.vhosts.text},${vhost.text}` : vhost.text };
   applyBackends(given, conf);
   const loadsDefinitions = given.definitions !== own.definitions;
-  applyLogins(given, conf, { loadsDefinitions, defaultVhost: vhost?.text ?? "/", warnings });
+  const logins = applyLogins(given, conf, { loadsDefinitions, defaultVhost: vhost?.text ?? "/", warnings });
   const queueType = storesQueueType(given) ? take(conf, "default_queue_type") : undefined;
   if (queueType !== undefined) given.defaultQueueType ??= queueType;
-  checkRestrictions(given, conf);
+  // A virtual host that appears when a client names it has no moment at which it could get its limits.
+  const defaultLimits = storesQueueType(given) && given.vhosts?.text !== "*" ? takeDefaultLimits(conf) : [];
+  checkRestrictions(given, conf, logins);
   restrictAnonymous(given, conf);
   // These keys had to stay for the check above.
   if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
@@ -84,9 +94,23 @@ export function withRabbitMqSettings(
   warnings.push(...takeInactive(given, conf));
   for (const [prefix, remedy] of Object.entries(REPLACED))
     for (const [, { from }] of takeAll(conf, prefix)) warnings.push(`${from} has no effect: ${remedy}`);
+  const ignoredSettings = takeRisky(given, conf);
+  for (const { from, risk, remedy } of ignoredSettings) warnings.push(`${from} has no effect: ${risk}; ${remedy}`);
   for (const from of new Set([...conf.values()].map((value) => value.from)))
     warnings.push(`${from} is not supported and has no effect`);
-  return { given, warnings };
+  return { given, warnings, ...logins, peerSetting, ignoredSettings, defaultLimits };
+}
+
+/** @throws BadSetting */
+function applyLimits(given: Gathered, conf: Conf, warnings: string[]): void {
+  for (const [key, [name, convert]] of Object.entries(LIMITS)) {
+    const value = take(conf, key);
+    if (value !== undefined && key === "max_message_size" && toNumber(value) > 2 ** 24)
+      warnings.push(
+        `${value.from} cannot raise the limit above max_payload of NATS, which is 16 MiB on the embedded server`,
+      );
+    if (value !== undefined && given[name]?.isDefault) given[name] = toLimit(name, value, convert(toNumber(value)));
+  }
 }
 
 /** The setting's own error would suggest units, which rabbitmq.conf does not accept. @throws BadSetting */

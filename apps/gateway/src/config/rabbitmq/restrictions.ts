@@ -3,12 +3,16 @@
  * access is applied, or stops the start. Without a row, an Erlang term stops the start too, and a key of rabbitmq.conf only warns.
  */
 
+import { matchesPassword } from "@amqp/broker/internal";
 import { isLoopback } from "@amqp/util";
 import leven from "leven";
 import type { Gathered, Given } from "../sources/gather.ts";
 import { bad, read, required } from "../sources/values.ts";
 import type { Conf } from "./conf.ts";
 import { HARMLESS_KEYS } from "./harmless-keys.ts";
+import type { Logins } from "./logins.ts";
+import { PEER_KEYS } from "./peers.ts";
+import { isRisky } from "./risky-keys.ts";
 
 interface Row {
   readonly keys: RegExp;
@@ -21,7 +25,7 @@ interface Row {
 /** A row whose keys may be left after the settings have taken theirs. */
 interface Restriction extends Row {
   /** Whether the gateway is at least as strict as these values, which are those of all matching keys. */
-  readonly holds: (values: readonly string[], given: Gathered) => boolean;
+  readonly holds: (values: readonly string[], given: Gathered, logins: Logins) => boolean;
   readonly instead: string;
 }
 
@@ -53,6 +57,11 @@ function hasLogins(given: Gathered): boolean {
   );
 }
 
+function fallsBackToGuest({ defaultUser }: Logins): boolean {
+  if (defaultUser === undefined || defaultUser.from.startsWith("RABBITMQ_DEFAULT")) return false;
+  return defaultUser.user.name === "guest" && matchesPassword(defaultUser.user.passwordHash, "guest");
+}
+
 function acceptsHttpPasswords(given: Gathered): boolean {
   return !read(given, "oauthOnly") && !read(given, "managementTokensOnly");
 }
@@ -74,7 +83,7 @@ const TLS_PROXY = "remove it, or terminate TLS in a proxy";
 function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathered): readonly Restriction[] {
   const restriction = (names: string, holds: Restriction["holds"], instead = TLS_PROXY): Restriction => ({
     keys: new RegExp(`^${prefix}\\.(${names})(\\.|$)`),
-    holds: (values, given) => given[port] === undefined || holds(values, given),
+    holds: (values, given, logins) => given[port] === undefined || holds(values, given, logins),
     instead,
   });
   return [
@@ -95,11 +104,14 @@ function tlsRestrictions(prefix: string, port: keyof Gathered, ca: keyof Gathere
 
 const TABLE: readonly (Row | Restriction)[] = [
   { keys: HARMLESS_KEYS },
+  { keys: PEER_KEYS },
 
   // These keys are applied.
   { keys: /^(heartbeat|(consumer|handshake)_timeout|max_message_size|(frame|channel|connection)_max)$/ },
   { keys: /^(default_(vhost|queue_type)|ssl_cert_login_(from|san_type|san_index)|anonymous_login_pass)$/ },
-  { keys: /^management\.((tcp|listener)\.port|listener\.ssl|path_prefix|oauth_.+)$/ },
+  {
+    keys: /^management\.((tcp|listener)\.port|listener\.ssl|path_prefix|login_session_timeout|hsts\.policy|oauth_.+)$/,
+  },
   { keys: /^(ssl_options|management\.(ssl|listener\.ssl_opts))\.|^prometheus\.return_per_object_metrics$/ },
   { keys: /^default_(user|pass|permission)/, isLogin: true },
   { keys: /^auth_(backend|mechanism)|^trust_store\.(directory|url)$/, restricts: ANY },
@@ -116,7 +128,7 @@ const TABLE: readonly (Row | Restriction)[] = [
   {
     keys: /^((management\.)?load_definitions|definitions\.local\.path)$/,
     isLogin: true,
-    holds: (_, given) => given.user?.isDefault !== true,
+    holds: (_, __, { defaultUser }) => defaultUser?.user.isDefault !== true,
     instead: "only one path is imported; put all definitions into one folder",
   },
   {
@@ -204,7 +216,7 @@ const TABLE: readonly (Row | Restriction)[] = [
   },
   {
     keys: /^RABBITMQ_PASSWORD(_FILE)?$/,
-    holds: (_, given) => given.user?.text !== "guest:guest" || given.user.from.startsWith("RABBITMQ_DEFAULT"),
+    holds: (_, given, logins) => given.user?.text !== "guest:guest" && !fallsBackToGuest(logins),
     instead: "set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS",
   },
   {
@@ -261,11 +273,11 @@ function misspelledKey(key: string): string | undefined {
 }
 
 export function isKnown(key: string): boolean {
-  return TABLE.some(({ keys }) => keys.test(key));
+  return isRisky(key) || TABLE.some(({ keys }) => keys.test(key));
 }
 
 export function isHarmless(key: string): boolean {
-  return HARMLESS_KEYS.test(key);
+  return HARMLESS_KEYS.test(key) && !isRisky(key) && !PEER_KEYS.test(key);
 }
 
 export function findAccessKeys(conf: Conf): AccessKeys {
@@ -275,12 +287,12 @@ export function findAccessKeys(conf: Conf): AccessKeys {
 }
 
 /** `conf` holds the keys that were not applied. @throws BadSetting */
-export function checkRestrictions(given: Gathered, conf: Conf): void {
+export function checkRestrictions(given: Gathered, conf: Conf, logins: Logins): void {
   for (const { keys, holds, instead } of TABLE.filter((row) => "holds" in row)) {
     const found = [...conf].filter(([key]) => keys.test(key)).map(([, value]) => value);
     const values = found.map(({ text }) => text);
     const last = found.at(-1);
-    if (last !== undefined && !holds(values, given)) throw unenforced(last, instead);
+    if (last !== undefined && !holds(values, given, logins)) throw unenforced(last, instead);
   }
   for (const [key, value] of conf) {
     const meant = isHarmless(key) ? undefined : misspelledKey(key);

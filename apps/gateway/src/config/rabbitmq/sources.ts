@@ -11,7 +11,9 @@ import { bad } from "../sources/values.ts";
 import { type Conf, isFile, parseFile, readRabbitMqConf, readValue } from "./conf.ts";
 import { parseArguments } from "./erlang-arguments.ts";
 import { parseTerm } from "./erlang-terms.ts";
+import { PEER_KEYS } from "./peers.ts";
 import { findAccessKeys, TRUST_STORE_PLUGIN } from "./restrictions.ts";
+import { isRisky } from "./risky-keys.ts";
 import { applyTerms } from "./terms.ts";
 
 type Env = Machine["env"];
@@ -93,7 +95,8 @@ export function readSources(env: Env, warnings: string[], { defaults, isPreview 
   addPlugins(conf, env[PLUGINS] ?? "", PLUGINS, warnings);
   for (const file of optionalFile(PLUGINS_FILE))
     addPlugins(conf, parseFile(file, withoutComments), file.text, warnings);
-  for (const file of optionalFile(SHELL_FILE)) checkShellFile(file, warnings);
+  for (const file of optionalFile(SHELL_FILE))
+    for (const [key, value] of readShellFile(file, warnings)) if (!conf.has(key)) conf.set(key, value);
   return conf;
 }
 
@@ -126,8 +129,12 @@ function addPlugins(conf: Conf, list: string, place: string, warnings: string[])
   }
 }
 
-/** Judges the assignments of rabbitmq-env.conf. It is a shell script, so they are not applied. @throws BadSetting */
-function checkShellFile(file: Given, warnings: string[]): void {
+/**
+ * Judges the assignments of rabbitmq-env.conf. It is a shell script, so they are not applied. Returns the keys that can raise a
+ * health warning, and the name of the node. @throws BadSetting
+ */
+function readShellFile(file: Given, warnings: string[]): Conf {
+  const reported: Conf = new Map();
   const assignments = /\b(?:RABBITMQ_)?(\w+)=((?:"(?:[^"\\]|\\.)*"?|'[^']*'?|\\.|[^\s"';\\])*)/gs;
   for (const [, name, value = ""] of parseFile(file, withoutComments).matchAll(assignments)) {
     const variable = `RABBITMQ_${name}`;
@@ -141,8 +148,11 @@ function checkShellFile(file: Given, warnings: string[]): void {
       throw new BadSetting(
         `${source.from} restricts access, and that file is not run: set ${variable} in the environment instead`,
       );
+    for (const [key, given] of conf)
+      if (isRisky(key) || PEER_KEYS.test(key) || key === "RABBITMQ_NODENAME") reported.set(key, given);
   }
   warnings.push(`${file.text} is not supported and has no effect`);
+  return reported;
 }
 
 function withoutComments(text: string): string {

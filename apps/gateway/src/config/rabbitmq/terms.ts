@@ -8,7 +8,9 @@ import { type Conf, takeAll } from "./conf.ts";
 import { isTexts, itemsOf, pairOf, pairsOf, type Term, tupleOf } from "./erlang-terms.ts";
 import { RIGHTS } from "./logins.ts";
 import { applyOAuthTerms, OAUTH_PLUGIN } from "./oauth-terms.ts";
+import { PEER_KEYS } from "./peers.ts";
 import { isHarmless, isKnown } from "./restrictions.ts";
+import { isRisky } from "./risky-keys.ts";
 
 /** The end of a key, and its value. */
 type Entry = readonly [suffix: string, text: string];
@@ -29,6 +31,8 @@ const SECTIONS: ReadonlyMap<string, string> = new Map([
 const KEYS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "rabbitmq_amqp1_0.default_user": "amqp1_0.default_user",
+    cluster_nodes: "cluster_formation.classic_config.nodes",
+    "management.strict_transport_security": "management.hsts.policy",
     tcp_listeners: "listeners.tcp",
     ssl_listeners: "listeners.ssl",
     permit_deprecated_features: "deprecated_features.permit",
@@ -47,7 +51,7 @@ const KEYS: ReadonlyMap<string, string> = new Map(
 const TLS_OPTIONS = /^(ssl_options|management\.(ssl|listener\.ssl_opts))$/;
 /** Each option in these replaces only its own key, so that no other restriction of rabbitmq.conf is lost. */
 const OPTIONS =
-  /^(definitions|tcp_listen_options|management\.(tcp|listener|restrictions)|prometheus\.(tcp|ssl|authentication)|trust_store\.ssl_options)$/;
+  /^(cluster_formation|definitions|tcp_listen_options|management\.(tcp|listener|restrictions)|prometheus\.(tcp|ssl|authentication)|trust_store\.ssl_options)$/;
 
 /** The keys whose terms are not simply a value, a list of values or a list of pairs. */
 const FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
@@ -65,6 +69,9 @@ const FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
   [/^trust_store\.refresh_interval$/, (term) => single(pairOf(term)?.[0] === "seconds" ? pairOf(term)?.[1] : term)],
   [/\.(versions|ciphers)$/, (term) => numbered(typeof term === "string" ? term.split(":") : term, single)],
   [/^management\.oauth_resource_servers$/, signOnClientsOf],
+  [/^cluster_formation\.classic_config\.nodes$/, nodesOf],
+  [/^default_limits$/, (term) => (isEmpty(term) ? [] : flattened(term)?.filter(([, text]) => text !== ""))],
+  [/^definitions\.local\.path$/, single],
 ];
 
 /** As in RabbitMQ, a term replaces the same key or list of rabbitmq.conf. `place`: the file or variable. @throws BadSetting */
@@ -102,7 +109,9 @@ class Translator {
     this.#seen.set(path, term);
     if (OPTIONS.test(key) || TLS_OPTIONS.test(key)) return void this.addOptions(key, path, term);
     const isTlsOption = TLS_OPTIONS.test(parent);
-    const form = FORMS.find(([keys]) => keys.test(key))?.[1] ?? (isTlsOption ? single : flattened);
+    const isOnlyReported = isRisky(key) || PEER_KEYS.test(key);
+    const form =
+      FORMS.find(([keys]) => keys.test(key))?.[1] ?? (isTlsOption ? single : isOnlyReported ? summarized : flattened);
     const entries = form(term);
     // No setting takes this key, so it stops the start if its TLS port is open.
     if (entries === undefined && isTlsOption) return void this.#set(`${parent}.{${path}}`, path, "");
@@ -140,6 +149,17 @@ function flattened(term: Term): readonly Entry[] | undefined {
 
 function single(term: Term | undefined): readonly Entry[] | undefined {
   return typeof term === "string" ? [["", term]] : undefined;
+}
+
+/** Accepts a term of any form, and keeps only whether a compound one is empty. */
+function summarized(term: Term): readonly Entry[] {
+  return single(term) ?? [["", isEmpty(term) ? "" : "[...]"]];
+}
+
+/** The nodes of a cluster are `{Nodes, Type}`, or only the list. */
+function nodesOf(term: Term): readonly Entry[] | undefined {
+  const nodes = tupleOf(term)?.[0] ?? term;
+  return isEmpty(nodes) ? [] : numbered([nodes].flat(), summarized);
 }
 
 function numbered(term: Term, form: Form): readonly Entry[] | undefined {

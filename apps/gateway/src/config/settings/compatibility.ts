@@ -17,6 +17,12 @@ export const COMPATIBILITY_SETTINGS = group("Compatibility", {
     type: choice("classic", "quorum", "stream"),
     about: "default queue type of virtual hosts that do not set their own: classic, quorum or stream",
   },
+  singleNode: {
+    env: "AMQP_SINGLE_NODE",
+    flag: "--single-node",
+    type: SWITCH,
+    about: "1 states that this gateway is the only node, although RabbitMQ's settings name or discover others",
+  },
   shovelHosts: {
     env: "AMQP_SHOVEL_HOSTS",
     flag: "--shovel-hosts",

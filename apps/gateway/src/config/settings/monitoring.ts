@@ -123,6 +123,19 @@ export const MONITORING_SETTINGS = group("Monitoring and management", {
     value: "URL",
     about: "public address of the management API behind a proxy, such as https://mq.example",
   },
+  managementLoginTimeout: {
+    env: "AMQP_MANAGEMENT_LOGIN_TIMEOUT",
+    flag: "--management-login-timeout",
+    value: "MINUTES",
+    type: integer(1, 1_000_000_000),
+    about: "time after which the management page asks for the login again; default: never",
+  },
+  managementHsts: {
+    env: "AMQP_MANAGEMENT_HSTS",
+    flag: "--management-hsts",
+    value: "POLICY",
+    about: "Strict-Transport-Security header of the management API and its page, such as max-age=31536000",
+  },
   managementReadOnly: {
     env: "AMQP_MANAGEMENT_READ_ONLY",
     flag: "--management-read-only",

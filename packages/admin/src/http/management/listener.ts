@@ -62,6 +62,10 @@ export interface WebOptions {
   readonly isReadOnly?: boolean;
   /** Only a `Bearer` token logs in. */
   readonly isTokensOnly?: boolean;
+  /** The page asks for the login again after this time. */
+  readonly loginTimeoutMinutes?: number;
+  /** The value of the header `Strict-Transport-Security`. */
+  readonly hstsPolicy?: string;
 }
 
 export interface ManagementOptions extends Pick<Api, "auth" | "limits" | "check" | "health" | "hasPolicies" | "log"> {
@@ -84,6 +88,7 @@ export class ManagementListener {
   readonly #publicUrl: URL | undefined;
   readonly #pathPrefix: string;
   readonly #isTokensOnly: boolean;
+  readonly #hstsPolicy: string | undefined;
   readonly #pageFolder: URL;
   readonly #signOn: SignOnProxy | undefined;
   readonly #listeners: Listener[];
@@ -99,6 +104,7 @@ export class ManagementListener {
     this.#publicUrl = url === undefined ? undefined : new URL(url);
     this.#pathPrefix = pathPrefix;
     this.#isTokensOnly = isTokensOnly;
+    this.#hstsPolicy = web?.hstsPolicy;
     this.#pageFolder = options.pageFolder;
     this.#signOn = options.signOn && new SignOnProxy(options.signOn, options.oauth, log);
     this.#listeners = [...options.amqpListeners];
@@ -109,7 +115,20 @@ export class ManagementListener {
     // rabbitmqctl shows no history.
     if (web === undefined) sampler.close();
     const rates = new Rates();
-    this.#api = { broker, auth, isReadOnly, about, rates, sampler, log, limits, check, health, hasPolicies };
+    this.#api = {
+      broker,
+      auth,
+      isReadOnly,
+      about,
+      rates,
+      sampler,
+      log,
+      limits,
+      check,
+      health,
+      hasPolicies,
+      loginTimeoutMinutes: web?.loginTimeoutMinutes,
+    };
   }
 
   async close(): Promise<void> {
@@ -150,6 +169,7 @@ export class ManagementListener {
   async #serve(request: IncomingMessage, response: ServerResponse, isControl = false): Promise<void> {
     const { method = "GET", url } = request;
     try {
+      if (this.#hstsPolicy !== undefined) response.setHeader("strict-transport-security", this.#hstsPolicy);
       const target = targetOf(request);
       if (target === undefined) throw badRequest("the request names no path");
       const { search, searchParams } = target;

@@ -28,6 +28,7 @@ export interface ApiRequest {
 export interface Api {
   readonly auth: AuthMode;
   readonly isReadOnly: boolean;
+  readonly loginTimeoutMinutes?: number | undefined;
   readonly broker: Pick<
     RunningBroker,
     "problems" | "inspectors" | "isAway" | "users" | "serviceBus" | "storage" | "streams"

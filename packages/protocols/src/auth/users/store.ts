@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { LocalVirtualHost } from "@amqp/core";
 import type { Bucket, Entry } from "@amqp/topology";
+import { afterEdit, hasInitialPassword, isDefaultUser, withDefaultSettings, withOtherVhosts } from "./default-user.ts";
 import { checkEnforceable, type Enforcer } from "./enforcement.ts";
 import { InvalidUser, type User } from "./user.ts";
 
@@ -25,13 +26,17 @@ export interface Users {
   check?(user: User, existing: User | undefined): void;
 }
 
+type Audit = (action: "set" | "delete", name: string) => void;
+
 export class UserStore implements Users {
   readonly enforcer: Enforcer;
   readonly #bucket: Bucket;
   readonly #root: LocalVirtualHost;
+  readonly #vhosts: () => Promise<readonly string[]>;
   readonly #parsed: WeakMap<Entry, User> = new WeakMap();
 
-  constructor(bucket: Bucket, root: LocalVirtualHost, enforcer: Enforcer) {
+  constructor(bucket: Bucket, root: LocalVirtualHost, enforcer: Enforcer, vhosts: () => Promise<readonly string[]>) {
+    this.#vhosts = vhosts;
     this.#bucket = bucket;
     this.#root = root;
     this.enforcer = enforcer;
@@ -58,26 +63,38 @@ export class UserStore implements Users {
     checkEnforceable(user, this.enforcer, existing);
   }
 
-  change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
-    return this.#write(name, (existing) => {
+  async change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
+    return await this.#write(name, async (existing) => {
       const user = update(existing);
       if (user !== undefined) this.check(user, existing);
       if (existing?.isConfigured) return keepConfigured(existing, user);
-      if (user === undefined) return undefined;
-      const { isDefault: _, ...chosen } = user;
-      return existing?.isDefault && existing.passwordHash === user.passwordHash
-        ? { ...chosen, isDefault: true }
-        : chosen;
+      const vhosts = existing?.permissions === "all" ? await this.#vhosts() : [];
+      return user && afterEdit(existing, withOtherVhosts(existing, user, vhosts));
     });
   }
 
-  /** Replaces the users that the settings of an earlier start defined. What was added to them at run time stays. */
-  async configure(users: readonly User[], changed: (action: "set" | "delete", name: string) => void): Promise<void> {
-    for (const user of users) this.check(user, undefined);
-    const [first] = users;
-    if (first?.isDefault && users.length === 1) return await this.#createDefault(first, changed);
+  /**
+   * Replaces the users that the settings of an earlier start defined. What was added to them at run time stays.
+   * `keptDefault` is a default user that is updated if it is stored, but never created.
+   */
+  async configure(users: readonly User[], changed: Audit, keptDefault?: User): Promise<void> {
+    const wanted = keptDefault === undefined ? users : [...users, keptDefault];
+    for (const user of wanted) this.check(user, undefined);
+    const stored = await this.list();
+    // The `guest` that nobody chose gives way only to a user who is created in its place.
+    const replaced = stored.filter((user) => isReplaced(user, wanted) && (users.length > 0 || !user.isDefault));
+    // As in RabbitMQ, a default user is for a broker without users. It also succeeds an earlier one, or that of AMQP_USER.
+    const needsDefault =
+      replaced.length === stored.length || replaced.some((user) => isDefaultUser(user) || user.permissions === "all");
+    for (const user of wanted.filter(isDefaultUser)) {
+      const created = needsDefault && user !== keptDefault ? user : undefined;
+      const before = await this.#write(user.name, (existing) =>
+        existing ? withDefaultSettings(existing, user) : created,
+      );
+      if (before === undefined && created !== undefined) changed("set", user.name);
+    }
     // Written first: a bucket without users would let a gateway without settings start without logins.
-    for (const user of users) {
+    for (const user of users.filter((each) => !isDefaultUser(each))) {
       const before = await this.#write(user.name, (existing) => {
         const { addedTags, topicPermissions, limits, revokedVhosts } = existing?.isConfigured ? existing : user;
         const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
@@ -94,32 +111,22 @@ export class UserStore implements Users {
       });
       if (before?.isConfigured !== true) changed("set", user.name);
     }
-    for (const { name, isConfigured, isDefault } of await this.list()) {
-      const isReplaced = isConfigured || (isDefault && users.length > 0);
-      if (!isReplaced || users.some((user) => user.name === name)) continue;
+    for (const { name } of replaced) {
       await this.#write(name, () => undefined);
       changed("delete", name);
     }
   }
 
-  async #createDefault(user: User, changed: (action: "set", name: string) => void): Promise<void> {
-    const isEmpty = (await this.list()).length === 0;
-    await this.#write(user.name, (existing) => {
-      if (!existing?.isConfigured) return existing ?? (isEmpty ? user : undefined);
-      // Earlier releases stored the default user as one of the settings.
-      const { isConfigured: _, addedTags: __, ...stored } = existing;
-      return { ...stored, isDefault: true };
-    });
-    if (isEmpty) changed("set", user.name);
-  }
-
-  async #write(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
+  async #write(
+    name: string,
+    update: (existing: User | undefined) => User | undefined | Promise<User | undefined>,
+  ): Promise<User | undefined> {
     const key = keyOf(name);
     for (;;) {
       await this.#root.sync();
       const existing = this.cached(name);
       const revision = this.#root.users.entries.get(key)?.revision ?? 0;
-      const user = update(existing);
+      const user = await update(existing);
       const value = user && Buffer.from(JSON.stringify(user));
       // A repeated request waits for the other gateways too: the first one may have failed before they answered.
       const written = await (isDeepStrictEqual(user, existing)
@@ -140,6 +147,12 @@ export class UserStore implements Users {
     this.#parsed.set(entry, user);
     return user;
   }
+}
+
+/** Whether a start whose settings define `wanted` deletes a stored user. The `guest` that nobody chose replaces nobody. */
+function isReplaced(user: User, wanted: readonly User[]): boolean {
+  if (wanted.some(({ name }) => name === user.name) || (wanted.length === 1 && wanted[0]?.isDefault)) return false;
+  return user.isConfigured === true || hasInitialPassword(user);
 }
 
 /** The settings own a configured user's password, permissions and tags. Further tags, topic permissions and limits can be changed. */

@@ -40,6 +40,11 @@ export interface User {
    * changed, users in the settings replace it.
    */
   readonly isDefault?: true;
+  /**
+   * Marks RabbitMQ's default user, which can be edited and deleted, and lists the parts that nobody has edited yet. Each start
+   * takes those from the settings. `rights` are the tags and permissions.
+   */
+  readonly followsSettings?: readonly ("password" | "rights")[];
   /** Those `tags` of a configured user that were added at run time. */
   readonly addedTags?: readonly string[];
   /** Only of a token's bearer, who is not stored: its rights, in place of `permissions`. */

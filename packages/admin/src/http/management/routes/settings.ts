@@ -4,10 +4,11 @@ import type { PolicyKind, SettingsChange } from "@amqp/core/ports";
 import { limitIn } from "@amqp/jetstream/internal";
 import { type Management, permissionIn } from "@amqp/protocols";
 import * as v from "valibot";
-import { toMetadata, withInitialQueueType } from "../../../definitions/settings.ts";
+import { toMetadata } from "../../../definitions/settings.ts";
 import { flag } from "../../../input/fields.ts";
 import { Policy } from "../../../input/objects.ts";
 import { flagChange, hasFlag } from "../../../vhosts/flags.ts";
+import { initialMetadata } from "../../../vhosts/initial-metadata.ts";
 import { NO_VHOST_LIMITS } from "../../../vhosts/limits.ts";
 import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
 import { type Answer, badRequest, done, Failure, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
@@ -97,7 +98,10 @@ export const SETTINGS_ROUTES: readonly Route[] = [
         throw error;
       });
       const present = isNew ? undefined : management.settings?.metadata;
-      await change(management, { part: "metadata", merge: withInitialQueueType(merge, present, root) });
+      await change(management, {
+        part: "metadata",
+        merge: { ...initialMetadata(name, present, root.settings.metadata), ...merge },
+      });
       if (typeof body.tracing === "boolean") await change(root, flagChange(name, "tracing", body.tracing));
       if (body.tracing) api.log.warn({ vhost: name }, NO_FIREHOSE);
       if (isNew) await grantCreator(api, session, name);
@@ -130,6 +134,9 @@ export const SETTINGS_ROUTES: readonly Route[] = [
     if (management) await empty(management);
     await change(root, { part: "vhosts", remove: name });
     if (management) await empty(management);
+    // Its record stays, and an import that creates this name again would take the cleared values for an operator's choice.
+    const merge = initialMetadata(name, {}, root.settings.metadata);
+    if (management && Object.keys(merge).length > 0) await change(management, { part: "metadata", merge });
     return NO_CONTENT;
   }),
 ];

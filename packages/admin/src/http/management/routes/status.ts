@@ -47,10 +47,11 @@ export const STATUS_ROUTES: readonly Route[] = [
       return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
     },
   }),
-  route("GET whoami", HEALTH, ({ session }) =>
+  route("GET whoami", HEALTH, ({ session }, api) =>
     ok({
       name: session.user,
       tags: tagsOf(session),
+      login_session_timeout: api.loginTimeoutMinutes,
       is_internal_user: session.record && session.record.scopes === undefined,
     }),
   ),

@@ -1,0 +1,89 @@
+// RabbitMQ's default user over several starts: its edits, its deletion, and the record that an earlier release has left.
+import { expect, it } from "vitest";
+import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
+import { definitionsFile, httpOf, inImage, troublesOf } from "./image.ts";
+
+const ADA = { name: "ada", password: "pw", tags: ["administrator"] };
+const admin = (password: string): string => `default_user = admin\ndefault_pass = ${password}\n`;
+const loading = (users: readonly object[]): string => `load_definitions = ${definitionsFile({ users })}\n`;
+
+/** Returns a function that stops the previous gateway, and starts another on the same data. */
+function restarter(): (conf: string, env?: Record<string, string>) => Promise<BootedGateway> {
+  const dataDir = temporaryFolder("data");
+  let gateway: BootedGateway | undefined;
+  return async (conf, env = {}) => {
+    await gateway?.stop();
+    gateway = await bootGateway(inImage(conf, { dataDir, env }));
+    return gateway;
+  };
+}
+
+async function admitted(gateway: BootedGateway, ...logins: readonly string[]): Promise<readonly string[]> {
+  const replies = await Promise.all(logins.map((login) => httpOf(gateway, login).ask("GET", "whoami")));
+  return logins.filter((_, at) => replies[at]?.status === 200);
+}
+
+it("an edit of its rights or password outlasts a start, and the rest still follows the settings", async () => {
+  const start = restarter();
+  const first = httpOf(await start(admin("one")), "admin:one");
+  await first.ask("PUT", "vhosts/shop", {});
+  await first.ask("PUT", "permissions/shop/admin", { configure: "^$", write: ".*", read: ".*" });
+  const second = httpOf(await start(admin("two")), "admin:two");
+  expect(await second.get("permissions")).toMatchObject([
+    { vhost: "/", configure: ".*" },
+    { vhost: "shop", configure: "^$" },
+  ]);
+  await second.ask("PUT", "users/admin", { password: "own" });
+  const third = await start(admin("three"));
+  expect(await admitted(third, "admin:two", "admin:three", "admin:own")).toEqual(["admin:own"]);
+  expect(JSON.stringify(third.lines)).toContain("the default password does not apply to admin");
+});
+
+it("it stays deleted when a second gateway starts, also beside the users of AMQP_USERS", async () => {
+  const env = { NATS_URL: (await startNats()).url, AMQP_USERS: JSON.stringify([ADA]) };
+  const first = await bootGateway(inImage(admin("one"), { env }));
+  expect((await httpOf(first, "admin:one").ask("DELETE", "users/ada")).status).toBe(400);
+  expect((await httpOf(first, "ada:pw").ask("DELETE", "users/admin")).status).toBe(204);
+  const second = await bootGateway(inImage(admin("one"), { env }));
+  expect(await admitted(second, "admin:one", "ada:pw")).toEqual(["ada:pw"]);
+  await Promise.all([first.stop(), second.stop()]);
+});
+
+it("the image's guest does not reset a password when the settings lose it", async () => {
+  const start = restarter();
+  await start("default_pass = secret");
+  expect(await admitted(await start(""), "guest:guest", "guest:secret")).toEqual(["guest:secret"]);
+});
+
+// Earlier releases stored a named default user with the record of AMQP_USER.
+it.each([
+  ["admin", { AMQP_USER: "admin:admin" }, admin("admin")],
+  ["guest", {}, "loopback_users = none\n"],
+])("a stored %s stays beside definitions, with a health warning until it is deleted", async (name, env, conf) => {
+  const start = restarter();
+  await start("", env);
+  const gateway = await start(conf + loading([ADA]));
+  expect(await admitted(gateway, `${name}:${name}`)).toHaveLength(1);
+  const ada = httpOf(gateway, "ada:pw");
+  await expect.poll(() => troublesOf(ada, "default-user-left")).toEqual([expect.stringContaining(name)]);
+  expect((await ada.ask("DELETE", `users/${name}`)).status).toBe(204);
+  await expect.poll(() => troublesOf(ada, "default-user-left")).toEqual([]);
+});
+
+it("beside definitions without users, the log says why nobody can log in, and how to add a user", async () => {
+  const gateway = await restarter()(admin("one") + loading([]));
+  expect(await admitted(gateway, "admin:one", "guest:guest")).toEqual([]);
+  expect(JSON.stringify(gateway.lines)).toMatch(
+    /admin is not created because load_definitions.*no user exists.*add_user/,
+  );
+});
+
+it.each([
+  ["keep", [], "admin:one"],
+  ["prevent", [ADA], "ada:pw"],
+])("the definitions of AMQP_DEFINITIONS %s it with the users %j", async (_, users, login) => {
+  const gateway = await restarter()(admin("one"), { AMQP_DEFINITIONS: definitionsFile({ users }) });
+  expect(await admitted(gateway, "admin:one", "ada:pw")).toEqual([login]);
+});

@@ -1,0 +1,61 @@
+// A key of rabbitmq.conf that protects messages or the broker is applied, stops the start, or raises a health warning.
+import { connect } from "amqplib";
+import { expect, it } from "vitest";
+import { bootGateway, refusalToBoot } from "../harness/booted.ts";
+import { temporaryFolder } from "../harness/owned.ts";
+import { httpOf, inImage, troublesOf } from "./logins/image.ts";
+
+const CLUSTER = `cluster_formation.peer_discovery_backend = classic_config
+  cluster_formation.classic_config.nodes.1 = rabbit@one
+  cluster_formation.classic_config.nodes.2 = rabbit@two`;
+
+it("the keys of a cluster stop a first start unless this is the only node, and warn on existing data", async () => {
+  const dataDir = temporaryFolder("data");
+  // A container is restarted, so the refusal must leave no data.
+  for (const _ of [1, 2])
+    expect(await refusalToBoot(inImage(CLUSTER, { dataDir }))).toMatch(/nodes\.1 in .*NATS_URL.*AMQP_SINGLE_NODE=1/);
+  const single = await bootGateway(inImage(CLUSTER, { dataDir, env: { AMQP_SINGLE_NODE: "1" } }));
+  expect(await troublesOf(httpOf(single), "separate-broker")).toEqual([]);
+  await single.stop();
+  const later = await bootGateway(inImage(CLUSTER, { dataDir }));
+  expect(await troublesOf(httpOf(later), "separate-broker")).toEqual([expect.stringContaining("nodes.1")]);
+});
+
+it("the page and the API send management.hsts.policy, also with a refusal", async () => {
+  const policy = "max-age=31536000; includeSubDomains";
+  const { url } = httpOf(await bootGateway(inImage(`management.hsts.policy = ${policy}`)));
+  for (const path of ["/", "/api/auth", "/api/overview", "/absent"])
+    expect((await fetch(url + path)).headers.get("strict-transport-security"), path).toBe(policy);
+});
+
+it("a virtual host starts with the first default limits that match, and keeps an operator's change", async () => {
+  const conf = `default_limits.vhosts.2.pattern = ^(/|shop)
+    default_limits.vhosts.2.max_queues = 5
+    default_limits.vhosts.1.pattern = ^/$
+    default_limits.vhosts.1.max_connections = 1`;
+  const dataDir = temporaryFolder("data");
+  const first = await bootGateway(inImage(conf, { dataDir }));
+  const connection = await connect(first.url);
+  await expect(connect(first.url)).rejects.toThrow();
+  await connection.close();
+  const http = httpOf(first);
+  for (const name of ["shop1", "shop2", "other"]) await http.ask("PUT", `vhosts/${name}`, {});
+  await http.ask("DELETE", "vhosts/shop2");
+  await http.ask("POST", "definitions", { vhosts: [{ name: "shop2" }, { name: "shop3" }] });
+  await http.ask("DELETE", "vhost-limits/%2F/max-connections");
+  const expected = ["shop1", "shop2", "shop3"].map((vhost) => ({ vhost, value: { "max-queues": 5 } }));
+  expect(await http.get("vhost-limits")).toEqual(expected);
+  await first.stop();
+  for (const later of [conf, ""]) {
+    const gateway = await bootGateway(inImage(later, { dataDir }));
+    if (later === "") await httpOf(gateway).ask("PUT", "vhosts/shop4", {});
+    expect(await httpOf(gateway).get("vhost-limits")).toEqual(expected);
+    await gateway.stop();
+  }
+});
+
+it("a protective key that is not applied raises a health warning, and a harmless one does not", async () => {
+  const keys = ["consumer_max_per_channel", "default_policies.operator.a.max_length", "vhost_max"];
+  const gateway = await bootGateway(inImage([...keys, "num_acceptors.tcp"].map((key) => `${key} = 5`).join("\n")));
+  expect(await troublesOf(httpOf(gateway), "setting-ignored")).toEqual(keys.map((key) => expect.stringContaining(key)));
+});

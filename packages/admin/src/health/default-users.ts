@@ -1,0 +1,31 @@
+/** Finds the logins that remain from RabbitMQ's defaults. */
+import type { RunningBroker } from "@amqp/broker";
+import { hasInitialPassword, matchesPassword } from "@amqp/protocols";
+import { type Trouble, trouble } from "./troubles.ts";
+
+/** Finds the users whose password is RabbitMQ's default, and who can log in from other machines. */
+export async function ofDefaultPasswords({ users, loopbackUsers = [] }: RunningBroker): Promise<readonly Trouble[]> {
+  if (users === undefined) return [];
+  return (await users.list())
+    .filter(({ name, passwordHash }) => !loopbackUsers.includes(name) && matchesPassword(passwordHash, "guest"))
+    .map(({ name: user }) =>
+      trouble("default-password", `other machines can log in as ${user} with the default password`, { user }),
+    );
+}
+
+/** Finds the default users that an earlier start has stored, although definitions with the users `imported` take their place. */
+export async function ofLeftDefaultUsers(
+  { users }: RunningBroker,
+  imported: readonly string[],
+): Promise<readonly Trouble[]> {
+  if (users === undefined) return [];
+  return (await users.list())
+    .filter((user) => hasInitialPassword(user) && !imported.includes(user.name))
+    .map(({ name: user }) =>
+      trouble(
+        "default-user-left",
+        `the default user ${user} can log in, although RabbitMQ creates none when it loads definitions`,
+        { user },
+      ),
+    );
+}
