@@ -27,7 +27,7 @@ export async function startRabbitMqWith(
   conf: string,
   managementPort: number | undefined,
   plugins: readonly string[],
-  erlangFlags = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+  erlangFlags?: string,
 ): Promise<{
   readonly url: string;
   readonly env: NodeJS.ProcessEnv;
@@ -35,35 +35,16 @@ export async function startRabbitMqWith(
   restart(signal: NodeJS.Signals): Promise<void>;
 }> {
   const folder = temporaryFolder("rabbitmq");
-  const [port, distribution, epmd] = await freePorts(3);
+  const [port] = await freePorts(1);
   writeFileSync(
     join(folder, "rabbitmq.conf"),
     `listeners.tcp.default = 127.0.0.1:${port}\ndistribution.listener.interface = 127.0.0.1\n${conf}\n` +
       (managementPort === undefined ? "" : `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${managementPort}\n`),
   );
-  writeFileSync(
-    join(folder, "plugins"),
-    `[${managementPort === undefined ? plugins : ["rabbitmq_management", ...plugins]}].\n`,
-  );
-  const env = {
-    PATH: `${PREFIX}/bin:${process.env.PATH}`,
-    HOME: folder,
-    LANG: "C.UTF-8",
-    ERL_EPMD_ADDRESS: "127.0.0.1",
-    ERL_EPMD_PORT: `${epmd}`,
-    RABBITMQ_NODENAME: "reference@localhost",
-    RABBITMQ_DIST_PORT: `${distribution}`,
-    RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf"),
-    RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, "plugins"),
-    RABBITMQ_MNESIA_BASE: folder,
-    RABBITMQ_LOG_BASE: folder,
-    RABBITMQ_PID_FILE: join(folder, "pid"),
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: erlangFlags,
-  };
-  // Otherwise RabbitMQ starts an epmd that outlives it.
-  own(spawn("epmd", [], { env, stdio: "ignore" }));
+  const enabled = managementPort === undefined ? plugins : ["rabbitmq_management", ...plugins];
+  const env = await prepareRabbitMq(folder, enabled, erlangFlags);
   const url = `amqp://guest:guest@127.0.0.1:${port}`;
-  const pid = () => Number(readFileSync(env.RABBITMQ_PID_FILE, "utf8"));
+  const pid = () => Number(readFileSync(join(folder, "pid"), "utf8"));
   const start = async () => {
     const server = spawn("rabbitmq-server", [], { env, cwd: folder, stdio: "ignore" });
     own(server);
@@ -83,4 +64,32 @@ export async function startRabbitMqWith(
     running = await start();
   };
   return { url, env, pid, restart };
+}
+
+/** Starts an epmd, and resolves to the environment of a node that keeps its files in `folder`. */
+export async function prepareRabbitMq(
+  folder: string,
+  plugins: readonly string[],
+  erlangFlags = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none",
+): Promise<NodeJS.ProcessEnv> {
+  const [distribution, epmd] = await freePorts(2);
+  writeFileSync(join(folder, "plugins"), `[${plugins}].\n`);
+  const env = {
+    PATH: `${PREFIX}/bin:${process.env.PATH}`,
+    HOME: folder,
+    LANG: "C.UTF-8",
+    ERL_EPMD_ADDRESS: "127.0.0.1",
+    ERL_EPMD_PORT: `${epmd}`,
+    RABBITMQ_NODENAME: "reference@localhost",
+    RABBITMQ_DIST_PORT: `${distribution}`,
+    RABBITMQ_CONFIG_FILE: join(folder, "rabbitmq.conf"),
+    RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, "plugins"),
+    RABBITMQ_MNESIA_BASE: folder,
+    RABBITMQ_LOG_BASE: folder,
+    RABBITMQ_PID_FILE: join(folder, "pid"),
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: erlangFlags,
+  };
+  // Otherwise RabbitMQ starts an epmd that outlives it.
+  own(spawn("epmd", [], { env, stdio: "ignore" }));
+  return env;
 }
