@@ -22,11 +22,7 @@ function shorten(owner, name, isInterval, delayAt) {
       .slice(1)
       .find(({ scriptName }) => !scriptName.endsWith("/clock.ts"))?.scriptName;
     const file = /^(?!.*node_modules).*\/src\/(.*)\.ts$/.exec(caller)?.[1];
-    if (
-      file === undefined ||
-      file === "util/wait" ||
-      !(isInterval || LOOPS.some((loop) => `/${file}`.endsWith(`/${loop}`)))
-    )
+    if (file === undefined || file === "wait" || !(isInterval || LOOPS.some((loop) => `/${file}`.endsWith(`/${loop}`))))
       return original(...args);
     const count = () => (rounds[file] = (rounds[file] ?? 0) + 1);
     args[delayAt] = PERIOD_MS;
