@@ -57,7 +57,8 @@ export class Browser implements OutgoingLink {
 
   async #run(selects: (message: Message) => boolean): Promise<void> {
     const link = this.#link;
-    for (let from = 1; await this.#hasCredit(); ) {
+    let from = 1;
+    while (await this.#hasCredit()) {
       const { draining } = link;
       const page = await this.#store.browse(this.#queue.all, from, PAGE_MESSAGES);
       await this.#queue.records.listAmong(page.map(({ sequence }) => sequence));
