@@ -286,7 +286,8 @@ export const OWNER_RULES: Readonly<Scenarios> = {
   },
 
   "a gateway does no work for a queue until it has a lease again": async () => {
-    const { site, follower, client, connect, publish } = await prepare();
+    // The client has to stay connected until the count has timed out.
+    const { site, follower, client, connect, publish } = await prepare({}, { natsTimeout: 60_000 });
     const { queue } = await own(client);
     await client.consume("work", 10, () => undefined);
     const { claim } = queue;

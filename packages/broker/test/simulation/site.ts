@@ -25,6 +25,8 @@ export interface Settings
     "profile" | "replicatesClassicQueues" | "keepsClassicConsumers" | "checkpointsQuorumQueues" | "flaggedUpTo"
   > {
   readonly isBehindLeaf?: boolean;
+  /** How long an outage lasts before the gateway closes its ports. */
+  readonly natsTimeout?: number;
   readonly servers?: number;
   readonly tenants?: readonly string[];
 }
@@ -83,8 +85,8 @@ export class Gateway {
       vhost: "/",
       stream: "AMQP",
       profile: "rabbitmq",
-      ...settings,
       natsTimeout: NATS_TIMEOUT_MS,
+      ...settings,
       listener: link.listener,
       jetstream,
       trim: { stream: jetstream, keep: undefined },
