@@ -44,6 +44,7 @@ describe("defaults", () => {
         handshakeFrameMax: 16_384,
         loginDelay: 5_000,
         channelMax: 2047,
+        serviceBusChannelMax: 4999,
         consumers: 10_000,
         queues: 10_000,
         bindings: 100_000,

@@ -248,7 +248,9 @@ describe("a session", () => {
     // On a busy machine, a lock can expire before the delivery.
     const { delivery } = await until(async () => {
       const link = await own.receiver(name, 1, true, fields({ "com.microsoft:session-filter": "a" }));
-      await own.ended(link);
+      // After a delivery, the link stays until the next flow.
+      const asking = setInterval(() => link.grant(1), 100);
+      await own.ended(link).finally(() => clearInterval(asking));
       return own.takeReady(link)[0] ?? false;
     });
     const token = Buffer.from(delivery.tag)

@@ -120,11 +120,11 @@ it("the send with which a transaction outgrows its entity is refused", async () 
   expect((await client.discharge(txn)).type).toBe("rejected");
 });
 
-it("a batch has at most 4,500 messages", async () => {
+it("only its size limits a batch", async () => {
   const headers = { Authorization: tokenFor(port).token, "Content-Type": "application/vnd.microsoft.servicebus.json" };
   const body = JSON.stringify(Array(4_501).fill({ Body: "" }));
   const response = await fetch(`http://127.0.0.1:${port}/plain/messages`, { method: "POST", headers, body });
-  expect(await response.text()).toContain("at most 4500 messages");
+  expect([response.status, await response.text()]).toEqual([201, ""]);
 });
 
 it("a completion in a second partition is refused", async () => {

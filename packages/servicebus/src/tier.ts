@@ -17,13 +17,10 @@ export interface Refusal {
 export const SPANS_ENTITIES = "Local transactions cannot span multiple top-level entities such as queue or topic.";
 const MAX_PROPERTIES_BYTES = 65_536;
 const MAX_PROPERTY_BYTES = 32_768;
-const MAX_BATCH_MESSAGES = 4_500;
 const MAX_MESSAGE_ID_CHARS = 128;
 
 /** Checks the messages of one send, before the gateway gives them ids. */
 export function checkBatch(target: Target, messages: readonly Message[]): Refusal | undefined {
-  if (messages.length > MAX_BATCH_MESSAGES)
-    return notAllowed(`a batch has at most ${MAX_BATCH_MESSAGES} messages in Azure`);
   const needsKey = target.options.isPartitioned === true && target.options.duplicateWindow !== undefined;
   for (const message of messages) {
     const description = checkProperties(target, message);

@@ -170,7 +170,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         frameSize: limits.frameMax,
         handshakeFrameSize: limits.handshakeFrameMax,
         handshakeOctets: limits.handshakeOctets,
-        sessions: limits.channelMax + 1,
+        sessions: ((nodes && limits.serviceBusChannelMax) ?? limits.channelMax) + 1,
         links: 2 * limits.consumers, // as many to send as to receive
         messageSize: limits.messageSize,
         assembling: limits.assembling,

@@ -9,6 +9,8 @@ export interface Limits {
   readonly frameMax: number;
   readonly channelMax: number;
   readonly heartbeat: number;
+  /** The channel-max of AMQP 1.0 while Service Bus is served. A `channelMax` that is given without it applies there too. */
+  readonly serviceBusChannelMax?: number;
   /** Octets of a frame before tune-ok: a login's token must fit. */
   readonly handshakeFrameMax: number;
   /** Commands, and octets of bodies in them, that wait on a connection before its socket is paused. */
@@ -57,11 +59,13 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The limits that a port has where {@link ListenOptions.limits} changes nothing. */
-export const DEFAULT_LIMITS: Limits = {
+export const DEFAULT_LIMITS: Limits & { readonly serviceBusChannelMax: number } = {
   handshake: 10_000,
   handshakeOctets: 16 * KIB,
   frameMax: 131_072,
   channelMax: 2047,
+  // As in Azure. The SDK for .NET uses two channels for each session that it processes.
+  serviceBusChannelMax: 4999,
   heartbeat: 60,
   handshakeFrameMax: 16 * KIB,
   waitingCommands: 4096,

@@ -106,7 +106,8 @@ export class Server {
    * where the certificate cannot be used, with a RangeError where a proxy has no address.
    */
   async listen(options: ListenOptions): Promise<Listening> {
-    const limits = { ...DEFAULT_LIMITS, ...options.limits };
+    const serviceBusChannelMax = options.limits?.channelMax ?? DEFAULT_LIMITS.serviceBusChannelMax;
+    const limits = { ...DEFAULT_LIMITS, serviceBusChannelMax, ...options.limits };
     this.#rateLimiter ??= new LoginRateLimiter(limits.loginDelay);
     const connections = new Connections({
       ...this.#options,

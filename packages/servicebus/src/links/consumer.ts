@@ -56,7 +56,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #selecting: SelectingPull | undefined;
   /** Resolves when no earlier pull can bring a message. */
   #stopped: Promise<void> = Promise.resolve();
-  /** Messages that arrived after the detach. Requeued earlier, they would return to the same pull, out of order. */
+  /** Messages that arrived after the detach, or too late for a drain. Requeued earlier, they would return to the same pull, out of order. */
   readonly #strays: Delivery[] = [];
   /** Messages requested from JetStream and not yet received. */
   #requested = 0;
@@ -68,6 +68,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
   /** Waiting for the client to read enough to take more messages. */
   #awaitsWritable: boolean = false;
   #isDraining: boolean = false;
+  /** During a drain in receive-and-delete mode: the stream's end when it began. A client that is closing would lose later messages. */
+  #drainEnd: Promise<number> | undefined;
   /** The client has sent another flow during the current drain, which therefore does not answer for it. */
   #hasNewFlow: boolean = false;
   /** A pull request failed during the current drain. */
@@ -76,8 +78,12 @@ export class Consumer implements OutgoingLink, DeliverySink {
   /** Called when the no-wait pull of a drain has ended. */
   #fetched: ((isEmpty: boolean) => void) | undefined;
   #isDetached: boolean = false;
+  /** Resolves when the link's messages and session have been returned. */
+  #ended: Promise<void> | undefined;
   /** The session ends with the link. */
   readonly #session: Session | undefined;
+  /** Set once the session's lock has ended: the error with which the link is to be detached. */
+  #sessionLost: ErrorInput | undefined;
 
   constructor(
     link: Sender,
@@ -99,9 +105,19 @@ export class Consumer implements OutgoingLink, DeliverySink {
     // A selector leaves messages waiting, which is no stall.
     this.#unwatch = select === undefined ? queue.watch(this) : () => undefined;
     this.#leave = queue.attach(connection.remote);
-    if (session === undefined) return;
-    const text = `the lock on the session '${session.id}' has expired: accept it again`;
-    session.lost = () => link.detach(this.#recorded(errorOf(SESSION_LOST, text), 410));
+    if (session !== undefined) session.lost = () => this.#loseSession(session);
+  }
+
+  /**
+   * Frees the session, and detaches a client that is only waiting. Any other learns of the loss from its next settlement or flow,
+   * because the processor of .NET's SDK 7.21 stops for good after a detach during a job.
+   */
+  #loseSession({ id }: Session): void {
+    const text = `the lock on the session '${id}' has expired: accept it again`;
+    this.#sessionLost = this.#recorded(errorOf(SESSION_LOST, text), 410);
+    const isWaiting = this.#link.credit > 0 && this.#link.unsettled === 0;
+    if (isWaiting || this.#isDraining) this.#link.detach(this.#sessionLost);
+    else this.#ended ??= this.#end("host", []);
   }
 
   get isDetached(): boolean {
@@ -113,6 +129,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   }
 
   credited(): void {
+    if (this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
     this.#hasNewFlow = this.#isDraining;
     if (this.#isDetached || this.#isDraining) return;
     if (this.#link.draining) this.#connection.finish(this.#drain());
@@ -129,13 +146,21 @@ export class Consumer implements OutgoingLink, DeliverySink {
     }
     // The process was paused beyond the session lock, so another client may hold the session.
     if (this.#session !== undefined && performance.now() >= this.#session.until) return;
-    const taken = this.#queue.take(message, !this.#link.presettled);
+    const taken =
+      this.#drainEnd?.then((end) => this.#takeUpTo(end, message)) ?? this.#queue.take(message, !this.#link.presettled);
     // A redelivery, whose decision needs reads, must not be overtaken.
     const before = this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(taken, before);
     else this.#dispatch(taken);
     // Credit beyond one pull: the client sends no further flow for it.
     if (this.#requested === 0 && this.#link.credit > 0) void this.#deleted.then(() => this.#refill());
+  }
+
+  /** Takes a message for a drain, or sets it aside if it was stored after the drain's arrival. */
+  async #takeUpTo(end: number, message: Delivery): Promise<Taken | undefined> {
+    if (message.sequence <= end) return await this.#queue.take(message, false);
+    this.#strays.push(message);
+    return undefined;
   }
 
   /** The credit counts messages of any size, so a pull goes on only as fast as they leave the gateway. */
@@ -158,6 +183,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
   outcome({ deliveries, state, settled }: OutcomeEvent): void {
     if (state.type === "transactional-state") this.#settleInTransaction(deliveries, state, settled);
     else for (const delivery of deliveries) void this.#settle(delivery, this.#withoutDeferral(state), settled);
+    // A settled outcome gets no answer that could report the loss.
+    if (settled && this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
   }
 
   /**
@@ -172,19 +199,18 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** The messages that Microsoft's SDKs hold stay locked until they expire: they can still be settled through $management. */
   detached({ by, closed = true, unsettled = [] }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
-    if (this.#isDetached) return;
+    this.#ended ??= this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
+    this.#connection.finish(this.#ended);
+    // Once the client has the answer, any gateway can serve the session and the link's requeued messages.
+    if (by === "peer") void atMost(DETACH_TIMEOUT_MS, this.#ended).then(() => this.#link.detach(undefined, closed));
+  }
+
+  async #end(by: DetachEvent["by"], returned: readonly OutgoingDelivery[]): Promise<void> {
     this.#isDetached = true;
     this.#unwatch();
     this.#leave();
     this.onUsed();
     this.#fetched?.(true);
-    const ended = this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
-    this.#connection.finish(ended);
-    // Once the client has the answer, any gateway can serve the session and the link's requeued messages.
-    if (by === "peer") void atMost(DETACH_TIMEOUT_MS, ended).then(() => this.#link.detach(undefined, closed));
-  }
-
-  async #end(by: DetachEvent["by"], returned: readonly OutgoingDelivery[]): Promise<void> {
     const isLost = by !== "peer";
     const drained = this.#stopPull().then(() => {
       // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
@@ -290,14 +316,16 @@ export class Consumer implements OutgoingLink, DeliverySink {
   async #drain(): Promise<void> {
     this.#isDraining = true;
     this.#hasDrainFailed = !this.#queue.isReachable;
+    if (this.#link.presettled) this.#drainEnd = this.#queue.lastSequence().catch(() => 0);
     try {
       // A waiting pull has already received all available messages.
       const hadWaited = this.#requested > 0;
       if (!hadWaited) await this.#fetchAvailable();
       if (!this.#hasDrainFailed) await this.#stopPull();
       await Promise.all(this.#deciding);
-      await this.#deleted;
+      await Promise.all([this.#deleted, this.#queue.requeueAll(this.#strays.splice(0))]);
     } finally {
+      this.#drainEnd = undefined;
       this.#fetched = undefined;
       this.#isDraining = false;
     }
@@ -319,7 +347,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     await Promise.all(this.#deciding);
     // A client that already has messages drains to end its batch, and waits only briefly: it gets one more pull at most.
     const isEndingBatch = this.#hasDeliveredSinceDrain;
-    while (!this.#hasDrainFailed && this.#link.credit > 0) {
+    while (!this.#hasDrainFailed && this.#link.credit > 0 && this.#strays.length === 0) {
       const isEmpty = await new Promise<boolean>((resolve) => {
         this.#fetched = resolve;
         this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);

@@ -1,7 +1,6 @@
 // Receives deferred messages by their sequence numbers: locked, or deleted at once.
 
 import { typed, type Value } from "@amqp/codec10";
-import { toNatsTime } from "@amqp/jetstream/util";
 import { MessageState } from "../annotations.ts";
 import { readMessage, toDelivered } from "../message.ts";
 import { HeldMessage } from "../queue/held-message.ts";
@@ -115,7 +114,7 @@ async function lock(
     deliveryCount,
     state: MessageState.DEFERRED,
     isDeadLetter: queue.deadLetters === undefined,
-    lockedUntil: toNatsTime(held.until),
+    lockedUntil: holder.shownLockEnd(held),
     lockToken: isLocked ? held.token : undefined,
     timeToLive: queue.options.timeToLive,
     changed: record?.changed,

@@ -9,7 +9,7 @@ import { toNatsTime } from "@amqp/jetstream/util";
 import { KeyedMutex } from "@amqp/util";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
-import { partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
+import { MAX_EXPIRY_MS, partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import { UNTIL_LEASE_ENDS } from "../nats/announcements.ts";
 import type { NewMessage } from "../nats/batches.ts";
 import { silentHolder } from "../nats/holders.ts";
@@ -476,7 +476,7 @@ export class Queue implements Target {
       sequence,
       time,
       deliveryCount,
-      lockedUntil: toNatsTime(held.until),
+      lockedUntil: this.shownLockEnd(held),
       lockToken: showsToken ? held.token : undefined,
       state,
       isDeadLetter: this.deadLetters === undefined,
@@ -484,6 +484,16 @@ export class Queue implements Target {
       changed: record?.changed,
     });
     return { held, octets };
+  }
+
+  /** The end of a lock as the client sees it. In a session it is the largest date, as in Azure, because only the session's lock is renewed. */
+  shownLockEnd({ until }: HeldMessage): number {
+    return this.isSession ? MAX_EXPIRY_MS : toNatsTime(until);
+  }
+
+  /** The last sequence of the stream that holds the queue's messages. */
+  async lastSequence(): Promise<number> {
+    return (await this.#store.state()).lastSequence;
   }
 
   /** When a message that was stored at `time` expires, in milliseconds since the epoch. */

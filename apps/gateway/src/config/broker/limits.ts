@@ -1,4 +1,4 @@
-import type { Limits } from "@amqp/broker";
+import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
 import type { Gathered } from "../sources/gather.ts";
 import { read } from "../sources/values.ts";
 
@@ -10,6 +10,7 @@ export function readLimits(given: Gathered): Partial<Limits> {
     connectionsPerUser: read(given, "maxConnectionsPerUser"),
     handshakes: read(given, "maxHandshakes"),
     channelMax: read(given, "maxChannels"),
+    ...(given.maxChannels?.isDefault && { serviceBusChannelMax: DEFAULT_LIMITS.serviceBusChannelMax }),
     consumers: read(given, "maxConsumers"),
     queues: read(given, "maxQueues"),
     bindings: read(given, "maxBindings"),

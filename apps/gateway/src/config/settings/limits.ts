@@ -34,7 +34,7 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "COUNT",
     fallback: `${DEFAULT_LIMITS.channelMax}`,
     type: integer(1, 65_535),
-    about: "maximum channels per connection (channel-max)",
+    about: `maximum channels per connection; with Service Bus, AMQP 1.0 defaults to ${DEFAULT_LIMITS.serviceBusChannelMax}`,
   },
   maxReplicatedQueues: {
     env: "AMQP_MAX_REPLICATED_QUEUES",
