@@ -2,8 +2,10 @@
 // stack traces stand in the test's. Clients reach it through its port all the same. A gateway has to be a process, as
 // gateway.ts starts it, where signals, crashes, workers, memory or the speed of its answers are tested, and where a client
 // blocks this process (execFileSync).
+
 import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
+import { openBooks } from "./books.ts";
 import type { Gateway, GatewayOptions, LogLine } from "./gateway.ts";
 import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from "./owned.ts";
 
@@ -30,6 +32,7 @@ export async function bootGateway(options: BootOptions = {}): Promise<BootedGate
     },
   });
   for (const warning of command.config.warnings) log.warn(warning);
+  openBooks();
   const gateway = await boot(command.config, log);
   const stop = async (): Promise<void> => {
     await gateway.stop();

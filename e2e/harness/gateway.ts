@@ -1,9 +1,11 @@
 // The built product as a child process: what `npm start` runs, on free ports and a data folder of its own.
 // The suites of e2e/ use it wherever the behaviour of the whole counts (boot, crash, restart).
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { watchLogLine } from "./books.ts";
 import { disownOrphan, endProcess, killOrphan, own, ownOrphan, removeFolder, temporaryFolder } from "./owned.ts";
 import { PATIENCE } from "./patience.ts";
 
@@ -159,6 +161,7 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
     const take = (text: string): void => {
       const line = parseLine(text);
       lines.push(line);
+      watchLogLine(text);
       if (line.msg.startsWith(EMBEDDED) && typeof line.pid === "number") {
         embedded.add(line.pid);
         ownOrphan(line.pid);

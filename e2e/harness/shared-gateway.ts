@@ -1,6 +1,8 @@
 // The gateway that the tests of clients share: vitest starts it before the first file that may ask for it, and stops it after
 // the last. target.ts says where it is.
+
 import type { TestProject } from "vitest/node";
+import { checkAssertions } from "./books.ts";
 import { type Gateway, startGateway } from "./gateway.ts";
 import { isReference } from "./reference.ts";
 
@@ -32,4 +34,12 @@ export async function teardown(): Promise<void> {
   const errors = gateway?.lines.filter(({ level }) => level === "error") ?? [];
   if (errors.length > 0) console.error("the shared gateway logged errors", errors);
   await gateway?.stop();
+  // vitest only prints the error of a teardown.
+  const exitCode = process.exitCode;
+  process.exitCode = 1;
+  checkAssertions();
+  const counts = gateway?.lines.find(({ msg }) => msg === "stopped")?.openCounts;
+  if (counts !== undefined)
+    throw new Error(`counts are not zero after the shared gateway has stopped: ${JSON.stringify(counts)}`);
+  process.exitCode = exitCode;
 }

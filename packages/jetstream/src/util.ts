@@ -19,7 +19,14 @@ export {
   UsualDuration,
   within,
 } from "@amqp/util";
-export { backgroundFailures, type RetriedTask, reportRefusedPurge, TaskStatus, untilDone } from "./util/background.ts";
+export {
+  backgroundFailures,
+  type RetriedTask,
+  reportFailedAssertion,
+  reportRefusedPurge,
+  TaskStatus,
+  untilDone,
+} from "./util/background.ts";
 export { fittedName, isHashedName } from "./util/fitted-name.ts";
 export { natsNow, serverTimes, toNatsTime } from "./util/nats-time.ts";
 export { isLiteralSubject, purgedBy } from "./util/wildcards.ts";

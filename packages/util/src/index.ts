@@ -1,5 +1,14 @@
 /** `@amqp/util`: general helpers that the other packages share. Any release may change these exports. */
 
+export {
+  ASSERTION_FAILED,
+  Count,
+  type CountName,
+  failedAssertion,
+  openCounts,
+  resetCounts,
+  takeFailedAssertions,
+} from "./books.ts";
 export { BootError } from "./boot-error.ts";
 export { isWithinDepth } from "./chain-depth.ts";
 export { Deadline } from "./deadline.ts";

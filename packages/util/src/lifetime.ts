@@ -2,12 +2,15 @@
  * The time for which something exists, such as a replica or a watch, with the timers that belong to it. No timer starts or fires after
  * the end, and none keeps the process alive.
  */
+
 import { setMaxListeners } from "node:events";
+import { Count } from "./books.ts";
 
 export class Lifetime {
   readonly #controller: AbortController = new AbortController();
   /** What the end has to stop or wake. */
   readonly #ends: Set<() => void> = new Set();
+  readonly #timers: Count = new Count("timers");
 
   /** It ends with its parent at the latest. */
   constructor(parent?: Lifetime) {
@@ -39,13 +42,14 @@ export class Lifetime {
     if (this.hasEnded) return () => undefined;
     const cancel = (): void => {
       clearTimeout(timer);
-      this.#ends.delete(cancel);
+      if (this.#ends.delete(cancel)) this.#timers.add(-1);
     };
     const timer = setTimeout(() => {
-      this.#ends.delete(cancel);
+      if (this.#ends.delete(cancel)) this.#timers.add(-1);
       task();
     }, delayMs).unref();
     this.#ends.add(cancel);
+    this.#timers.add(1);
     return cancel;
   }
 

@@ -5,7 +5,7 @@
 
 import process from "node:process";
 import { serves } from "@amqp/broker/internal";
-import { BootError } from "@amqp/util";
+import { BootError, openCounts } from "@amqp/util";
 import { boot, type Gateway } from "../boot/boot.ts";
 import { tuneHeap } from "../boot/heap.ts";
 import type { Config } from "../config/config.ts";
@@ -74,7 +74,8 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
   const late = gateway.embedded ? undefined : setTimeout(giveUp, STOP_TIMEOUT_MS);
   await gateway.stop();
   clearTimeout(late);
-  log.info("stopped");
+  const counts = openCounts();
+  log.info(Object.keys(counts).length === 0 ? {} : { openCounts: counts }, "stopped");
   return code;
 }
 

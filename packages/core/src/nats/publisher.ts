@@ -14,6 +14,7 @@ import {
   toOutgoing,
   withLines,
 } from "@amqp/jetstream/internal";
+import { Count } from "@amqp/util";
 import type {
   JetStreamListener,
   Publication,
@@ -58,7 +59,7 @@ export class NatsPublisher implements StreamPublisher {
   readonly #writer: StreamWriter;
   readonly #header: PropsHeader = new PropsHeader();
   readonly #gateway: NatsPublisher | undefined;
-  #pendingLevelBytes = 0;
+  readonly #pendingLevelBytes: Count = new Count("priority window bytes");
   #recordSync: NodeJS.Timeout | undefined;
 
   /** @param gateway the publisher of the gateway's own login, if this is another one's */
@@ -114,7 +115,7 @@ export class NatsPublisher implements StreamPublisher {
   }
 
   get hasCapacity(): boolean {
-    return this.#writer.publisher.hasCapacity && this.#pendingLevelBytes < LEVEL_WINDOW_BYTES;
+    return this.#writer.publisher.hasCapacity && this.#pendingLevelBytes.value < LEVEL_WINDOW_BYTES;
   }
 
   publish(
@@ -161,10 +162,10 @@ export class NatsPublisher implements StreamPublisher {
   }
 
   #inLevelWindow(sink: PublishSink, bytes: number): PublishSink {
-    this.#pendingLevelBytes += bytes;
+    this.#pendingLevelBytes.add(bytes);
     return new SinkWrapper(sink, (tag, outcome, subject) => {
       const hadCapacity = this.hasCapacity;
-      this.#pendingLevelBytes -= bytes;
+      this.#pendingLevelBytes.add(-bytes);
       sink.published(tag, outcome, subject);
       if (!hadCapacity && this.hasCapacity) this.#options.listener.writable();
     });

@@ -2,10 +2,13 @@
  * This replica's claim to a queue: asks the leader who owns it, runs the owner while that is this replica, and passes the frames of
  * other gateways to it. A claim ends with the replica's lease.
  */
+import { reportFailedAssertion } from "@amqp/jetstream/util";
 import type { Handover, Queue } from "@amqp/topology";
+import { backoffMs } from "@amqp/util";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { Ownership } from "../replicas/rpc.ts";
+import { pause } from "./clock.ts";
 import { encodeFrame, type Frame, GONE, Link, TO_GATEWAY } from "./link.ts";
 import { Session } from "./owner/gateways.ts";
 import { Owner } from "./owner/owner.ts";
@@ -16,6 +19,8 @@ import type { RecentAcks } from "./state/recent-acks.ts";
 
 /** The queue follows its consumers after so many ticks, so that a short-lived one does not move it. */
 const MOVE_AFTER_TICKS = 3;
+/** The wait before the successor of a damaged owner, which may meet the same bug. */
+const RESTART_BACKOFF = { delayMs: 250, maxDelayMs: 8_000 } as const;
 
 /** Shared by the claims of a replica. */
 export interface ClaimContext extends QueueContext {
@@ -51,6 +56,8 @@ export class Claim {
   #leaving: Promise<unknown> | undefined;
   #handover: Handover | undefined;
   #unusedTicks = 0;
+  #failures = 0;
+  #backoff: Promise<void> | undefined;
   #isClosed: boolean = false;
 
   /** `changed`: an owner has begun or ended here. */
@@ -72,11 +79,10 @@ export class Claim {
 
   /** Resolves to the id of the replica that owns the queue. */
   resolve(): Promise<string> {
-    this.#resolving ??= this.#context.recoveries
-      .runClaim(() => this.#resolve())
-      .finally(() => {
-        this.#resolving = undefined;
-      });
+    const claim = (): Promise<string> => this.#context.recoveries.runClaim(() => this.#resolve());
+    this.#resolving ??= (this.#backoff?.then(claim) ?? claim()).finally(() => {
+      this.#resolving = undefined;
+    });
     return this.#resolving;
   }
 
@@ -182,10 +188,22 @@ export class Claim {
     const handovers = [this.#handover ?? [], stored.filter(({ queueId }) => queueId === queue.id)].flat();
     const mayBeDamaged = this.#context.restartedLately();
     const inheritance = { acks: this.#acks, progress: this.progress, handovers, flaggedUpTo, mayBeDamaged };
-    this.owner = new Owner(this.#context, queue, inheritance);
+    const owner: Owner = new Owner(this.#context, queue, inheritance, (error) => this.#replace(owner, error));
+    this.owner = owner;
     this.#unusedTicks = 0;
     this.#changed();
     return peers.self;
+  }
+
+  /** Ends a damaged owner. Its successor starts as after a crash: from the last sound checkpoint and the gateways' reports. */
+  #replace(owner: Owner, err: Error): void {
+    const { log, clock } = this.#context;
+    reportFailedAssertion(log, { err, queue: shownName(this.#queue) });
+    if (owner !== this.owner || this.#isClosed) return;
+    this.#backoff = pause(clock, backoffMs(RESTART_BACKOFF, ++this.#failures));
+    this.#handover = undefined;
+    this.abort();
+    void this.resolve().catch(() => undefined);
   }
 
   async #moveTo(owner: Owner, successor: string): Promise<void> {

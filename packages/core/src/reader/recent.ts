@@ -1,4 +1,5 @@
 /** The latest messages that a lane has read. Queues that keep up take their bodies from here, so a stalled queue holds none. */
+import { Count } from "@amqp/util";
 import type { PulledMessage, WholeMessage } from "../ports/jetstream.ts";
 
 /** How long a lane keeps unused messages, and how many. Higher limits take memory, and save slow queues a second read. */
@@ -29,7 +30,7 @@ export class RecentMessages {
   readonly #takers: Map<number, number> = new Map();
   /** For each recent tick, the sequence up to which no queue took a message. */
   readonly #unusedUpTo: number[] = [];
-  #bytes = 0;
+  readonly #bytes: Count = new Count("recent message bytes");
   #lowestTaken: number = Number.POSITIVE_INFINITY;
 
   constructor(above: number) {
@@ -43,11 +44,11 @@ export class RecentMessages {
   add(message: PulledMessage, hasBody: boolean = true): void {
     const { length } = this.#messages;
     const maxBytes = sharedBytes > MAX_SHARED_BYTES ? MIN_BYTES : MAX_BYTES;
-    if (length >= MAX_MESSAGES || this.#bytes > maxBytes) this.#drop(Math.ceil(length / 2));
+    if (length >= MAX_MESSAGES || this.#bytes.value > maxBytes) this.#drop(Math.ceil(length / 2));
     const bytes = message.body.length + message.properties.length;
     this.#messages.push(message);
     this.#sizes.push(bytes);
-    this.#bytes += bytes;
+    this.#bytes.add(bytes);
     sharedBytes += bytes;
     if (!hasBody) this.#takers.set(message.sequence, NO_BODY);
     else if (bytes >= LARGE_MESSAGE_BYTES) this.#takers.set(message.sequence, 0);
@@ -101,7 +102,7 @@ export class RecentMessages {
     this.above = dropped.at(-1)?.sequence ?? this.above;
     if (this.#takers.size > 0) for (const { sequence } of dropped) this.#takers.delete(sequence);
     const bytes = this.#sizes.splice(0, count).reduce((sum, each) => sum + each, 0);
-    this.#bytes -= bytes;
+    this.#bytes.add(-bytes);
     sharedBytes -= bytes;
   }
 

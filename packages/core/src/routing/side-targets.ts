@@ -1,6 +1,8 @@
 /** The side streams that routing stores into, and the window of the messages that they have not answered yet. */
+
 import type { Queue, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
+import { Count } from "@amqp/util";
 import type { LoginJetStream, PublishSink, QueueStream } from "../ports/jetstream.ts";
 import { SinkWrapper } from "../ports/sink-wrapper.ts";
 
@@ -23,7 +25,7 @@ export class SideTargets {
   readonly #topology: Topology;
   readonly #jetstream: LoginJetStream;
   readonly #writable: () => void;
-  #pendingBytes = 0;
+  readonly #pendingBytes: Count = new Count("side stream window bytes");
 
   constructor(topology: Topology, jetstream: LoginJetStream, writable: () => void) {
     this.#topology = topology;
@@ -44,12 +46,12 @@ export class SideTargets {
   /** Returns the sink for one copy of a message of that size. */
   inWindow(sink: PublishSink, messageBytes: number): PublishSink {
     const bytes = messageBytes + MESSAGE_OVERHEAD_BYTES;
-    this.#pendingBytes += bytes;
-    if (this.#pendingBytes >= WINDOW_BYTES) this.hasCapacity = false;
+    this.#pendingBytes.add(bytes);
+    if (this.#pendingBytes.value >= WINDOW_BYTES) this.hasCapacity = false;
     return new SinkWrapper(sink, (tag, outcome, subject) => {
-      this.#pendingBytes -= bytes;
+      this.#pendingBytes.add(-bytes);
       sink.published(tag, outcome, subject);
-      if (this.hasCapacity || this.#pendingBytes > WINDOW_BYTES * RESUME_RATIO) return;
+      if (this.hasCapacity || this.#pendingBytes.value > WINDOW_BYTES * RESUME_RATIO) return;
       this.hasCapacity = true;
       this.#writable();
     });

@@ -1,5 +1,5 @@
 /** Holds messages that cannot be routed yet, and the later messages of the same publisher. Other publishers do not wait. */
-import { sleep } from "@amqp/util";
+import { Count, sleep } from "@amqp/util";
 
 /** Above this size, front ends stop reading from publishers. */
 const MAX_BACKLOG_BYTES: number = 32 * 1024 * 1024;
@@ -23,7 +23,7 @@ export class WaitingPublishes {
   readonly #lines: Map<unknown, Waiting[]> = new Map();
   readonly #writable: () => void;
   readonly #timeoutMs: number;
-  #bytes = 0;
+  readonly #bytes: Count = new Count("unrouted bytes");
 
   /** `writable` is called when {@link hasCapacity} becomes true. */
   constructor(writable: () => void, timeoutMs: number) {
@@ -32,7 +32,7 @@ export class WaitingPublishes {
   }
 
   get hasCapacity(): boolean {
-    return this.#bytes < MAX_BACKLOG_BYTES;
+    return this.#bytes.value < MAX_BACKLOG_BYTES;
   }
 
   has(publisher: unknown): boolean {
@@ -41,7 +41,7 @@ export class WaitingPublishes {
 
   /** `wait` is the result of the first attempt, unless the publisher has a backlog already. */
   add(publisher: unknown, entry: Waiting, wait?: Wait): void {
-    this.#bytes += entry.bytes + ENTRY_OVERHEAD_BYTES;
+    this.#bytes.add(entry.bytes + ENTRY_OVERHEAD_BYTES);
     const line = this.#lines.get(publisher);
     if (line === undefined) void this.#drain(publisher, [entry], wait);
     else line.push(entry);
@@ -80,7 +80,7 @@ export class WaitingPublishes {
 
   #release(entries: readonly Waiting[]): void {
     const wasFull = !this.hasCapacity;
-    for (const { bytes } of entries) this.#bytes -= bytes + ENTRY_OVERHEAD_BYTES;
+    for (const { bytes } of entries) this.#bytes.add(-(bytes + ENTRY_OVERHEAD_BYTES));
     if (wasFull && this.hasCapacity) this.#writable();
   }
 }

@@ -5,7 +5,7 @@
  * message that arrived, so none is skipped or repeated. That is all that the loss of a server takes.
  */
 
-import { Lifetime } from "@amqp/util";
+import { Count, Lifetime } from "@amqp/util";
 import type { Log } from "../log.ts";
 import { untilDone } from "../util/background.ts";
 import type { Delivery } from "./delivery.ts";
@@ -56,6 +56,7 @@ export class Reader<Message extends Delivery> {
   readonly #sink: ReaderSink<Message>;
   readonly #log: Log;
   readonly #lifetime: Lifetime = new Lifetime();
+  readonly #cursors: Count = new Count("cursors");
   #averageBytes: number;
   #reading: Reading<Message> | undefined;
   #isOpening: boolean = false;
@@ -108,6 +109,7 @@ export class Reader<Message extends Delivery> {
     this.#departures++;
     const reading = this.#reading;
     this.#reading = undefined;
+    if (reading !== undefined) this.#cursors.add(-1);
     void reading?.pull
       .drain()
       .catch(() => undefined)
@@ -153,6 +155,7 @@ export class Reader<Message extends Delivery> {
     });
     const reading: Reading<Message> = { cursor, pull, requested: 0, received: 0 };
     this.#reading = reading;
+    this.#cursors.add(1);
     this.resume();
   }
 

@@ -1,4 +1,5 @@
 /** The window of publishes that wait for their PubAck, found by the number in their reply subject. */
+import { Count } from "@amqp/util";
 import type { Outgoing } from "../connection/wire.ts";
 
 /**
@@ -49,7 +50,7 @@ export class InFlight {
   readonly #maxOctets: number;
   #windowOctets: number;
   #next = 1;
-  #count = 0;
+  readonly #count: Count = new Count("publishes in flight");
   #octets = 0;
   #subjectBytes = 0;
 
@@ -69,7 +70,7 @@ export class InFlight {
   }
 
   get count(): number {
-    return this.#count;
+    return this.#count.value;
   }
 
   /** Of subjects, headers and bodies. */
@@ -89,14 +90,14 @@ export class InFlight {
 
   /** Whether the publishes in flight fill the window, or that part of it. */
   isFull(part: number = 1): boolean {
-    return this.#count >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
+    return this.#count.value >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
   }
 
   add(publish: Publish): number {
     const number = this.#next++;
     publish.number = number;
     this.#ring[number % RING_SLOTS] = publish;
-    this.#count++;
+    this.#count.add(1);
     this.#octets += publish.size;
     this.#subjectBytes += publish.subject.length;
     return number;
@@ -110,7 +111,7 @@ export class InFlight {
 
   remove(publish: Publish): void {
     this.#ring[publish.number % RING_SLOTS] = undefined;
-    this.#count--;
+    this.#count.add(-1);
     this.#octets -= publish.size;
     this.#subjectBytes -= publish.subject.length;
   }
@@ -118,7 +119,7 @@ export class InFlight {
   /** The publishes with lower numbers, oldest first. */
   below(below: number): Publish[] {
     const found: Publish[] = [];
-    for (let number = Math.max(1, this.#next - RING_SLOTS); number < below && this.#count > 0; number++) {
+    for (let number = Math.max(1, this.#next - RING_SLOTS); number < below && this.#count.value > 0; number++) {
       const publish = this.find(number);
       if (publish !== undefined) found.push(publish);
     }

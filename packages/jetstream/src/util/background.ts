@@ -28,6 +28,13 @@ export function reportRefusedPurge(log: Log, fields: object): void {
   log.error({ ...fields, task }, "refused a purge that could delete needed messages; this is a bug, please report it");
 }
 
+/** Logs and counts a failed assertion of work that no connection owns. */
+export function reportFailedAssertion(log: Log, fields: { readonly err: Error; readonly queue: string }): void {
+  const task = "assertion";
+  countFailure(task);
+  log.error({ ...fields, task }, `${fields.err.message}; this is a bug, please report it`);
+}
+
 export interface Task {
   /** A metric label: a constant, never the name of a queue. */
   readonly name: string;

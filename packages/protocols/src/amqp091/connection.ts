@@ -114,8 +114,9 @@ export class Connection
     this.outbox = new Outbox(transport, this.limits, this);
     this.login = new Login(services, this);
     this.traffic = services.countTraffic("amqp091");
-    this.quota = new Quota(this.limits, () => this.virtualHost, this.traffic);
-    this.inbound = new InboundLimits(this.#pauses, this.limits);
+    const failed = (error: Error): void => this.fail(error);
+    this.quota = new Quota(this.limits, () => this.virtualHost, this.traffic, failed);
+    this.inbound = new InboundLimits(this.#pauses, this.limits, failed);
     this.#heartbeat = new Heartbeat(this.outbox, this.#pauses, () => this.#unresponsive());
     this.#handshake = new Handshake(this);
     services.log.debug(this.#fields(), "connection accepted");

@@ -2,8 +2,10 @@
  * A connection's output buffer. All output goes through it in call order and is written once per tick of the event loop, unless
  * it contains deliveries and this replica has lost its lease. It also tracks the unsent bytes and the socket's credit.
  */
+
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
 import type { Credit, Delivery } from "@amqp/core/ports";
+import { Count } from "@amqp/util";
 import { contentOf } from "../message/content.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
@@ -19,7 +21,7 @@ export class Outbox {
   readonly #socket: SocketCredit;
   readonly #unsentMax: number;
   readonly #gate: DeliveryGate;
-  #reservedBytes = 0;
+  readonly #reservedBytes: Count = new Count("reserved output bytes");
   #scheduled: boolean = false;
   #closed: boolean = false;
   /** Octets of a whole frame, as negotiated. */
@@ -51,12 +53,12 @@ export class Outbox {
 
   /** Counts output that a channel holds back. False if it should be written now, because the connection holds too much. */
   reserve(bytes: number): boolean {
-    this.#reservedBytes += bytes;
-    return this.unsent + this.#reservedBytes <= this.#unsentMax;
+    this.#reservedBytes.add(bytes);
+    return this.unsent + this.#reservedBytes.value <= this.#unsentMax;
   }
 
   unreserve(bytes: number): void {
-    this.#reservedBytes -= bytes;
+    this.#reservedBytes.add(-bytes);
   }
 
   method<N extends MethodName>(channel: number, name: N, fields: FieldsInput<N>): void {

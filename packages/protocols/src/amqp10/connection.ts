@@ -115,10 +115,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#transport = transport;
     this.#login = new Login(services, this);
     this.#pauses = new ReadPauses(transport);
-    this.input = new HeldInput(this.#pauses, held);
+    const failed = (error: Error): void => this.fail(this.broke(error));
+    this.input = new HeldInput(this.#pauses, held, failed);
     this.#output = new Output(transport, limits, this);
     this.traffic = services.countTraffic("amqp10");
-    this.quota = new Quota(limits, () => this.virtualHost, this.traffic);
+    this.quota = new Quota(limits, () => this.virtualHost, this.traffic, failed);
     this.transactions = new Transactions(
       async (messages, steps) =>
         steps.some(({ state }) => retryTimeOf(state, this.virtualHost) !== undefined)

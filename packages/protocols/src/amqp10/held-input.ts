@@ -1,5 +1,7 @@
 // Bounds the messages and requests that links have read and still hold, outside the window of a virtual host's publishes.
+
 import type { IncomingDelivery } from "@amqp/engine10";
+import { Count } from "@amqp/util";
 import type { ReadPauses } from "../server/flow-control.ts";
 
 /** Two atomic batches, so that one client keeps NATS busy, and the writes of others wait for little. */
@@ -17,12 +19,13 @@ export interface HeldTotal {
 export class HeldInput {
   readonly #pauses: ReadPauses;
   readonly #total: HeldTotal;
-  #bytes = 0;
+  readonly #bytes: Count;
   #isClosed: boolean = false;
 
-  constructor(pauses: ReadPauses, total: HeldTotal) {
+  constructor(pauses: ReadPauses, total: HeldTotal, failed?: (error: Error) => void) {
     this.#pauses = pauses;
     this.#total = total;
+    this.#bytes = new Count("held input bytes", failed);
   }
 
   /** Returns the function that releases the bytes. */
@@ -31,17 +34,19 @@ export class HeldInput {
     return () => this.#add(-bytes - OVERHEAD_BYTES);
   }
 
-  /** Releases all bytes, so that a connection that has ended cannot pause the others. */
+  /** Takes its bytes out of the shared total, so that a connection that has ended cannot pause the others. */
   close(): void {
-    this.#add(-this.#bytes);
+    this.#total.bytes -= this.#bytes.value;
+    this.#pauses.resume("held");
     this.#isClosed = true;
   }
 
   #add(bytes: number): void {
+    this.#bytes.add(bytes);
     if (this.#isClosed) return;
-    this.#bytes += bytes;
     this.#total.bytes += bytes;
-    const isFull = this.#bytes > MAX_CONNECTION_BYTES || (this.#bytes > 0 && this.#total.bytes > this.#total.maxBytes);
+    const isFull =
+      this.#bytes.value > MAX_CONNECTION_BYTES || (this.#bytes.value > 0 && this.#total.bytes > this.#total.maxBytes);
     if (isFull) this.#pauses.pause("held");
     else this.#pauses.resume("held");
   }

@@ -7,7 +7,7 @@
  */
 
 import { type Log, type Refusal, type RefusalName, refuse, Traffic, type TrafficCounts } from "@amqp/core/ports";
-import { Lifetime } from "@amqp/util";
+import { Count, Lifetime } from "@amqp/util";
 import type { Limits } from "./limits.ts";
 
 export interface RegisteredConnection {
@@ -47,7 +47,7 @@ export class ConnectionRegistry {
   /** The traffic of the current connections, and the totals of the closed ones. */
   readonly #traffic: Map<Traffic, ProtocolName> = new Map<Traffic, ProtocolName>();
   readonly #formerTraffic: Readonly<Record<ProtocolName, Traffic>> = { amqp091: new Traffic(), amqp10: new Traffic() };
-  #open = 0;
+  readonly #open: Count = new Count("connections");
   #accepted = 0;
   #opened = 0;
   #failedLogins = 0;
@@ -84,7 +84,7 @@ export class ConnectionRegistry {
   opened(connection: RegisteredConnection, user: string, limits: Limits): Refusal | (() => void) {
     const { origin } = connection;
     const { connections, connectionsPerAddress, connectionsPerUser } = limits;
-    if (this.#open >= connections) return refuse("too-many-connections", { present: `${connections}` });
+    if (this.#open.value >= connections) return refuse("too-many-connections", { present: `${connections}` });
     if ((this.#origins.get(origin) ?? 0) >= connectionsPerAddress) {
       return refuse("too-many-from-address", { present: `${connectionsPerAddress}` });
     }
@@ -131,7 +131,7 @@ export class ConnectionRegistry {
   statistics(): ConnectionStatistics {
     return {
       sockets: this.#sockets.size,
-      connections: this.#open,
+      connections: this.#open.value,
       handshakes: this.#handshakes.size,
       accepted: this.#accepted,
       opened: this.#opened,
@@ -142,7 +142,7 @@ export class ConnectionRegistry {
   }
 
   #count(origin: string, user: string, change: 1 | -1): void {
-    this.#open += change;
+    this.#open.add(change);
     add(this.#origins, origin, change);
     add(this.#users, user, change);
   }

@@ -16,6 +16,7 @@ import {
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
+import { Count } from "@amqp/util";
 import type { Limits } from "./limits.ts";
 
 export class Quota {
@@ -25,16 +26,22 @@ export class Quota {
   /** Bindings made by this connection, by the queue that it declared or bound. */
   readonly #queues: Map<string, number> = new Map<string, number>();
   #bindings = 0;
-  #consumers = 0;
+  readonly #consumers: Count;
   /** Requests that are under way count too, because a client can send many at once. A generated name is a symbol. */
   readonly #pendingQueues: Set<string | symbol> = new Set();
   #pendingConsumers = 0;
 
   /** @param virtualHost only asked once the connection is open */
-  constructor(limits: Limits, virtualHost: () => VirtualHost, traffic: Pick<Traffic, "consumers">) {
+  constructor(
+    limits: Limits,
+    virtualHost: () => VirtualHost,
+    traffic: Pick<Traffic, "consumers">,
+    failed?: (error: Error) => void,
+  ) {
     this.#limits = limits;
     this.#virtualHost = virtualHost;
     this.#traffic = traffic;
+    this.#consumers = new Count("consumers", failed);
   }
 
   /** Checks whether the connection may declare this queue. */
@@ -94,7 +101,7 @@ export class Quota {
 
   forConsumer(): Refusal | undefined {
     const { consumers } = this.#limits;
-    return this.#check(() => this.#consumers + this.#pendingConsumers < consumers, "consumers", consumers);
+    return this.#check(() => this.#consumers.value + this.#pendingConsumers < consumers, "consumers", consumers);
   }
 
   /** Runs `subscribe` if the limit allows another consumer, and keeps its place meanwhile. */
@@ -110,7 +117,7 @@ export class Quota {
   }
 
   consuming(change: 1 | -1): void {
-    this.#consumers += change;
+    this.#consumers.add(change);
     this.#traffic.consumers += change;
   }
 

@@ -45,7 +45,7 @@ import {
   warnOfRollup,
 } from "@amqp/jetstream/internal";
 import { isLiteralSubject, reportRefusedPurge } from "@amqp/jetstream/util";
-import { BootError, Lifetime, Limiter } from "@amqp/util";
+import { BootError, Count, Lifetime, Limiter } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { SendAdmission, storedBytes } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest, type QuestionTerms } from "./announcements.ts";
@@ -127,7 +127,7 @@ export class Store {
   readonly #browser: Browser;
   readonly #browses: Limiter = new Limiter(MAX_CONCURRENT_BROWSES);
   /** Of admitted writes in the batches. */
-  #pendingBytes = 0;
+  readonly #pendingBytes: Count = new Count("Service Bus window bytes");
   /** At the last {@link state}, which each sweep for expired messages reads. */
   streamBytes: number = 0;
   firstSequence: number = 0;
@@ -183,11 +183,11 @@ export class Store {
       log,
     });
     this.#writer = writer;
-    stream.space.writers.add({ pendingBytes: () => this.#pendingBytes });
+    stream.space.writers.add({ pendingBytes: () => this.#pendingBytes.value });
     this.admission = new SendAdmission(
       stream.space,
       this.#sizes,
-      () => this.#pendingBytes + writer.publisher.pendingBytes,
+      () => this.#pendingBytes.value + writer.publisher.pendingBytes,
       this.root,
     );
     this.#spec = serviceBusSpec(name, options.owner, options.replicas, options.tenant);
@@ -383,13 +383,13 @@ export class Store {
 
   async #appendAdmitted(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const bytes = storedBytes(messages);
-    this.#pendingBytes += bytes;
+    this.#pendingBytes.add(bytes);
     try {
       return await (this.journal.isNeededFor(messages)
         ? this.journal.append(messages, terms)
         : this.#append(messages, terms));
     } finally {
-      this.#pendingBytes -= bytes;
+      this.#pendingBytes.add(-bytes);
     }
   }
 

@@ -3,7 +3,9 @@
  *
  * It lives as long as the queue, because a new owner needs to know what was settled here lately.
  */
+
 import type { Queue } from "@amqp/topology";
+import { Count } from "@amqp/util";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { ConsumerActivity } from "../../ports/reports.ts";
 import { usesReader } from "../../ports/specs.ts";
@@ -46,6 +48,7 @@ export class LocalQueue implements OwnerListener {
   readonly deliveries: Deliveries;
   readonly receiver: Receiver;
   readonly #context: ClaimContext;
+  readonly #subscribed: Count = new Count("queue subscriptions");
   readonly #subscriptions: Map<number, LocalSubscription> = new Map();
   /** The subscriptions whose credit may have changed. */
   readonly #changed: Set<LocalSubscription> = new Set();
@@ -113,6 +116,7 @@ export class LocalQueue implements OwnerListener {
     const spec = { id, priority, isExclusive, selector, keepsGroups, since: this.#context.clock.now() };
     const subscription = new LocalSubscription(spec, subscriber, options, (woken) => this.#touch(woken));
     this.#subscriptions.set(id, subscription);
+    this.#subscribed.add(1);
     this.owner.send({ type: "subscribe", consumer: spec });
     this.#touch(subscription);
     return {
@@ -353,6 +357,7 @@ export class LocalQueue implements OwnerListener {
   #cancel(subscription: LocalSubscription): void {
     const { spec, received } = subscription;
     if (!this.#subscriptions.delete(spec.id)) return;
+    this.#subscribed.add(-1);
     subscription.leave();
     this.#changed.delete(subscription);
     this.owner.send({ type: "cancel", consumer: spec.id, received });
@@ -400,6 +405,7 @@ export class LocalQueue implements OwnerListener {
     this.#isDeleted = true;
     this.owner.close();
     for (const subscription of this.#subscriptions.values()) subscription.leave();
+    this.#subscribed.add(-this.#subscriptions.size);
     this.#subscriptions.clear();
     this.deliveries.unacked.forget();
     for (const browser of this.#browsers) browser.changed();

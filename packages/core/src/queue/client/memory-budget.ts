@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { memoryLimit } from "@amqp/util";
+import { Count, memoryLimit } from "@amqp/util";
 
 /** The objects and the ack subject of one delivery. */
 export const DELIVERY_OVERHEAD_BYTES = 1_024;
@@ -18,20 +18,20 @@ export class MemoryShare {
   /** Called when {@link isExhausted} changes. */
   changed: () => void = () => undefined;
   isExhausted: boolean = false;
-  #bytes = 0;
+  readonly #bytes: Count = new Count("unacknowledged bytes");
 
   take(bytes: number): void {
-    this.#bytes += bytes;
+    this.#bytes.add(bytes);
     freeBytes -= bytes;
-    if (this.#bytes > freeBytes && !this.isExhausted) this.#set(true);
+    if (this.#bytes.value > freeBytes && !this.isExhausted) this.#set(true);
   }
 
   /** Releases everything by default. */
-  release(bytes: number = this.#bytes): void {
-    this.#bytes -= bytes;
+  release(bytes: number = this.#bytes.value): void {
+    this.#bytes.add(-bytes);
     freeBytes += bytes;
     if (exhausted.size === 0) return;
-    for (const share of exhausted) if (share.#bytes <= Math.max(0, freeBytes * RESUME_RATIO)) share.#set(false);
+    for (const share of exhausted) if (share.#bytes.value <= Math.max(0, freeBytes * RESUME_RATIO)) share.#set(false);
   }
 
   #set(isExhausted: boolean): void {

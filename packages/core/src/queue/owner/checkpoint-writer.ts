@@ -75,6 +75,7 @@ export class CheckpointWriter {
   /** The bucket usually has room when the stream has none. */
   async #storeInRecord(): Promise<boolean> {
     const { name: queue, progress } = this.#level;
+    if (!this.#parts.state.verify()) return false;
     this.#parts.state.checkpoint(this.#level);
     const {
       epoch,
@@ -106,7 +107,7 @@ export class CheckpointWriter {
     const { name, progress } = this.#level;
     const { epoch, changes } = progress;
     if (epoch === undefined) return Promise.resolve(true);
-    if (!jetstream.isConnected || !peers.holdsLease) return Promise.resolve(false);
+    if (!jetstream.isConnected || !peers.holdsLease || !state.verify()) return Promise.resolve(false);
     const announced = this.#announce?.();
     state.checkpoint(this.#level);
     const { seenUpTo } = progress.checkpoint;

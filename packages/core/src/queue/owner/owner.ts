@@ -7,6 +7,7 @@
 
 import type { Handover, Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
+import { Count } from "@amqp/util";
 import { ownPriority } from "../../policies/priorities.ts";
 import { serves } from "../../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
@@ -65,6 +66,9 @@ export class Owner {
   readonly #parts: OperationParts;
   readonly #gateways: Gateways;
   readonly #storages: Map<Level, LevelStorage> = new Map();
+  readonly #failed: (error: Error) => void;
+  /** Its cached messages count in {@link PROCESS_CACHE} for as long. */
+  readonly #running: Count = new Count("queue owners");
   #ordered: readonly LevelStorage[] = [];
   #isScheduled: boolean = false;
   #pauses = 0;
@@ -72,9 +76,12 @@ export class Owner {
   #ticks = 0;
   #expiry: { readonly at: number; cancel(): void } | undefined;
 
-  constructor(context: QueueContext, queue: Queue, inheritance: Inheritance) {
+  /** `failed`: an assertion has failed, and the owner has stopped acting. The caller must {@link abort} it. */
+  constructor(context: QueueContext, queue: Queue, inheritance: Inheritance, failed: (error: Error) => void) {
     const { jetstream, peers, clock, profile, topology } = context;
     this.#queue = queue;
+    this.#failed = failed;
+    this.#running.add(1);
     this.#inheritance = inheritance;
     const rules = {
       isSingleActive: queue.policy?.isSingleActive === true,
@@ -178,7 +185,7 @@ export class Owner {
   }
 
   receive(session: Session, events: readonly GatewayEvent[]): void {
-    if (this.#hasEnded) return;
+    if (this.#hasEnded || !this.state.verify()) return;
     for (const event of events) if (session.isOpen) this.#handle(session, event);
     this.#changed();
   }
@@ -227,7 +234,7 @@ export class Owner {
     if (this.state.ledger.dying > 0) await letters.sent(STOP_TIMEOUT_MS / 4);
     this.#step();
     this.#end();
-    if (!this.#hasInherited) return undefined;
+    if (!this.#hasInherited || !this.state.verify()) return undefined;
     const storing = this.#ordered.map(({ hasInherited, checkpoints }) =>
       hasInherited ? checkpoints.close() : undefined,
     );
@@ -248,7 +255,7 @@ export class Owner {
   /** The lease has lapsed, or the queue was deleted. */
   abort(): Handover | undefined {
     this.#end();
-    if (!this.#hasInherited) return undefined;
+    if (!this.#hasInherited || !this.state.verify()) return undefined;
     const stoppedAt = new Map(this.#ordered.map(({ level, mark }) => [level, mark]));
     return toHandover(this.#queue, this.state, stoppedAt, false);
   }
@@ -256,6 +263,7 @@ export class Owner {
   #end(): void {
     this.#hasEnded = true;
     this.state.ended();
+    this.#running.add(-this.#running.value);
     this.#expiry?.cancel();
     this.#parts.limits.stop();
     for (const session of this.#gateways.sessions.values()) session.isOpen = false;
@@ -367,6 +375,10 @@ export class Owner {
       deadLetter: (entry, reason) => this.#parts.letters.send(entry, reason),
       dropped: ({ message }, reason) =>
         this.#parts.discards?.record({ kind: "queue", name: this.#queue.name, reason, message }),
+      damaged: (error) => {
+        this.#hasEnded = true;
+        this.#parts.clock.soon(() => this.#failed(error));
+      },
       activated: ({ gateway, spec }, isActive) =>
         sessionOf(gateway).add({ type: "active", consumer: spec.id, isActive }),
       deliver: (gateway: Gateway, consumer: Consumer | undefined, entry: Entry, request: number) => {
@@ -427,7 +439,7 @@ export class Owner {
 
   #step(): void {
     this.#isScheduled = true;
-    if (this.#isServing) this.#advance();
+    if (this.#isServing && this.state.verify()) this.#advance();
     this.#isScheduled = false;
     for (const session of this.#gateways.sessions.values()) session.flush();
     for (const storage of this.#ordered) storage.checkpoints.changed();

@@ -42,6 +42,7 @@ export class Ledger {
   readonly #acks: RecentAcks;
   readonly #effects: StorageEffects;
   readonly #amended: Set<Entry> = new Set();
+  #held = 0;
   #amendedBytes = 0;
   #cachedBytes = 0;
   #mayHaveViews: boolean = false;
@@ -57,6 +58,14 @@ export class Ledger {
   add(entry: Entry): void {
     this.entries.set(entry.sequence, entry);
     entry.level.ready.add(entry);
+  }
+
+  /** Describes the difference if the entries are not exactly the ready, held and dying messages. Valid between transitions. */
+  imbalance(levels: readonly Level[]): string | undefined {
+    let ready = 0;
+    for (const level of levels) ready += level.ready.length;
+    if (this.entries.size === ready + this.#held + this.dying) return undefined;
+    return `the ledger has ${this.entries.size} entries, but ${ready} are ready, ${this.#held} held and ${this.dying} dying`;
   }
 
   entriesOf(level: Level): Entry[] {
@@ -113,6 +122,7 @@ export class Ledger {
     entry.holder = gateway;
     entry.consumer = consumer;
     gateway.held++;
+    this.#held++;
     if (consumer !== undefined) this.#consumers.delivered(consumer, entry);
     if (entry.message !== undefined) this.cache(entry, entry.message);
   }
@@ -121,7 +131,10 @@ export class Ledger {
   withdraw(entry: Entry): void {
     const { holder, consumer } = entry;
     if (entry.isReady) entry.level.ready.remove(entry);
-    if (holder !== undefined) holder.held--;
+    if (holder !== undefined) {
+      holder.held--;
+      this.#held--;
+    }
     if (consumer !== undefined) this.#consumers.settled(consumer, entry);
     entry.holder = undefined;
     entry.consumer = undefined;

@@ -5,7 +5,9 @@
  * of them, `advance` expires, delivers and enforces the length limit, and `startPull` tells how many messages to pull. The results
  * are calls of {@link Effects}.
  */
+
 import type { FormerTtl, Handover, QueuePolicy } from "@amqp/topology";
+import { failedAssertion } from "@amqp/util";
 import { dropHeadLimit, needsWatching } from "../../policies/effective.ts";
 import { ttlAt } from "../../policies/ttl-history.ts";
 import { isSettled } from "../../ports/checkpoint.ts";
@@ -32,6 +34,8 @@ export interface Effects extends StorageEffects {
   activated(consumer: Consumer, isActive: boolean): void;
   /** An expired or overflowing message is about to be removed without a dead letter. */
   dropped?(entry: Entry, reason: DeathReason): void;
+  /** An assertion has failed. Called once. */
+  damaged?(error: Error): void;
 }
 
 /** Pure functions of a message's properties. */
@@ -74,6 +78,7 @@ export class QueueState {
   #creditSince: number = Number.POSITIVE_INFINITY;
   /** Consumers have credit, and take none of the ready messages. */
   isSearching: boolean = false;
+  #isDamaged: boolean = false;
   readonly #pulls: PullPolicy = new PullPolicy(this);
 
   constructor(rules: ConsumerRules, acks: RecentAcks, inspection: Inspection, effects: Effects) {
@@ -115,6 +120,20 @@ export class QueueState {
     this.ledger.share({ bytes: 0 });
   }
 
+  /**
+   * Asserts that the ledger balances, and returns false for good once it does not. A message without an entry counts as settled, so
+   * call this before a checkpoint, a handover or a position is derived from the ledger.
+   */
+  verify(): boolean {
+    if (this.#isDamaged) return false;
+    const imbalance = this.ledger.imbalance(this.levels);
+    if (imbalance === undefined) return true;
+    this.#isDamaged = true;
+    const error = failedAssertion(imbalance);
+    this.#effects.damaged?.(error);
+    return false;
+  }
+
   policyChanged(policy: QueuePolicy | undefined, formerTtls?: readonly FormerTtl[], hasExpiring?: true): void {
     this.policy = policy;
     this.formerTtls = formerTtls;
@@ -126,7 +145,7 @@ export class QueueState {
     const { progress } = level;
     if (!progress.isVolatile) return;
     const { position, flaggedUpTo, highestDelivered } = level;
-    if (!level.isSynced) {
+    if (!level.isSynced || !this.verify()) {
       progress.learn({ seenUpTo: Math.max(flaggedUpTo, highestDelivered) });
       return;
     }

@@ -2,7 +2,9 @@
  * The command queue of a channel, and the limits on waiting commands across a connection. Commands stay in order while an earlier
  * one waits for JetStream, and run synchronously otherwise. Other channels have their own queues and continue.
  */
+
 import { type Refusal, refuse } from "@amqp/core/ports";
+import { Count } from "@amqp/util";
 import type { ReadPauses } from "../../server/flow-control.ts";
 import type { Limits } from "../../server/limits.ts";
 
@@ -145,33 +147,38 @@ export class CommandQueue<C> {
 export class InboundLimits implements WaitingListener {
   readonly #pauses: ReadPauses;
   readonly #limits: Limits;
-  #commands = 0;
-  #octets = 0;
-  #assembling = 0;
+  readonly #commands: Count;
+  readonly #octets: Count;
+  readonly #assembling: Count;
 
-  constructor(pauses: ReadPauses, limits: Limits) {
+  constructor(pauses: ReadPauses, limits: Limits, failed?: (error: Error) => void) {
     this.#pauses = pauses;
     this.#limits = limits;
+    this.#commands = new Count("waiting commands", failed);
+    this.#octets = new Count("waiting command bytes", failed);
+    this.#assembling = new Count("incomplete message bytes", failed);
   }
 
   waiting(commands: number, octets: number): void {
-    this.#commands += commands;
-    this.#octets += octets;
+    this.#commands.add(commands);
+    this.#octets.add(octets);
     const { waitingCommands, waitingOctets } = this.#limits;
-    if (this.#commands > waitingCommands || this.#octets > waitingOctets) this.#pauses.pause("commands");
-    else if (this.#commands <= waitingCommands / 2 && this.#octets <= waitingOctets / 2)
+    if (this.#commands.value > waitingCommands || this.#octets.value > waitingOctets) this.#pauses.pause("commands");
+    else if (this.#commands.value <= waitingCommands / 2 && this.#octets.value <= waitingOctets / 2)
       this.#pauses.resume("commands");
   }
 
   /** Counts an announced body. Returns a refusal if the incomplete bodies exceed the limit. */
   announced(octets: number): Refusal | undefined {
-    this.#assembling += octets;
+    this.#assembling.add(octets);
     const { assembling } = this.#limits;
-    return this.#assembling <= assembling ? undefined : refuse("too-much-assembling", { present: `${assembling}` });
+    return this.#assembling.value <= assembling
+      ? undefined
+      : refuse("too-much-assembling", { present: `${assembling}` });
   }
 
   /** That body is complete, or given up. */
   assembled(octets: number): void {
-    this.#assembling -= octets;
+    this.#assembling.add(-octets);
   }
 }

@@ -7,10 +7,12 @@
 // A message that is published is answered at once, with an outcome that holds if the transaction is committed. A delivery that
 // is settled waits: after a rollback it goes back to its queue where the client has settled it, else it stays the client's. One
 // that is idle for too long gives back both.
+
 import { randomBytes } from "node:crypto";
 import { type DeliveryState, ErrorCondition, type Outcome as Stated } from "@amqp/codec10";
 import type { CommitOutcome, Delivery, Outcome, RoutedMessage } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type OutcomeEvent, type StateInput } from "@amqp/engine10";
+import { Count } from "@amqp/util";
 
 export type TransactionalState = Extract<DeliveryState, { readonly type: "transactional-state" }>;
 
@@ -90,7 +92,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   readonly #timeout: number;
   readonly #timedOut: () => void;
   /** The bytes of the messages in all open transactions. */
-  #octets = 0;
+  readonly #octets: Count = new Count("transaction bytes");
 
   /** `timeout`: how many milliseconds a used transaction may be idle (0: no limit). `timedOut` is called when one expires. */
   constructor(commit: Commit<M, D>, timeout: number, timedOut: () => void, maxSteps: number = DEFAULT_MAX_STEPS) {
@@ -132,10 +134,10 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     const transaction = this.#open.get(keyOf(txnId));
     if (transaction === undefined) return unknownId();
     this.#restartIdleTimer(transaction);
-    if (transaction.hasRoom(octets, this.#octets, this.#maxSteps)) {
+    if (transaction.hasRoom(octets, this.#octets.value, this.#maxSteps)) {
       transaction.messages.push(message);
       transaction.octets += octets;
-      this.#octets += octets;
+      this.#octets.add(octets);
     }
     return transaction.failure;
   }
@@ -185,7 +187,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     clearTimeout(transaction.timer);
     const { messages, steps, failure, octets } = transaction;
     if (fail || failure !== undefined) {
-      this.#octets -= octets;
+      this.#octets.add(-octets);
       // A JMS client next releases the later messages that it has prefetched, which must not overtake these.
       await Promise.all(rollBack(steps));
       return fail ? undefined : failure;
@@ -194,7 +196,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     try {
       outcome = await this.#commit(messages, steps);
     } finally {
-      this.#octets -= octets;
+      this.#octets.add(-octets);
       if (outcome !== "stored") rollBack(steps);
     }
     if (typeof outcome === "object") return outcome;
@@ -211,7 +213,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
       if (coordinator !== ended) continue;
       this.#open.delete(id);
       clearTimeout(timer);
-      this.#octets -= octets;
+      this.#octets.add(-octets);
       rollBack(steps);
     }
   }
@@ -230,7 +232,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
     const { steps, octets } = transaction;
     const text = `nothing was done in the transaction for ${this.#timeout / 1000} s; it was rolled back`;
     transaction.failure ??= errorOf(ErrorCondition.TRANSACTION_TIMEOUT, text);
-    this.#octets -= octets;
+    this.#octets.add(-octets);
     transaction.octets = 0;
     transaction.messages = [];
     transaction.steps = [];

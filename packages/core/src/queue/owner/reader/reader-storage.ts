@@ -191,7 +191,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   report(end: number): ReaderPosition | undefined {
     const { level, feed } = this;
     const { state, topology } = this.#parts;
-    if (!level.isSynced || !this.isActive) return undefined;
+    if (!level.isSynced || !this.isActive || !state.verify()) return undefined;
     const entries = state.ledger.entriesOf(level);
     const delivered = feed.takenUpTo;
     const ackFloor = entries.reduce((min, { sequence }) => Math.min(min, sequence - 1), delivered);

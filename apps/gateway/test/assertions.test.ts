@@ -1,0 +1,86 @@
+// A failed assertion ends only its connection or queue owner. These tests damage the state of a gateway in their own process.
+
+import { takeFailedAssertions } from "@amqp/util";
+import { connect, type GetMessage } from "amqplib";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import { drain } from "../../../e2e/harness/amqplib/drain.ts";
+import { closeBooks } from "../../../e2e/harness/books.ts";
+import { bootGateway } from "../../../e2e/harness/booted.ts";
+import { startNats } from "../../../e2e/harness/nats-server.ts";
+import { Ledger } from "../../../packages/core/src/queue/state/ledger.ts";
+import { Quota } from "../../../packages/protocols/src/server/quota.ts";
+
+const BODIES = [..."0123456789"];
+
+afterEach(() => void vi.restoreAllMocks());
+
+async function channelOn({ url }: { readonly url: string }) {
+  const connection = (await connect(url)).on("error", () => undefined);
+  return (await connection.createConfirmChannel()).on("error", () => undefined);
+}
+
+describe.each([
+  ["hip", "classic"],
+  ["rabbitmq", "classic"],
+  ["rabbitmq", "quorum"],
+])("a ledger that has lost three of ten messages (%s, %s)", (profile, type) => {
+  async function damage() {
+    const env = { AMQP_PROFILE: profile, NATS_URL: (await startNats()).url };
+    const gateway = await bootGateway({ env });
+    const channel = await channelOn(gateway);
+    await channel.assertQueue("q", { arguments: { "x-queue-type": type } });
+    for (const body of BODIES) channel.sendToQueue("q", Buffer.from(body), { persistent: true });
+    await channel.waitForConfirms();
+    const hold = vi.spyOn(Ledger.prototype, "hold");
+    const held: GetMessage[] = [];
+    for (const _ of BODIES) held.push((await channel.get("q")) as GetMessage);
+    const { entries } = hold.mock.contexts.at(-1) as Ledger;
+    for (const sequence of [...entries.keys()].slice(2, 5)) entries.delete(sequence);
+    return { env, gateway, channel, held };
+  }
+
+  it("is replaced while its client stays connected", async () => {
+    const { gateway, channel, held } = await damage();
+    channel.ack(held[0] as GetMessage);
+    channel.nackAll(true);
+    expect(await drain(channel, "q")).toEqual(BODIES.slice(1));
+    expect(gateway.lines.filter(({ task }) => task === "assertion")).toMatchObject([{ level: "error", queue: "q" }]);
+    expect(takeFailedAssertions()).toHaveLength(1);
+    await gateway.stop();
+  });
+
+  it("writes no last checkpoint when the gateway stops", async () => {
+    const { env, gateway } = await damage();
+    await gateway.stop();
+    const next = await bootGateway({ env });
+    expect(await drain(await channelOn(next), "q")).toEqual(BODIES);
+    expect(takeFailedAssertions()).toHaveLength(1);
+    await next.stop();
+  });
+});
+
+it("a negative count closes only its connection", async () => {
+  const gateway = await bootGateway();
+  const [damaged, other] = [await channelOn(gateway), await channelOn(gateway)];
+  const consuming = vi.spyOn(Quota.prototype, "consuming");
+  await damaged.assertQueue("q");
+  await damaged.consume("q", () => undefined);
+  const closed = new Promise((resolve) => damaged.once("close", resolve));
+  const quota = consuming.mock.contexts[0] as Quota;
+  for (const change of [-1, -1, 1, 1] as const) quota.consuming(change);
+  await closed;
+  expect(gateway.lines).toContainEqual(expect.objectContaining({ level: "error", msg: "connection failed: bug" }));
+  expect(takeFailedAssertions()).toMatchObject([{ message: "assertion failed: the count of consumers is -1" }]);
+  expect(await other.checkQueue("q")).toMatchObject({ queue: "q" });
+  await gateway.stop();
+});
+
+it("the harness reports a count that a departed client has not returned", async () => {
+  const gateway = await bootGateway();
+  const channel = await channelOn(gateway);
+  await channel.assertQueue("q");
+  await channel.consume("q", () => undefined);
+  vi.spyOn(Quota.prototype, "consuming").mockReturnValue();
+  await gateway.stop();
+  expect(await closeBooks(0)).toContain('"consumers":1');
+});
