@@ -393,9 +393,29 @@ it("keeps ready messages sorted, whatever is added and removed", () => {
         if (isAdded) model.add(sequence);
         else if (model.delete(sequence)) list.remove({ sequence, bodyBytes: 2 });
       }
+      expect(list.at(0)?.sequence ?? Number.POSITIVE_INFINITY).toBe(Math.min(...model));
     }
     const listed = Array.from({ length: list.length }, (_, index) => list.at(index)?.sequence);
     expect([listed.join(), list.bytes]).toEqual([[...model].sort((a, b) => a - b).join(), 2 * model.size]);
   });
   fc.assert(property, { numRuns: 30 });
+});
+
+it("reads the head between early arrivals without sorting the list", () => {
+  const count = 2_000;
+  const list = new ReadyList<{ sequence: number; bodyBytes: number }>();
+  let reads = 0;
+  // In a takeover, the reported requeues are listed before the earlier messages arrive.
+  for (let index = 0; index < count; index++) {
+    list.at(0);
+    list.add({
+      bodyBytes: 0,
+      get sequence() {
+        reads++;
+        return (index + count / 2) % count;
+      },
+    });
+  }
+  expect([list.at(0)?.sequence, list.at(count - 1)?.sequence]).toEqual([0, count - 1]);
+  expect(reads).toBeLessThan(2 * count * Math.log2(count));
 });

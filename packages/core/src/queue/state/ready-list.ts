@@ -14,14 +14,18 @@ export class ReadyList<Entry extends Listed> {
   bytes: number = 0;
   #entries: (Entry | undefined)[] = [];
   #head = 0;
-  #isSorted: boolean = true;
+  /** Set while the list is not sorted: its lowest entry. Each arrival reads the head, and must not cause a sort. */
+  #lowest: Entry | undefined;
 
   get length(): number {
     return this.#entries.length - this.#head;
   }
 
   at(index: number): Entry | undefined {
-    if (!this.#isSorted) this.#sort();
+    if (this.#lowest !== undefined) {
+      if (index === 0) return this.#lowest;
+      this.#sort();
+    }
     return this.#entries[this.#head + index];
   }
 
@@ -30,8 +34,11 @@ export class ReadyList<Entry extends Listed> {
     const entries = this.#entries;
     const isLast = this.length === 0 || (entries[entries.length - 1] as Entry).sequence < entry.sequence;
     const bound = entries[Math.min(entries.length - 1, this.#head + MAX_MOVED_ENTRIES)] as Entry;
-    if (isLast || !this.#isSorted || this.#head === 0 || bound.sequence < entry.sequence) {
-      this.#isSorted &&= isLast;
+    if (isLast || this.#lowest !== undefined || this.#head === 0 || bound.sequence < entry.sequence) {
+      if (!isLast) {
+        const first = this.at(0) as Entry;
+        this.#lowest = first.sequence < entry.sequence ? first : entry;
+      }
       entries.push(entry);
       return;
     }
@@ -44,6 +51,7 @@ export class ReadyList<Entry extends Listed> {
   }
 
   removeAt(index: number): void {
+    if (this.#lowest !== undefined) this.#sort();
     this.bytes -= (this.at(index) as Entry).bodyBytes;
     const entries = this.#entries;
     for (let at = this.#head + index; at > this.#head; at--) entries[at] = entries[at - 1];
@@ -72,6 +80,6 @@ export class ReadyList<Entry extends Listed> {
   #sort(): void {
     this.#entries = (this.#entries.slice(this.#head) as Entry[]).sort((a, b) => a.sequence - b.sequence);
     this.#head = 0;
-    this.#isSorted = true;
+    this.#lowest = undefined;
   }
 }
