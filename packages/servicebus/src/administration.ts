@@ -250,7 +250,7 @@ export class Administration implements ServiceBusAdministration {
     let measuring: ReturnType<typeof store.admission.sizes> | undefined;
     return async (entity) => {
       const token = tokenOf(this.#pathOf(entity.path));
-      const counts = await count(token);
+      const counts = await count({ kind: entity.kind, path: this.#pathOf(entity.path) });
       const mayHaveBytes = entity.kind === "topic" || Object.values(counts).some((each) => each > 0);
       if (!mayHaveBytes) return await this.#toRuntimeCounts(entity, counts, 0);
       measuring ??= store.admission.sizes();

@@ -11,7 +11,7 @@ import {
 } from "@amqp/core/ports";
 import { BootError, Lifetime, within } from "@amqp/util";
 import type { EntityKeys } from "./auth/entity-keys.ts";
-import { pathFromToken, pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "./descriptions/addresses.ts";
+import { pathFromToken, pathOf, tokenIn } from "./descriptions/addresses.ts";
 import { TooManyEntities } from "./descriptions/description-error.ts";
 import { EntityDiscards } from "./discards.ts";
 import { DueMessages } from "./due.ts";
@@ -122,11 +122,10 @@ export class EntityStream {
   async status(): Promise<readonly EntityStatus[]> {
     const { store, records } = this;
     const countsOf = countsIn(await store.subjects(`${store.root}.*.m.>`), store.root);
-    return records.all.map(({ path }) => {
-      const token = tokenOf(pathOf(path));
-      const counts = countsOf(token);
+    return records.all.map(({ kind, path }) => {
+      const { transferDeadLetter, ...counts } = countsOf({ kind, path });
       // Monitoring counts both kinds of dead letter together.
-      return { path, ...counts, deadLetter: counts.deadLetter + countsOf(token + TRANSFER_SUFFIX).active };
+      return { path, ...counts, deadLetter: counts.deadLetter + transferDeadLetter };
     });
   }
 

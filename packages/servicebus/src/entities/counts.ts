@@ -1,6 +1,8 @@
 // How many messages entities hold. JetStream counts them by their subjects, of one entity or of all, in one answer.
-import { TRANSFER_SUFFIX } from "../descriptions/addresses.ts";
+
 import type { Store } from "../nats/store.ts";
+import { tokensOf } from "./deletion.ts";
+import type { EntityRecord } from "./records.ts";
 
 /** A list of about this many subjects costs as much as the requests that count one entity. */
 const SUBJECTS_PER_ENTITY = 500;
@@ -21,42 +23,48 @@ export interface StoredMessageCounts extends MessageCounts {
   readonly transferDeadLetter: number;
 }
 
-/** Returns a function from an entity's token to its counts, for so many entities. Each session and schedule adds a subject. */
+type Counted = Pick<EntityRecord, "kind" | "path">;
+
+/** Returns a function that counts one entity, for so many entities. Each session and schedule adds a subject. */
 export async function counterOf(
   store: Store,
   entities: number,
-): Promise<(token: string) => Promise<StoredMessageCounts>> {
+): Promise<(entity: Counted) => Promise<StoredMessageCounts>> {
   if (entities <= 1 || (await store.state()).subjects > entities * SUBJECTS_PER_ENTITY)
-    return (token) => countOne(store, token);
+    return (entity) => countOne(store, entity);
   const countsOf = countsIn(await store.subjects(`${store.root}.*.m.>`), store.root);
-  return async (token) => ({ ...countsOf(token), transferDeadLetter: countsOf(token + TRANSFER_SUFFIX).active });
+  return async (entity) => countsOf(entity);
 }
 
-async function countOne(store: Store, token: string): Promise<StoredMessageCounts> {
-  const count = (subjects: string): Promise<number> => store.count(`${store.root}.${token}${subjects}`);
+async function countOne(store: Store, entity: Counted): Promise<StoredMessageCounts> {
+  const [own, dead, transfer] = tokensOf(entity);
+  const count = (token: string | undefined, states: string): Promise<number> | number =>
+    token === undefined ? 0 : store.count(`${store.root}.${token}.m.${states}`);
   const [due, active, sessions, scheduled, deadLetter, transferDeadLetter] = await Promise.all([
-    count(".m.due"),
-    count(".m.active"),
-    count(".m.session.*"),
-    count(".m.scheduled.*"),
-    count("$dlq.m.>"),
-    count(`${TRANSFER_SUFFIX}.m.>`),
+    count(own, "due"),
+    count(own, "active"),
+    count(own, "session.*"),
+    count(own, "scheduled.*"),
+    count(dead, ">"),
+    count(transfer, ">"),
   ]);
   return { active: active + sessions + due, deadLetter, scheduled, transferDeadLetter };
 }
 
-/** Returns a function from an entity's token to its counts. `subjects`: the number of messages on each subject. */
-export function countsIn(subjects: ReadonlyMap<string, number>, root: string): (token: string) => MessageCounts {
+/** Returns a function that counts one entity. `subjects`: the number of messages on each subject. */
+export function countsIn(
+  subjects: ReadonlyMap<string, number>,
+  root: string,
+): (entity: Counted) => StoredMessageCounts {
   const held = new Map<string, number>();
   for (const [subject, count] of subjects) {
     const [token = "", , state] = subject.slice(root.length + 1).split(".", 3);
     const where = state === "scheduled" ? `${token}.scheduled` : token;
     held.set(where, (held.get(where) ?? 0) + count);
   }
-  const count = (where: string): number => held.get(where) ?? 0;
-  return (token) => ({
-    active: count(token),
-    deadLetter: count(`${token}$dlq`),
-    scheduled: count(`${token}.scheduled`),
-  });
+  return (entity) => {
+    const tokens = tokensOf(entity);
+    const [active = 0, deadLetter = 0, transferDeadLetter = 0] = tokens.map((token) => held.get(token));
+    return { active, deadLetter, scheduled: held.get(`${tokens[0]}.scheduled`) ?? 0, transferDeadLetter };
+  };
 }

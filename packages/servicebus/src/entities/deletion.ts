@@ -168,7 +168,7 @@ function partsOf(subject: string, { root }: Store): readonly string[] {
 }
 
 /** The subject tokens of an entity and its dead-letter queues. */
-export function tokensOf({ kind, path }: EntityRecord): readonly string[] {
+export function tokensOf({ kind, path }: Pick<EntityRecord, "kind" | "path">): readonly string[] {
   const token = tokenOf(pathOf(path));
   return kind === "topic" ? [token] : [token, `${token}$dlq`, token + TRANSFER_SUFFIX];
 }

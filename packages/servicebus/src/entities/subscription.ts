@@ -77,7 +77,10 @@ export class Subscription {
   }
 
   #deadLetter(message: Message, reason: string, text: string, route: Route): readonly NewMessage[] {
-    if (!this.#queue.options.deadLetterFailed) return [];
+    if (!this.#queue.options.deadLetterFailed) {
+      route.onDropped?.(() => this.#store.discarded(this.#queue.active, { reason: "undeliverable", message }));
+      return [];
+    }
     const letter = withProperties(message, [["DeadLetterSource", "FilteringEngine"]]);
     return this.#queue.forwarding.undeliverable(
       letter.octets.length > this.#store.largest ? message : letter,

@@ -51,9 +51,10 @@ export class Topic implements Target {
   }
 
   copies(message: Message, route: Route = UNLIMITED_ROUTE): readonly NewMessage[] {
-    const copies = [...this.#subscriptions.match(message)].flatMap(([subscription, rules]) =>
-      subscription.copies(message, rules, route),
-    );
+    const matches = [...this.#subscriptions.match(message)];
+    if (matches.length === 0)
+      route.onDropped?.(() => this.#store.discarded(this.due, { reason: "unroutable", message }));
+    const copies = matches.flatMap(([subscription, rules]) => subscription.copies(message, rules, route));
     return route.hops === 0 ? copies : marked(copies, this.duplicates?.idOf(message));
   }
 

@@ -157,9 +157,7 @@ async function withCounts(
   const countsOf = countsIn(new Map(subjects.flatMap((each) => [...each])), store.root);
   return records.map((record) => {
     const { kind, path, rules } = record;
-    const token = tokenOf(pathOf(path));
-    const transferDeadLetter = countsOf(token + TRANSFER_SUFFIX).active;
-    return { kind, path, rules, properties: wholeProperties(record), ...countsOf(token), transferDeadLetter };
+    return { kind, path, rules, properties: wholeProperties(record), ...countsOf(record) };
   });
 }
 

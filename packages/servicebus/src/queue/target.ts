@@ -30,6 +30,8 @@ export interface Route {
   readonly claimRoom: ClaimRoom;
   /** Called if a copy stays in a dead-letter queue because it may not be forwarded once more. */
   readonly onHopLimit?: () => void;
+  /** Takes the function that records a dropped copy. The copies may be planned several times, so it runs when the others are stored. */
+  readonly onDropped?: (record: () => void) => void;
 }
 
 /** The route of a message that ignores the sizes of its targets. */
@@ -42,11 +44,24 @@ export function routed(copy: (route: Route) => readonly NewMessage[]): readonly 
     isForwarded = true;
     return true;
   };
-  const copies = copy({ hops: 0, claimRoom });
+  const copies = withDrops(copy, claimRoom);
   if (!isForwarded) return copies;
   const tagged = (all: readonly NewMessage[]): readonly NewMessage[] => all.map((each) => ({ ...each, reroute }));
-  const reroute = (claimRoom: ClaimRoom): readonly NewMessage[] => tagged(copy({ hops: 0, claimRoom }));
+  const reroute = (claimRoom: ClaimRoom): readonly NewMessage[] => tagged(withDrops(copy, claimRoom));
   return tagged(copies);
+}
+
+/** Makes the copies, the last of which records the dropped ones when it is stored. The sender records a message without any copy. */
+function withDrops(copy: (route: Route) => readonly NewMessage[], claimRoom: ClaimRoom): readonly NewMessage[] {
+  const drops: (() => void)[] = [];
+  const copies = copy({ hops: 0, claimRoom, onDropped: (record) => drops.push(record) });
+  const last = copies.at(-1);
+  if (drops.length === 0 || last === undefined) return copies;
+  const onStored = (sequence: number): void => {
+    for (const record of drops) record();
+    last.onStored?.(sequence);
+  };
+  return copies.with(-1, { ...last, onStored });
 }
 
 /** The copies to store for a message from outside, with the mark for duplicate detection and the caller's own `mark`. */
