@@ -26,11 +26,14 @@ function withLaterTime(text: string, byMs: number): string {
   );
 }
 
-it.for(["hip", "rabbitmq"])("leases that expire early delete no queue of a connected client (%s)", async (profile) => {
-  const fleet = await Fleet.start(2, { AMQP_PROFILE: profile });
+it.for([
+  { vhost: "", env: { AMQP_PROFILE: "hip" } },
+  { vhost: "shop", env: { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", AMQP_STREAM_PER_VHOST: "1" } },
+])("leases that expire early delete no queue, and a crash does ($env.AMQP_PROFILE)", async ({ vhost, env }) => {
+  const fleet = await Fleet.start(2, env);
   const queues = [];
   for (const number of [0, 1]) {
-    const channel = await fleet.confirms(number);
+    const channel = await openChannel(`${fleet.replica(number).url}/${vhost}`);
     for (const kind of ["exclusive", "autoDelete"]) {
       const { queue } = await channel.assertQueue(`${kind}${number}`, { [kind]: true });
       queues.push({ channel, queue, taker: await Taker.on(channel, queue) });
@@ -41,14 +44,20 @@ it.for(["hip", "rabbitmq"])("leases that expire early delete no queue of a conne
   const expired = headers();
   expired.set("KV-Operation", "PURGE");
   for (const step of ["first", "second"]) {
-    const { subjects = {} } = (await streams.info("KV_amqp", { subjects_filter: "$KV.amqp.r.*" })).state;
-    for (const key of [...Object.keys(subjects), "$KV.amqp.leader"]) nats.publish(key, "", { headers: expired });
+    const { subjects = {} } = (await streams.info("KV_amqp", { subjects_filter: ">" })).state;
+    const leases = Object.keys(subjects).filter((subject) => /\.(r\.[^.]+|leader)$/.test(subject));
+    for (const key of leases) nats.publish(key, "", { headers: expired });
     await sleep(2_000);
     for (const { channel, queue, taker } of queues) {
       expect(await publish(channel, "", queue, step), queue).toBe(true);
       await expect.poll(() => taker.texts).toContain(step);
     }
   }
+  await fleet.replica(0).crash();
+  const survivor = await openChannel(`${fleet.replica(1).url}/${vhost}`);
+  const names = queues.map(({ queue }) => queue);
+  const routes = () => Promise.all(names.map((queue) => publish(survivor, "", queue, queue)));
+  await expect.poll(routes, { interval: 500 }).toEqual([false, false, true, true]);
 });
 
 it("a gateway starts after a crash although NATS keeps the former leases for hours", async () => {

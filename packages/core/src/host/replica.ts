@@ -4,7 +4,7 @@
  * It creates the parts, passes events to them, stops them in order, and resumes under a new lease after a lapse.
  */
 
-import { type Bucket, type Fleet, isClosing, type Queue, Topology, type TopologyListener } from "@amqp/topology";
+import { type Bucket, type Fleet, isClosing, type Queue, type Topology, type TopologyListener } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import { atMost, KeyedMutex, Lifetime, settledOr } from "@amqp/util";
 import { Leader } from "../leader/leader.ts";
@@ -13,7 +13,6 @@ import { Discards } from "../monitoring/discards.ts";
 import { ReplicaInspector } from "../monitoring/inspector.ts";
 import { SizeScan } from "../monitoring/size-scan.ts";
 import { serves } from "../ports/behaviours.ts";
-import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { HEADERS_EXCHANGES } from "../ports/profile.ts";
 import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
@@ -30,7 +29,6 @@ import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
-import { LeaseWatch } from "../replicas/lease-watch.ts";
 import { ReaderStates } from "../replicas/reader-states.ts";
 import {
   type Absence,
@@ -63,6 +61,7 @@ import { checkRecords, mayHaveLostRecords, type ProfileSettings, resolveProfileS
 import type { ReplicaContext } from "./context.ts";
 import { ExclusiveQueues } from "./exclusive-queues.ts";
 import type { Health, HealthListener } from "./health.ts";
+import { openTopology } from "./open-topology.ts";
 import { ReplicaPeers } from "./peers.ts";
 import type { Budgets, ReplicaOptions } from "./replica-options.ts";
 
@@ -130,24 +129,7 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { jetstream, bucket, health, log, visits = false } = options;
     let replica: Replica | undefined;
-    const { leaseWatch: shared, keyPrefix = "" } = options;
-    const watched = shared ? { watch: shared, prefix: keyPrefix } : { watch: new LeaseWatch(bucket, log), prefix: "" };
-    const opening = Topology.open(bucket, {
-      ...(shared === undefined && { applying: (entry) => watched.watch.apply(entry) }),
-      root: options.root,
-      syncTimeoutMs: jetstream.outageTimeoutMs,
-      leaseCheck: () => {
-        // A write that is given to the NATS client while disconnected would be sent after the reconnect.
-        if (!jetstream.isConnected) throw new JetStreamUnavailable("JetStream is unavailable");
-        replica?.context.election.requireLease();
-      },
-      lost: (error) => {
-        log.error({ err: error }, "the topology bucket cannot be watched any more; closing the connections");
-        health.closing("the topology of this broker is out of date; connect again");
-        options.lost(error);
-      },
-    });
-    const topology = await logWait(log, "NATS to send the records of the bucket", opening);
+    const { topology, watched } = await openTopology(options, () => replica?.context.election.requireLease());
     if (options.trim !== undefined) options.witness?.follow(topology);
     const { profile, names } = resolveProfileSettings(options, topology);
     const { leases = renewedLeases(bucket, () => leaseFor(topology, jetstream.isClustered)) } = options;
@@ -156,7 +138,7 @@ export class Replica {
     const reader = checkpoints && options.keepsClassicConsumers !== true;
     const quorumReader = serves(profile, "durable-checkpoints") && options.checkpointsQuorumQueues === true;
     const lease = new ReplicaLease(leases, topology, leaseNames, log, visits, { checkpoints, reader, quorumReader });
-    if (shared === undefined)
+    if (options.leaseWatch === undefined)
       watched.watch.isHeldHere = (id) => id === lease.id && lease.held() && jetstream.isConnected;
     try {
       const awaited = "the leases of other gateways to be renewed or to expire";
