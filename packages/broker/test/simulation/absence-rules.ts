@@ -156,6 +156,20 @@ export const ABSENCE_RULES: Readonly<Record<string, () => Promise<void>>> = {
       Object.entries(rulesIn(vhost)).map(([name, rule]) => [`${name} (${vhost})`, rule]),
     ),
   ),
+  "deletion-unfinished: a new leader finishes the deletions that its predecessor's late writes begin": async () => {
+    const site = new Site();
+    const gateway = await site.start();
+    const client = new Client(site, gateway);
+    await client.declare("work");
+    await client.bind("work", "key");
+    const spec = { name: "events", kind: "fanout", durable: true, autoDelete: false, internal: false, arguments: "" };
+    await gateway.run(() => gateway.hosts.get("/")?.virtualHost.declareExchange(spec));
+    for (const key of ["q.work", "x.events"]) {
+      const { value = [], revision = 0 } = site.nats.entries.get(key) ?? {};
+      site.nats.write(key, Buffer.from(`${Buffer.from(value)}`.replace('"ready"', '"deleting"')), revision);
+      ok(await until(() => site.nats.entries.get(key)?.value === undefined, 15_000), `${key} stays`);
+    }
+  },
   "clocks-mixed: a fast server that leads only the bucket expires no message": () =>
     expectNoExpiry(({ nats }) => nats.stepClocks(45_000, [nats.bucketLeader])),
   "step-unnoticed: a clock that is set back expires no new message": () =>

@@ -11,6 +11,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "silence-forgotten": [["host/answers.ts", "replica.leases.watch.report()", "[]"]],
   "start-unproved": [["replicas/first-start.ts", "!mayDelete", "true"]],
   "lease-overdue": [["replicas/lease-watch.ts", "this.#expire(key, renewal)", "undefined"]],
+  "deletion-unfinished": [["leader/leader.ts", "untilDone(task, finish)", "task"]],
   "clocks-mixed": [["util/nats-time.ts", "cluster?.name === undefined", "true"]],
   "step-unnoticed": [["util/nats-time.ts", "sequence <= this.#end.sequence", "true"]],
   "wildcard-planned": [WILDCARDS_UNNOTICED],

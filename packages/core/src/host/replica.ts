@@ -393,6 +393,7 @@ export class Replica {
         if (binding !== undefined && isClosing(binding)) this.leader.bindingClosing(queue);
       },
       exchangeChanged: (name, exchange) => {
+        if (exchange?.state === "deleting") this.leader.exchangeDeleting(exchange);
         if (exchange !== undefined) return;
         this.clients.publishes.delete(name);
         this.#discards.forget({ kind: "exchange", name });

@@ -137,7 +137,7 @@ export class Cleanup {
       for (const exchange of await this.#closer.finish(queue)) this.#unbound(exchange);
       return this.#narrow(queue);
     }
-    await this.#lifecycle.finishDeletion(queue);
+    for (const exchange of await this.#lifecycle.finishDeletion(queue)) this.#unbound(exchange);
     return true;
   }
 

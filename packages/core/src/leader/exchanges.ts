@@ -134,9 +134,12 @@ export class Exchanges {
     });
   }
 
-  /** Completes a deletion that an earlier leader began. */
+  /** Completes a deletion that an earlier leader began, unless it is complete. */
   async finishDeletion(exchange: Exchange): Promise<void> {
-    await this.#locked(exchange.name, async (unbound) => unbound.push(...(await this.#finishDeletion(exchange))));
+    await this.#locked(exchange.name, async (unbound) => {
+      if (this.#context.topology.exchange(exchange.name)?.id === exchange.id)
+        unbound.push(...(await this.#finishDeletion(exchange)));
+    });
   }
 
   /** From `deleting` to deleted. Every step may be repeated by the next leader after a crash. */

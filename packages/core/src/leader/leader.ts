@@ -1,5 +1,5 @@
 import { untilDone } from "@amqp/jetstream/util";
-import type { Queue } from "@amqp/topology";
+import type { Exchange, Queue } from "@amqp/topology";
 import { atMost } from "@amqp/util";
 import { serves } from "../ports/behaviours.ts";
 import {
@@ -41,6 +41,8 @@ import { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** The holder of a queue's mutex may be waiting for the takeover that asks for a redelivery. */
 const MAX_REDELIVERY_WAIT_MS = 1_000;
+/** This leader has finished most of its own deletions by then. */
+const DELETION_CHECK_DELAY_MS = 5_000;
 
 export class Leader {
   readonly exchanges: Exchanges;
@@ -194,6 +196,23 @@ export class Leader {
   queueChanged(name: string, queue: Queue | undefined): void {
     if (queue === undefined) this.#owners.removeQueue(name);
     this.#expiry.queueChanged(name, queue);
+    if (queue?.state !== "deleting") return;
+    this.#finishLater(async () => {
+      if (this.#context.topology.queue(name)?.id === queue.id) this.#cleanup.scheduleLater(name);
+    });
+  }
+
+  /** An exchange's record is marked as `deleting`. */
+  exchangeDeleting(exchange: Exchange): void {
+    this.#finishLater(() => this.exchanges.finishDeletion(exchange));
+  }
+
+  /** Finishes a deletion after a pause. If an earlier leader began it, in a write that arrived late, nobody else would. */
+  #finishLater(finish: () => Promise<void>): void {
+    const { election, lifetime } = this.#context;
+    if (!election.mayWrite) return;
+    const task = leaderTask(this.#context, "cleanup", "finishing a deletion failed");
+    lifetime.after(DELETION_CHECK_DELAY_MS, () => void untilDone(task, finish));
   }
 
   /**
