@@ -164,6 +164,7 @@ export const ABSENCE_RULES: Readonly<Record<string, () => Promise<void>>> = {
     await client.bind("work", "key");
     const spec = { name: "events", kind: "fanout", durable: true, autoDelete: false, internal: false, arguments: "" };
     await gateway.run(() => gateway.hosts.get("/")?.virtualHost.declareExchange(spec));
+    await sleep(20_000);
     for (const key of ["q.work", "x.events"]) {
       const { value = [], revision = 0 } = site.nats.entries.get(key) ?? {};
       site.nats.write(key, Buffer.from(`${Buffer.from(value)}`.replace('"ready"', '"deleting"')), revision);
