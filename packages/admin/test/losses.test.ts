@@ -84,3 +84,28 @@ it.each([
     findingsIn(snapshot, "admin", 1).flatMap(({ text }) => /^queue (\w+) .*basic.nack/.exec(text)?.[1] ?? []),
   ).toEqual(named);
 });
+
+it("suggests a name only for the warnings that are shown, and lets other work run meanwhile", async () => {
+  const names = Array.from({ length: 200 }, (_, index) => `device.${`${index}`.padStart(36, "0")}`);
+  const lost = { kind: "queue", outcome: "dead_letter_unroutable", time: 0, count: 1 };
+  const inspector = {
+    discardCounts: async () => ({ items: names.map((name) => ({ ...lost, name, routingKey: `${name}.dead` })) }),
+    exchanges: () => [],
+    bindings: () => [],
+    queuesFor: async () => [],
+  } as unknown as Inspector;
+  const queue = { exclusive: false, autoDelete: false, policy: { deadLetter: { exchange: "" } } };
+  const losses = new Losses("/", MINUTE_MS);
+  let hasYielded = false;
+  setImmediate(() => {
+    hasYielded = true;
+  });
+  await losses.read(
+    inspector,
+    names.map((name) => ({ ...queue, name })),
+    0,
+  );
+  const suggested = losses.troubles.flatMap(({ text }) => /nearest queue name is "(.*)"/.exec(text)?.[1] ?? []);
+  expect([losses.troubles.length, suggested.length, hasYielded]).toEqual([200, 50, true]);
+  expect(suggested).toEqual(names.slice(0, 50));
+});

@@ -6,11 +6,9 @@ import { toName } from "@amqp/translator";
 import { Backlog, type Reading } from "./backlog.ts";
 import { toClient } from "./clients.ts";
 import { Losses } from "./losses.ts";
-import { type Trouble, trouble } from "./troubles.ts";
+import { MAX_NAMED_QUEUES, type Trouble, trouble } from "./troubles.ts";
 
 export const ENTITY_USES_TOPIC = "entity-uses";
-/** One dead service can leave thousands of queues without a consumer. Only the longest are named. */
-const MAX_NAMED_QUEUES = 50;
 
 type Broker = Pick<RunningBroker, "inspectors" | "entities" | "serviceBus">;
 /** A queue that cannot be read now has no reading. */

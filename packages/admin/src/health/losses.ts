@@ -2,9 +2,9 @@
 import type { QueueReport } from "@amqp/broker";
 import type { DiscardCount, Inspector } from "@amqp/core/ports";
 import { toName } from "@amqp/translator";
-import { closestMatch } from "leven";
-import { nearest } from "../input/nearest.ts";
+import { maxTypos } from "../input/nearest.ts";
 import { describeClients, toClient } from "./clients.ts";
+import { NameSearch } from "./name-search.ts";
 import { nameOf, type Trouble, trouble } from "./troubles.ts";
 
 /** A warning ends this many periods after the last loss, or as soon as that message would reach a queue. */
@@ -56,13 +56,14 @@ export class Losses {
     this.#streaks = new Map([...drops].map(([name, latest]) => [name, this.#extended(latest)]));
     const letters = sumByName(items.filter(isLostDeadLetter));
     const isRecent = ({ time }: DiscardCount): boolean => now - time < RECENT_PERIODS * this.#periodMs;
+    const [forExchanges, forQueues] = [new NameSearch(), new NameSearch()];
     const found = await Promise.all([
       ...[...this.#streaks.values()]
         .filter(({ latest }) => isRecent(latest))
-        .map((streak) => this.#ofExchange(streak, routes)),
+        .map((streak) => this.#ofExchange(streak, routes, forExchanges)),
       ...queues.flatMap((queue) => {
         const lost = letters.get(queue.name);
-        return lost !== undefined && isRecent(lost) ? this.#ofQueue(queue, lost, routes) : [];
+        return lost !== undefined && isRecent(lost) ? this.#ofQueue(queue, lost, routes, forQueues) : [];
       }),
     ]);
     this.troubles = found.filter((each) => each !== undefined);
@@ -76,20 +77,24 @@ export class Losses {
     return hasPaused ? { since: latest.time, countBefore: known.latest.count, latest } : { ...known, latest };
   }
 
-  async #ofExchange({ since, countBefore, latest }: Streak, routes: Routes): Promise<Trouble | undefined> {
+  async #ofExchange(
+    { since, countBefore, latest }: Streak,
+    routes: Routes,
+    search: NameSearch,
+  ): Promise<Trouble | undefined> {
     const { name, routingKey: key = "", publisher } = latest;
     const count = latest.count - countBefore;
     const { alternate } = routes.exchanges.get(name) ?? {};
     if (count < MIN_UNROUTABLE || (alternate !== undefined && routes.exchanges.has(alternate))) return undefined;
     const keys = routes.keys.get(name) ?? [];
-    const isMisspelled = nearest(key, keys) !== undefined;
+    const isMisspelled = await search.resembles(key, keys);
     const isNew = latest.time - since < HABIT_PERIODS * this.#periodMs;
     // The default exchange is not among the subscribed ones: replies to callers that have left are normal.
     if (!isMisspelled && !(this.#subscribed.has(name) && (isNew || keys.length === 0))) return undefined;
     if ((await routes.inspector.queuesFor(name, key))?.length !== 0) return undefined;
     const labels = { vhost: this.#vhost, exchange: name || "amq.default" };
     const from = publisher === undefined ? "" : ` and came from ${describeClients([toClient(publisher)])}`;
-    const text = `The ${nameOf(labels)} has dropped ${count} messages that matched no queue. The latest had the routing key "${key}"${from}. ${describeNearest(name, key, routes)}`;
+    const text = `The ${nameOf(labels)} has dropped ${count} messages that matched no queue. The latest had the routing key "${key}"${from}.${await describeNearest(name, key, routes, search)}`;
     const otherwise =
       alternate === undefined
         ? " If nobody needs these messages, give the exchange an alternate exchange."
@@ -106,6 +111,7 @@ export class Losses {
     { name, policy }: Queue,
     { count, routingKey = "" }: DiscardCount,
     routes: Routes,
+    search: NameSearch,
   ): Promise<Trouble | undefined> {
     if (policy?.deadLetter === undefined) return undefined;
     const exchange = toName(policy.deadLetter.exchange);
@@ -114,11 +120,12 @@ export class Losses {
     if (reached?.length) return undefined;
     const labels = { vhost: this.#vhost, queue: name };
     const lost = `The ${nameOf(labels)} has lost ${count} dead ${count === 1 ? "letter" : "letters"}, because its dead-letter exchange ${exchange || "amq.default"}`;
-    const alike = reached === undefined ? nearest(exchange, routes.exchanges.keys()) : undefined;
+    const alike =
+      reached === undefined ? await search.suggest(exchange, routes.exchanges.keys(), maxTypos(exchange)) : undefined;
     const text =
       reached === undefined
         ? `${lost} does not exist.${alike === undefined ? "" : ` There is an exchange named ${alike}.`}`
-        : `${lost} has no queue for the routing key "${key}". ${describeNearest(exchange, key, routes)}`;
+        : `${lost} has no queue for the routing key "${key}".${await describeNearest(exchange, key, routes, search)}`;
     const declare = reached === undefined ? `declare the exchange ${exchange} and ` : "";
     const remedy = `Correct the queue's dead-letter settings, or ${declare}${routeRemedy(exchange, key, routes)}.`;
     return { ...trouble("dead-letters-lost", text, labels), remedy };
@@ -156,11 +163,18 @@ function readRoutes(inspector: Source, queues: readonly Queue[]): Routes {
   };
 }
 
-function describeNearest(exchange: string, key: string, { exchanges, keys }: Routes): string {
-  const closest = closestMatch(key, keys.get(exchange) ?? []);
-  if (closest === undefined) return "No permanent queue is bound to the exchange.";
-  if (exchanges.get(exchange)?.kind === "headers") return "The exchange routes by headers.";
-  return `The nearest ${exchange === "" ? "queue name" : "binding"} is "${closest}".`;
+/** Returns a sentence with a leading space, or nothing. */
+async function describeNearest(
+  exchange: string,
+  key: string,
+  { exchanges, keys }: Routes,
+  search: NameSearch,
+): Promise<string> {
+  const bound = keys.get(exchange);
+  if (bound === undefined) return " No permanent queue is bound to the exchange.";
+  if (exchanges.get(exchange)?.kind === "headers") return " The exchange routes by headers.";
+  const closest = await search.suggest(key, bound);
+  return closest === undefined ? "" : ` The nearest ${exchange === "" ? "queue name" : "binding"} is "${closest}".`;
 }
 
 function routeRemedy(exchange: string, key: string, { exchanges }: Routes): string {

@@ -176,3 +176,6 @@ export function toDuration(milliseconds: number): string {
   if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
   return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;
 }
+
+/** One dead service can affect thousands of queues. Each kind of warning names only this many. */
+export const MAX_NAMED_QUEUES = 50;
