@@ -106,6 +106,8 @@ interface ListProps<T> {
   /** The plural noun of the items: `queues`. */
   readonly what: string;
   readonly columns: readonly Column<T>[];
+  /** The field to sort by until the user chooses one: `name` if absent. */
+  readonly defaultSort?: string;
   /** Fields that are asked for: all if absent. */
   readonly fields?: string;
   readonly none: string;
@@ -118,9 +120,19 @@ interface ListProps<T> {
 const PAGE_SIZE = 100;
 const POLL_INTERVAL_MS = 5_000;
 
-export function List<T>({ route, path, what, columns, fields, none, one, children }: ListProps<T>): JSX.Element {
+export function List<T>({
+  route,
+  path,
+  what,
+  columns,
+  defaultSort = "name",
+  fields,
+  none,
+  one,
+  children,
+}: ListProps<T>): JSX.Element {
   const { query } = route;
-  const by = query.get("sort") ?? "name";
+  const by = query.get("sort") ?? defaultSort;
   const isReversed = query.get("down") === "1";
   const name = query.get("name") ?? "";
   const asked = new URLSearchParams({

@@ -22,10 +22,11 @@ export function Connections({ route, vhost }: ListedProps): JSX.Element {
       route={route}
       path={isOfAll(route) ? "connections" : `vhosts/${pathOf(vhost)}/connections`}
       what="connections"
+      defaultSort="user_provided_name"
       columns={[
         {
           title: "Name",
-          sort: "name",
+          sort: "user_provided_name",
           cell: ({ name, vhost, user_provided_name: given }: Connection) => (
             <>
               {given !== undefined && <div>{given}</div>}
@@ -78,10 +79,11 @@ export function Channels({ route, vhost }: ListedProps): JSX.Element {
       route={route}
       path={isOfAll(route) ? "channels" : `vhosts/${pathOf(vhost)}/channels`}
       what="channels"
+      defaultSort="user_provided_name"
       columns={[
         {
           title: "Name",
-          sort: "name",
+          sort: "user_provided_name",
           cell: ({ name, vhost, user_provided_name: given, connection_details: connection }: Channel) => (
             <>
               {given !== undefined && <div>{given}</div>}
