@@ -14,6 +14,7 @@ export { withVirtualHosts } from "./definitions/virtual-hosts.ts";
 export { DISCARD_REASONS, discardToJson } from "./health/discard-json.ts";
 export { freeBytesIn, ofDisk } from "./health/disk.ts";
 export { entityToJson, sessionToJson, toRestMessage } from "./http/servicebus/json.ts";
+export { withExactTables } from "./input/exact-tables.ts";
 export { only, parse, text } from "./input/fields.ts";
 export { Content, decodePayload } from "./input/objects.ts";
 export { InvalidShovel } from "./shovels/uri.ts";

@@ -14,7 +14,7 @@ import { read } from "../config/sources/values.ts";
 import { readTenantStreamsConfig } from "../config/storage/tenant-streams.ts";
 import { checkNats, type Finding, type Note } from "../nats/check.ts";
 import { checkLogins } from "../nats/nats.ts";
-import { printJson, render } from "./output.ts";
+import { escapeLine, printJson, render } from "./output.ts";
 import { COMMAND_TIMEOUT_MS, type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** Prints the findings, and resolves to whether a gateway could serve. */
@@ -66,13 +66,13 @@ export async function check(place: Place, own: Gathered, machine: Machine, isJso
   if (isJson) printJson(distinct(findings));
   else {
     const width = Math.max(...findings.map(({ what }) => what.length));
-    for (const finding of distinct(findings)) process.stdout.write(toLine(finding, width));
+    for (const finding of distinct(findings)) process.stdout.write(formatFinding(finding, width));
   }
   return !findings.some(({ state }) => state === "failed");
 }
 
 const STYLES = { ok: "green", warning: "yellow", failed: "red" } as const;
 
-function toLine({ state, what, text }: Finding, width: number): string {
-  return `${render(state.padEnd(7), STYLES[state])}  ${render(what.padEnd(width))}  ${render(text)}\n`;
+export function formatFinding({ state, what, text }: Finding, width: number): string {
+  return `${render(state.padEnd(7), STYLES[state])}  ${escapeLine(what).padEnd(width)}  ${escapeLine(text)}\n`;
 }

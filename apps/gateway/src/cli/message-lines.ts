@@ -1,8 +1,9 @@
 /** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
 import { isUtf8 } from "node:buffer";
-import { Content, decodePayload, only, parse, text } from "@amqp/admin/commands";
+import { Content, decodePayload, only, parse, text, withExactTables } from "@amqp/admin/commands";
 import { isObject } from "@amqp/admin/util";
 import type { ManagedMessage, MessageToPublish } from "@amqp/broker/internal";
+import { BootError } from "@amqp/util";
 import * as v from "valibot";
 import { escapeLine } from "./output.ts";
 
@@ -47,7 +48,7 @@ export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: strin
   const fields: unknown = JSON.parse(json);
   if (!isObject(fields)) throw new Error("a message must be a JSON object");
   const address = { exchange: exchange ?? fields.exchange, routing_key: routingKey ?? fields.routing_key };
-  const message = parse(Line, { ...fields, ...address });
+  const message = parse(Line, { ...withExactTables(fields, json), ...address });
   return {
     exchange: message.exchange,
     routingKey: message.routing_key,
@@ -57,15 +58,31 @@ export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: strin
   };
 }
 
+/** Reads the whole input as one body. @throws BootError as soon as it exceeds `maxBytes` */
+export async function readBody(input: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of input) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new BootError(`the message is larger than the maximum of ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
 /** Splits at line feeds only: node:readline also splits at U+2028, which JSON strings may contain. */
-export async function* splitLines(input: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+export async function* splitLines(input: AsyncIterable<Buffer>, maxBytes: number): AsyncIterable<Buffer> {
+  let bytes = 0;
   let pieces: Buffer[] = [];
   for await (let chunk of input) {
     for (let end = chunk.indexOf("\n"); end !== -1; end = chunk.indexOf("\n")) {
       yield Buffer.concat([...pieces, chunk.subarray(0, end)]);
       pieces = [];
+      bytes = 0;
       chunk = chunk.subarray(end + 1);
     }
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new Error(`the line is longer than ${maxBytes} bytes, which no message needs`);
     pieces.push(chunk);
   }
   yield Buffer.concat(pieces);

@@ -5,7 +5,6 @@
 
 import { isUtf8 } from "node:buffer";
 import process from "node:process";
-import { buffer } from "node:stream/consumers";
 import {
   type ManagedMessage,
   type Management,
@@ -14,9 +13,13 @@ import {
   toReadable,
 } from "@amqp/broker/internal";
 import { BootError } from "@amqp/util";
-import { fromJsonLine, type ShownMessage, splitLines, toJsonLine } from "./message-lines.ts";
+import { fromJsonLine, readBody, type ShownMessage, splitLines, toJsonLine } from "./message-lines.ts";
 import { escapeLine, PROGRAM, print, printError, render } from "./output.ts";
 import { granted, outputFailure } from "./visit.ts";
+
+/** JSON writes a control character as `\u0000`. */
+const MAX_JSON_BYTES_PER_BYTE = 6;
+const ROOM_FOR_PROPERTIES_BYTES = 1024 * 1024;
 
 /** Takes `count` messages, or all until the queue is deleted. Each is acknowledged after it was written, or else requeued. */
 export async function consume(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
@@ -65,7 +68,7 @@ export async function publish(
     ...(header.length === 0 ? {} : { headers }),
   };
   if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
-  const octets = body === undefined ? await buffer(process.stdin) : Buffer.from(body);
+  const octets = body === undefined ? await readBody(process.stdin, target.limits.messageSize) : Buffer.from(body);
   await store(target, { exchange, routingKey, properties, body: octets });
   print("stored");
 }
@@ -73,18 +76,20 @@ export async function publish(
 /** Publishes a message for each JSON line of standard input, in order, and stops at the first that fails. */
 export async function publishLines(target: PublishTarget, exchange?: string, routingKey?: string): Promise<void> {
   if (process.stdin.isTTY) printError("type a line of JSON for each message; Ctrl-D ends the input");
-  let lineNumber = 0;
+  const maxLineBytes = MAX_JSON_BYTES_PER_BYTE * (target.limits.messageSize + ROOM_FOR_PROPERTIES_BYTES);
+  let lineNumber = 1;
   let stored = 0;
-  for await (const line of splitLines(process.stdin)) {
-    lineNumber += 1;
-    try {
+  try {
+    for await (const line of splitLines(process.stdin, maxLineBytes)) {
       const message = fromJsonLine(line, exchange, routingKey);
-      if (message === undefined) continue;
-      await store(target, message);
-      stored += 1;
-    } catch (error) {
-      throw new BootError(`stored ${stored}, then stopped at line ${lineNumber}`, (error as Error).message);
+      if (message !== undefined) {
+        await store(target, message);
+        stored += 1;
+      }
+      lineNumber += 1;
     }
+  } catch (error) {
+    throw new BootError(`stored ${stored}, then stopped at line ${lineNumber}`, (error as Error).message);
   }
   print(`stored ${stored}`);
 }

@@ -49,7 +49,7 @@ type Style = "bold" | "green" | "red" | "yellow" | "dim";
 export function printTable(heads: readonly string[], cells: readonly (readonly (string | number)[])[]): void {
   const rows = cells.map((row) => row.map((cell) => (typeof cell === "string" ? escapeLine(cell) : cell)));
   const widths = heads.map((head, column) =>
-    Math.max(head.length, ...rows.map((row) => `${row[column] ?? ""}`.length)),
+    rows.reduce((width, row) => Math.max(width, `${row[column] ?? ""}`.length), head.length),
   );
   const isNumber = heads.map((_, column) => rows.length > 0 && rows.every((row) => typeof row[column] === "number"));
   const toLine = (row: readonly (string | number)[]): string =>
