@@ -1,6 +1,6 @@
 /**
  * The definitions file of RabbitMQ (`rabbitmqctl export_definitions`, `GET /api/definitions`): its parts that concern
- * exchanges, queues and bindings. A file of one virtual host names none. All format errors are reported together.
+ * exchanges, queues and bindings. A file of one virtual host names none. Format errors are reported together.
  */
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
@@ -55,6 +55,8 @@ export class BadDefinitions extends Error {
   }
 }
 
+const MAX_PROBLEMS = 1_000;
+
 /** Keys that only describe the file and its broker, and declare nothing. */
 const METADATA_KEYS: ReadonlySet<string> = new Set([
   "rabbit_version",
@@ -86,6 +88,8 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
   const problems: string[] = [];
   const refuse = (...found: readonly string[]): [] => {
     problems.push(...found);
+    if (problems.length >= MAX_PROBLEMS)
+      throw new BadDefinitions([...problems, "the rest of the file was not checked"]);
     return [];
   };
   const items = <T>(part: string, schema: ItemSchema<T>, list: unknown = file[part] ?? []): T[] => {
@@ -121,7 +125,8 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
     // A file of one virtual host has its properties at the top.
     vhosts: items("vhosts", v.looseObject({ name: text }), file.vhosts ?? [{ ...file, name: vhost }]),
   };
-  problems.push(...contradictions("exchanges", definitions.exchanges), ...contradictions("queues", definitions.queues));
+  for (const part of ["exchanges", "queues"] as const)
+    for (const problem of contradictions(part, definitions[part])) refuse(problem);
   if (problems.length > 0) throw new BadDefinitions(problems);
   const others = countOthers(file, definitions);
   for (const key of ignored) others.set(key, (others.get(key) ?? 0) + 1);

@@ -82,7 +82,7 @@ export async function planImport(
       typeof own === "string" || !isLive
         ? own
         : { ...initialMetadata(vhost, settings?.metadata, root.settings?.metadata), ...own };
-    if (settings !== undefined) steps.settings.push(...planSettings(definitions, vhost, management, settings, merge));
+    if (settings !== undefined) append(steps.settings, planSettings(definitions, vhost, management, settings, merge));
     const metadata = typeof merge === "string" || !isLive ? {} : merge;
     const planned = await new VirtualHostPlan(management, policies, where).make(
       here(exchanges),
@@ -91,9 +91,9 @@ export async function planImport(
     );
     const { maxQueues = -1 } = { ...settings?.metadata, ...metadata };
     problems.push(...exceededLimits(planned, management, limits, maxQueues).map((text) => `vhost ${vhost}: ${text}`));
-    steps.exchanges.push(...planned.exchanges);
-    steps.queues.push(...planned.queues);
-    steps.bindings.push(...planned.bindings);
+    append(steps.exchanges, planned.exchanges);
+    append(steps.queues, planned.queues);
+    append(steps.bindings, planned.bindings);
   }
   const types = steps.queues.flatMap(({ state, durableType }) => (state === "new" ? (durableType ?? []) : []));
   const lack = root && (await lackOfReplicatedRoom(root, types));
@@ -102,7 +102,7 @@ export async function planImport(
   const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
   for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
-  if (!isLive) problems.push(...vhostProblemsWithoutProfile(definitions));
+  if (!isLive) append(problems, vhostProblemsWithoutProfile(definitions));
   return {
     ...steps,
     users,
@@ -110,6 +110,11 @@ export async function planImport(
     problems,
     notes: [...notes, ...leftOut, ...notesOn(definitions, vhosts, isLive)],
   };
+}
+
+/** Spreading a long list into `push` overflows the stack. */
+function append<T>(list: T[], items: readonly T[]): void {
+  for (const item of items) list.push(item);
 }
 
 function exceededLimits(

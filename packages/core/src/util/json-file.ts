@@ -18,8 +18,7 @@ export interface JsonFile {
 
 interface Position {
   readonly line: number;
-  readonly keys: Map<string, number>;
-  readonly digits: Map<string, string>;
+  readonly offset: number;
 }
 
 /**
@@ -28,6 +27,10 @@ interface Position {
  */
 export function parseJsonFile(text: string): JsonFile {
   const positions = new Map<unknown, Position>();
+  // A file can have a million objects, so these two have entries only for those that need one.
+  const keyLines = new Map<unknown, ReadonlyMap<string, number>>();
+  const digits = new Map<unknown, Map<string, string>>();
+  const hasLines = /[\r\n]/.test(text.trimEnd());
   const repeated: { readonly parent: object; readonly key: string; readonly earlier: unknown }[] = [];
   const top: unknown[] = [];
   const open: object[] = [];
@@ -41,30 +44,30 @@ export function parseJsonFile(text: string): JsonFile {
       Object.defineProperty(parent, key, { value, enumerable: true, writable: true, configurable: true });
     }
   };
-  const begin = (container: object, line: number, column: number): void => {
+  const begin = (container: object, offset: number, line: number, column: number): void => {
     if (open.length === MAX_DEPTH) throw invalid(line, column, `more than ${MAX_DEPTH} levels of nesting`);
     add(container);
     open.push(container);
-    positions.set(container, { line, keys: new Map(), digits: new Map() });
+    if (hasLines) positions.set(container, { line, offset });
   };
   const json = text.replace(/^\uFEFF/, "");
   visit(
     json,
     {
-      onObjectBegin: (_offset, _length, line, column) => begin({}, line, column),
-      onArrayBegin: (_offset, _length, line, column) => begin([], line, column),
+      onObjectBegin: (offset, _length, line, column) => begin({}, offset, line, column),
+      onArrayBegin: (offset, _length, line, column) => begin([], offset, line, column),
       onObjectEnd: () => open.pop(),
       onArrayEnd: () => open.pop(),
-      onObjectProperty: (name, _offset, _length, line) => {
+      onObjectProperty: (name) => {
         key = name;
-        positions.get(open.at(-1))?.keys.set(name, line);
       },
       onLiteralValue: (value, offset, length) => {
         add(value);
         const literal = json.slice(offset, offset + length);
-        const { digits } = positions.get(open.at(-1)) ?? {};
-        if (/^-?\d+$/.test(literal) && !Number.isSafeInteger(value)) digits?.set(key, literal);
-        else digits?.delete(key);
+        const parent = open.at(-1) ?? top;
+        if (/^-?\d+$/.test(literal) && !Number.isSafeInteger(value))
+          digits.set(parent, (digits.get(parent) ?? new Map<string, string>()).set(key, literal));
+        else digits.get(parent)?.delete(key);
       },
       onError: (code, _offset, _length, line, column) => {
         throw invalid(
@@ -78,16 +81,33 @@ export function parseJsonFile(text: string): JsonFile {
     },
     { allowTrailingComma: true },
   );
-  const hasLines = /[\r\n]/.test(text.trimEnd());
   const at: JsonFile["at"] = (container, name) => {
     const position = positions.get(container);
-    if (position === undefined || !hasLines) return "";
-    return `line ${((name === undefined ? undefined : position.keys.get(name)) ?? position.line) + 1}: `;
+    if (position === undefined) return "";
+    if (name === undefined) return `line ${position.line + 1}: `;
+    const lines = keyLines.get(container) ?? readKeyLines(json.slice(position.offset));
+    keyLines.set(container, lines);
+    return `line ${position.line + (lines.get(name) ?? 0) + 1}: `;
   };
   const duplicates = repeated
     .filter((each) => !isDeepStrictEqual(each.earlier, Reflect.get(each.parent, each.key)))
     .map((each) => `${at(each.parent, each.key)}${each.key} replaces an earlier value of the same key`);
-  return { value: top[0], duplicates, at, digits: (container, name) => positions.get(container)?.digits.get(name) };
+  return { value: top[0], duplicates, at, digits: (container, name) => digits.get(container)?.get(name) };
+}
+
+/** Finds the line of each key of the object with which the text begins. The first line is 0. */
+function readKeyLines(text: string): ReadonlyMap<string, number> {
+  const lines = new Map<string, number>();
+  visit(
+    text,
+    {
+      onObjectProperty: (name, _offset, _length, line, _column, path) => {
+        if (path().length === 0) lines.set(name, line);
+      },
+    },
+    { allowTrailingComma: true },
+  );
+  return lines;
 }
 
 function invalid(line: number, column: number, cause: string): SyntaxError {

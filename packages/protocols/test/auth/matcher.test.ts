@@ -56,3 +56,11 @@ it.each(["^(a+)+$", "^(a|a)*$", "^a*a*a*a*a*a*a*a*$"])(
     expect(matcher?.matches("aaa")).toBe(true);
   },
 );
+
+it.each(["[]", "[[:alpha:]", "[a\\", "(?#a"])("refuses the unclosed %s", (pattern) => {
+  expect(Matcher.of(pattern)).toBeUndefined();
+});
+
+it("refuses an unclosed bracket before many escapes", () => {
+  expect(Matcher.of(`^[a-z+${"|app\\.q".repeat(1_000)}`)).toBeUndefined();
+});

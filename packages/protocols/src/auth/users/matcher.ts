@@ -38,7 +38,8 @@ const TRANSLATIONS: ReadonlyMap<string, string> = new Map([
   ["\\h", "[ \\t\\xa0]"],
   ["(?P<", "(?<"],
 ]);
-const TOKEN = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\(\?#[^)]*\)|\(\?P<|\(\?|./gs;
+/** An unclosed class or comment takes the rest of the pattern, so that the search never backtracks. */
+const TOKEN = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]?|\(\?#[^)]*\)?|\(\?P<|\(\?|./gs;
 /** Escapes that mean something else in PCRE than in JavaScript. */
 const FOREIGN_ESCAPE = /^\\[aCegiIjJlLmMNoOquUvVXyY]/;
 
@@ -98,7 +99,7 @@ function toBytes(text: string): string {
 
 function translate(token: string): string | undefined {
   if (token.startsWith("\\Q")) return escapePattern(token.slice(2).replace(/\\E$/, ""));
-  if (token.startsWith("(?#")) return "";
+  if (token.startsWith("(?#")) return token.endsWith(")") ? "" : undefined;
   if (!token.startsWith("[")) return FOREIGN_ESCAPE.test(token) ? undefined : (TRANSLATIONS.get(token) ?? token);
   const members = token.replace(/^(\[\^?)\]/, "$1\\]").match(/\[:\^?\w+:\]|\\.|./gs) ?? [];
   const parts = members.map((member) => {
