@@ -8,7 +8,7 @@ export { processResources } from "./monitoring/resources.ts";
 export type { TracedMessage, Tracer } from "./monitoring/tracer.ts";
 export { checkSettingsChange, isPlacementKey } from "./policies/changes.ts";
 export { overruledSettings } from "./policies/effective.ts";
-export { allMatches, compilePattern, firstMatch, PatternTooSlow } from "./policies/patterns.ts";
+export { allMatches, compilePattern, firstMatch, PatternTooSlow, runInTime } from "./policies/patterns.ts";
 export { SYSTEM_CLOCK } from "./queue/clock.ts";
 export { RenewalPace } from "./queue/renewal-pace.ts";
 export { Sorter } from "./reader/sorter.ts";

@@ -1,8 +1,8 @@
 /**
- * Asks NATS whether a login may perform an operation. Names are subject tokens, except that of {@link Access.mayRead}. An empty
+ * Asks NATS whether a login may perform an operation. Names are subject tokens, except those of `mayRead` and `mayList`. An empty
  * name has no bucket key to check: the operation itself refuses it.
  */
-import { bindingKey, type DeadLetterPolicy, exchangeKey, queueKey } from "@amqp/topology";
+import { bindingKey, type DeadLetterPolicy, exchangeKey, queueKey, SETTINGS_KEY } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import type { Permissions } from "../ports/jetstream.ts";
 import { type NatsPrincipal, type Need, refuseAccess } from "../ports/needs.ts";
@@ -86,6 +86,20 @@ export class Access {
   async mayRead(name: string): Promise<Refusal | undefined> {
     if (name === "") return undefined;
     return this.toRefusal(await this.#permissions?.read(toWord("queue", name)), { right: "read", kind: "queue", name });
+  }
+
+  /** Checks the right to see reports on an object's messages. Pages repeat this for many objects, so a refusal logs nothing. */
+  async mayList(kind: Need["kind"], name: string): Promise<Refusal | undefined> {
+    const principal = this.#principal;
+    const read: Need = { right: "read", kind, name };
+    if (principal?.lacks?.(read)) return refuseAccess(read, principal);
+    const permissions = this.#permissions?.quiet ?? this.#permissions;
+    const word = toWord(kind, name);
+    if (kind === "queue") return name === "" ? undefined : this.toRefusal(await permissions?.read(word), read);
+    if (principal?.lacks !== undefined) return undefined;
+    // A NATS login has no permission to read an exchange. The default exchange has the messages of every queue.
+    if (name === "") return this.toRefusal(await permissions?.configure(SETTINGS_KEY));
+    return this.toRefusal(await permissions?.configure(exchangeKey(word)), need("configure", kind, word));
   }
 
   /** Keeps checking the permission to read the queue, until the subscription is cancelled. */

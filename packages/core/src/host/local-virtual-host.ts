@@ -190,15 +190,7 @@ export class LocalVirtualHost implements VirtualHost {
   }
 
   async mayRead(kind: Named, name: string, _routingKey?: string): Promise<boolean> {
-    return (await this.#checkRead(kind, name)) === undefined;
-  }
-
-  /** NATS has no permission to read an exchange. The default exchange has the messages of every queue. */
-  #checkRead(kind: Named, name: string): Promise<Refusal | undefined> {
-    if (kind === "queue") return this.#access.mayRead(name);
-    return name === ""
-      ? this.#access.mayConfigure(SETTINGS_KEY)
-      : this.#access.mayConfigureExchange(toWord("exchange", name));
+    return (await this.#access.mayList(kind, name)) === undefined;
   }
 
   /** Which names clients may use. */
@@ -287,7 +279,7 @@ export class LocalVirtualHost implements VirtualHost {
 
   async readDelayed(query: DelayedQuery): Promise<Refusal | DelayedReport> {
     const { jetstream, topology, log } = this.#replica.context;
-    const refusal = await this.#checkRead(query.kind, query.name);
+    const refusal = await this.#access.mayList(query.kind, query.name);
     return refusal ?? (await readWaiting(jetstream.sideStreams.ofDelays(topology.root), query, log));
   }
 

@@ -89,6 +89,12 @@ export class Discards implements DiscardRecorder {
     this.#counters[kind].delete(name);
   }
 
+  /** Drops the entries of this virtual host, and the counts of its objects. */
+  clear(): void {
+    entries = entries.filter(({ counter }) => counter.owner !== this.#id);
+    for (const counters of Object.values(this.#counters)) counters.clear();
+  }
+
   counts(kind: DiscardPlace["kind"]): DiscardCount[] {
     return [...this.#counters[kind].values()].flat().map(({ latest, count }) => ({ ...latest, count }));
   }
@@ -118,7 +124,10 @@ export class Discards implements DiscardRecorder {
     counter.listedInSecond = isSameSecond(counter.latest.time, now) ? counter.listedInSecond + 1 : 1;
     counter.latest = report;
     counter.total = total;
-    if (entries.push({ serial: ++lastSerial, counter, report }) >= MAX_LISTED) entries = shortened(entries);
+    // Only its own connection may read an exclusive queue. A queue that is gone may have been one.
+    const isPrivate = kind === "queue" && this.#topology.queue(name)?.exclusive !== null;
+    const listed = isPrivate ? { ...report, exchange: undefined, routingKey: undefined, messageId: undefined } : report;
+    if (entries.push({ serial: ++lastSerial, counter, report: listed }) >= MAX_LISTED) entries = shortened(entries);
     return counter;
   }
 

@@ -311,6 +311,10 @@ export class ReplicaInspector implements Inspector {
     return kinds.flatMap((kind) => this.#context.discards.counts(kind));
   }
 
+  async clearDiscards(): Promise<void> {
+    await this.#gather("shared:clear-discards");
+  }
+
   async discards(query: DiscardQuery): Promise<Gathered<DiscardReport>> {
     const { items, missing } = await this.#gather<DiscardReport>("shared:discards", JSON.stringify(query));
     return {
@@ -443,6 +447,9 @@ export class ReplicaInspector implements Inspector {
             );
           },
         );
+      case "shared:clear-discards":
+        this.#context.discards.clear();
+        return [];
       case "shared:discards":
         return this.#context.discards
           .latest(JSON.parse(queue ?? "{}"))

@@ -476,6 +476,8 @@ export interface Permissions {
   publish(filter: string): Promise<string | undefined>;
   /** To direct a queue's or exchange's messages to an exchange. If absent, publishing to that exchange or declaring it suffices. */
   forward?(source: string, exchange: string): Promise<string | undefined>;
+  /** The same checks for listings. They do not try a subject that NATS reports as forbidden, so they log no violation. */
+  readonly quiet?: Pick<Permissions, "configure" | "read">;
   /** False: a direct reply is an ordinary publish to the default exchange, which NATS denies. */
   readonly mayReply?: boolean;
 }

@@ -342,6 +342,8 @@ export interface Inspector {
   discardCounts?(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>>;
   /** The discard counts of this gateway alone. */
   ownDiscardCounts?(): readonly DiscardCount[];
+  /** Makes all gateways that answer forget the discards of this virtual host. */
+  clearDiscards?(): Promise<void>;
   /** The latest discards of all gateways, the newest first. The caller checks who may see them. */
   discards?(query: DiscardQuery): Promise<Gathered<DiscardReport>>;
   connections(): Promise<Gathered<ConnectionReport>>;

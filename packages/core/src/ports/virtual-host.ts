@@ -12,7 +12,7 @@ import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import type { Traffic } from "../traffic.ts";
 import type { CommitOutcome, Settlement } from "./commit.ts";
 import type { Credit } from "./credit.ts";
-import type { DiscardedMessage, DiscardRecorder } from "./discards.ts";
+import type { DiscardedMessage, DiscardRecorder, DiscardReport } from "./discards.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
 import type { Profile } from "./profile.ts";
@@ -255,6 +255,8 @@ export interface Browser {
  * where it must refuse earlier or name the cause. A refusal is provisional, as that of {@link VirtualHost.route}.
  */
 export interface UserRights {
+  /** Leaves out the reports that the user's patterns forbid, within one time limit. Undefined if that takes too long. */
+  filterReadable?(reports: readonly DiscardReport[]): readonly DiscardReport[] | undefined;
   check(right: "configure" | "write" | "read", kind: Named, name: string): Refusal | undefined;
   /** For a publish: write on the exchange, and on the routing key of a topic exchange. */
   checkRoute(route: Route): Refusal | undefined;

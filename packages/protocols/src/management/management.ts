@@ -35,6 +35,7 @@ import {
 } from "@amqp/core/ports";
 import type { Settings } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
+import { nextTurn } from "@amqp/util";
 import { contentOf } from "../message/content.ts";
 import type { QueueExplorer } from "../message/explorer.ts";
 import { canonicalToJson, type JsonObject } from "../message/json.ts";
@@ -330,6 +331,8 @@ export class Management {
 
   /** Whether this login may read the messages of that queue. */
   async mayRead(queue: string): Promise<boolean> {
+    // Unlike a refused browser, this check logs no violation.
+    if ((await this.#virtualHost.mayRead?.("queue", queue)) === false) return false;
     const browser = await this.#virtualHost.browse(this.#client, queue);
     if (!isRefusal(browser)) browser.close();
     return !isRefusal(browser);
@@ -349,7 +352,17 @@ export class Management {
     for (let { count } = query; ; count = undefined) {
       const { items: all = [], missing = [] } = (await this.inspector.discards?.({ ...query, count })) ?? {};
       const items: DiscardReport[] = [];
-      for (const report of all) if (items.length !== query.count && (await mayRead(report))) items.push(report);
+      for (let start = 0; start < all.length && items.length !== query.count; start += DISCARDS_PER_TURN) {
+        await nextTurn();
+        const batch = all.slice(start, start + DISCARDS_PER_TURN);
+        const { rights } = this.#virtualHost;
+        const candidates = rights === undefined ? batch : rights.filterReadable?.(batch);
+        for (const report of candidates ?? batch) {
+          // With a slow pattern, each report gets a turn and a time limit of its own.
+          if (candidates === undefined) await nextTurn();
+          if (items.length !== query.count && (await mayRead(report))) items.push(report);
+        }
+      }
       if (all.length !== count || items.length === count) return { items, missing };
     }
   }
@@ -440,6 +453,7 @@ export class Management {
   }
 }
 
+const DISCARDS_PER_TURN = 250;
 const DEFAULT_PREFETCH = 100;
 /** A read ends with the message that reaches this total; the caller asks again for more. */
 const MAX_READ_BYTES = 32 * 1024 * 1024;

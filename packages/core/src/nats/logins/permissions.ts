@@ -48,6 +48,12 @@ export class NatsPermissions implements Permissions {
   readonly #consumable: Set<string> = new Set<string>();
   #consumableSince = 0;
   #readViolations = 0;
+  #reported: { readonly at: number; readonly info: Promise<UserInfo> } | undefined;
+
+  readonly quiet: Pick<Permissions, "configure" | "read"> = {
+    configure: async (key) => (await this.#reportedAsDenied([this.#keySubject(key)])) ?? this.configure(key),
+    read: async (queue) => (await this.#reportedAsDenied(this.#readSubjects(queue))) ?? this.read(queue),
+  };
 
   constructor(options: PermissionsOptions) {
     this.#options = options;
@@ -57,9 +63,7 @@ export class NatsPermissions implements Permissions {
   async configure(key: string): Promise<string | undefined> {
     const block = headers();
     block.set("Nats-Expected-Last-Subject-Sequence", IMPOSSIBLE_SEQUENCE);
-    const { domain, bucket } = this.#options;
-    const subject = `$KV.${bucket}.${key}`;
-    const target = domain === undefined ? subject : `${this.#api}.${subject}`;
+    const target = this.#keySubject(key);
     return await this.#denied(target, this.#ask(target, "", block));
   }
 
@@ -69,11 +73,8 @@ export class NatsPermissions implements Permissions {
       this.#consumableSince = performance.now();
     }
     if (this.#consumable.has(queue)) return undefined;
-    const { stream } = this.#options;
-    const denied = await Promise.all([
-      this.#deniedRead(`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`, EMPTY_PULL),
-      this.#deniedRead(probeSubject(stream, queue), IN_PROGRESS),
-    ]);
+    const [pull, ack] = this.#readSubjects(queue);
+    const denied = await Promise.all([this.#deniedRead(pull, EMPTY_PULL), this.#deniedRead(ack, IN_PROGRESS)]);
     const subject = denied.find((each) => each !== undefined);
     if (subject === undefined) this.#consumable.add(queue);
     return subject;
@@ -81,14 +82,32 @@ export class NatsPermissions implements Permissions {
 
   /** Reads the login's permissions from the server, because native subscribers would receive a trial publish. */
   async publish(filter: string): Promise<string | undefined> {
+    return permits(await this.#readInfo(filter), filter) ? undefined : filter;
+  }
+
+  #keySubject(key: string): string {
+    const { domain, bucket } = this.#options;
+    const subject = `$KV.${bucket}.${key}`;
+    return domain === undefined ? subject : `${this.#api}.${subject}`;
+  }
+
+  #readSubjects(queue: string): readonly [pull: string, ack: string] {
+    const { stream } = this.#options;
+    return [`${this.#api}.CONSUMER.MSG.NEXT.${stream}.${fittedName(queue)}`, probeSubject(stream, queue)];
+  }
+
+  async #reportedAsDenied(subjects: readonly [string, ...string[]]): Promise<string | undefined> {
+    if (this.#reported === undefined || performance.now() - this.#reported.at > READ_MAX_AGE_MS)
+      this.#reported = { at: performance.now(), info: this.#readInfo(subjects[0]) };
+    const info = await this.#reported.info;
+    return subjects.find((subject) => !permits(info, subject));
+  }
+
+  async #readInfo(filter: string): Promise<UserInfo> {
     const answer = await this.#ask("$SYS.REQ.USER.INFO", "").catch((cause: unknown) => {
       throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
     });
-    const { data } = answer.json<UserInfo>();
-    if (data === undefined) return filter;
-    const { allow = [">"], deny = [] } = data.permissions?.publish ?? {};
-    const isPermitted = allow.some((each) => isSubset(filter, each)) && !deny.some((each) => intersects(filter, each));
-    return isPermitted ? undefined : filter;
+    return answer.json<UserInfo>();
   }
 
   /** Nobody answers for a queue without a consumer, but the server reports a violation before it answers the next ping. */
@@ -135,6 +154,12 @@ export class NatsPermissions implements Permissions {
       shouldRetry: isTimeout,
     });
   }
+}
+
+function permits({ data }: UserInfo, filter: string): boolean {
+  if (data === undefined) return false;
+  const { allow = [">"], deny = [] } = data.permissions?.publish ?? {};
+  return allow.some((each) => isSubset(filter, each)) && !deny.some((each) => intersects(filter, each));
 }
 
 /** No answer: treated as any other timeout of JetStream. */

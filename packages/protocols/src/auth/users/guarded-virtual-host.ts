@@ -6,8 +6,9 @@
  * one, and permits nothing until it has a lease again.
  */
 
-import { type LocalVirtualHost, uniqueId } from "@amqp/core";
+import { type LocalVirtualHost, runInTime, uniqueId } from "@amqp/core";
 import {
+  type DiscardReport,
   type FrontEnd,
   isRefusal,
   JetStreamUnavailable,
@@ -127,7 +128,20 @@ export class GuardedVirtualHost implements Host, UserRights {
   }
 
   async mayRead(...[kind, name, routingKey = ""]: Args<"mayRead">): Result<"mayRead"> {
-    if ((await this.#check("read", kind, name)) !== undefined) return false;
+    if (!this.#root.holdsLease) await this.#untilCurrent();
+    return this.#isReadable(kind, name, routingKey);
+  }
+
+  filterReadable(reports: readonly DiscardReport[]): readonly DiscardReport[] | undefined {
+    return runInTime(() =>
+      reports.filter(
+        ({ kind, name, routingKey = "" }) => kind === "entity" || this.#isReadable(kind, name, routingKey),
+      ),
+    );
+  }
+
+  #isReadable(kind: Named, name: string, routingKey: string): boolean {
+    if (!this.#rights.has({ right: "read", kind, name })) return false;
     return kind === "queue" || this.#rights.checkTopic("read", name, routingKey) === undefined;
   }
 

@@ -33,7 +33,9 @@ export const DISCARD_ROUTE: Route = route("GET discards/:vhost?", USER, {
         { place, search, reason, count, messageId, routingKey },
         withEntities,
       );
-      return items.map((report) => discardToJson(report, vhost));
+      return items.map(({ publisher, ...report }) =>
+        discardToJson(request.session.maySee(publisher?.user) ? { ...report, publisher } : report, vhost),
+      );
     });
     return ok(all.toSorted((a, b) => b.time - a.time).slice(0, count));
   },
