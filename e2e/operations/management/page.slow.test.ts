@@ -159,6 +159,24 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.close();
   });
 
+  it("sorts connections and channels by the name that it shows", async () => {
+    const gateway = await bootGateway({ args: ["--management-port", "0"] });
+    const clients: ChannelModel[] = [];
+    for (const letter of "cebfad")
+      clients.push(await connect(gateway.url, { clientProperties: { connection_name: `client-${letter}` } }));
+    for (const client of clients) await client.createChannel();
+    for (const list of ["connections", "channels"]) {
+      const page = await browser.newPage();
+      await page.goto(`${managementUrl(gateway)}/#/${list}/%2F`);
+      await logIn(page, "guest", "guest");
+      await page.getByText("client-a").waitFor();
+      const names = await page.getByText(/^client-.$/).allTextContents();
+      expect(names, list).toEqual([..."abcdef"].map((letter) => `client-${letter}`));
+      await page.close();
+    }
+    for (const client of clients) await client.close();
+  });
+
   it("names the virtual host that has nothing to show", async () => {
     const page = await open();
     await page.goto(`${url}/#/connections/acme`);
