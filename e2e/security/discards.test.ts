@@ -48,12 +48,13 @@ describe("with the RabbitMQ profile and two gateways", () => {
     expect([entry.routing_key, entry.publisher]).toEqual(["stray", undefined]);
   });
 
-  it("neither shows nor finds the keys and ids of an exclusive queue", async () => {
+  it("shows the messages of an exclusive queue only to administrators, also after its deletion", async () => {
     const channel = await open(gateway);
     await channel.assertQueue("private", { ...FULL, exclusive: true });
     await publish(channel, "", "private");
-    const [entry] = await reader.get("discards?queue=private");
-    expect([entry.reason, entry.routing_key, entry.message_id]).toEqual(["queue_full", undefined, undefined]);
+    expect(await reader.get("discards?queue=private")).toEqual([]);
+    await channel.deleteQueue("private");
+    expect(await admin.get("discards?search=priv")).toMatchObject([{ reason: "queue_full" }]);
     expect(await reader.get("discards?search=priv")).toEqual([]);
   });
 

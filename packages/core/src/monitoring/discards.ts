@@ -42,6 +42,8 @@ interface Entry {
   readonly serial: number;
   readonly counter: Counter;
   readonly report: DiscardReport;
+  /** It identifies a message of an exclusive queue. */
+  readonly isExclusive: boolean;
 }
 
 const totals: Map<string, Total> = new Map();
@@ -101,7 +103,10 @@ export class Discards implements DiscardRecorder {
 
   /** The oldest first. */
   latest(query: DiscardQuery): readonly Omit<Entry, "counter">[] {
-    const found = entries.filter(({ counter, report }) => counter.owner === this.#id && matches(report, query));
+    const found = entries.filter(
+      ({ counter, report, isExclusive }) =>
+        counter.owner === this.#id && (!isExclusive || query.withExclusive === true) && matches(report, query),
+    );
     return found.slice(-(query.count ?? MAX_LISTED));
   }
 
@@ -124,10 +129,11 @@ export class Discards implements DiscardRecorder {
     counter.listedInSecond = isSameSecond(counter.latest.time, now) ? counter.listedInSecond + 1 : 1;
     counter.latest = report;
     counter.total = total;
-    // Only its own connection may read an exclusive queue. A queue that is gone may have been one.
-    const isPrivate = kind === "queue" && this.#topology.queue(name)?.exclusive !== null;
-    const listed = isPrivate ? { ...report, exchange: undefined, routingKey: undefined, messageId: undefined } : report;
-    if (entries.push({ serial: ++lastSerial, counter, report: listed }) >= MAX_LISTED) entries = shortened(entries);
+    // A queue that is gone may have been exclusive.
+    const isExclusive =
+      kind === "queue" && discard.message !== undefined && this.#topology.queue(name)?.exclusive !== null;
+    if (entries.push({ serial: ++lastSerial, counter, report, isExclusive }) >= MAX_LISTED)
+      entries = shortened(entries);
     return counter;
   }
 

@@ -101,6 +101,8 @@ export interface DiscardQuery extends Omit<MessageIdentity, "exchange"> {
   readonly reason?: string | undefined;
   /** A part of the message id or of the routing key. */
   readonly search?: string | undefined;
+  /** Includes the messages of exclusive queues, which the right to read does not cover. Only for administrators. */
+  readonly withExclusive?: boolean | undefined;
   /** At most this many, the newest first. */
   readonly count?: number | undefined;
 }

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { DISCARD_REASONS, discardToJson } from "../../../health/discard-json.ts";
 import { integer, oneOf, only, text } from "../../../input/fields.ts";
-import { denialOf, USER } from "../access.ts";
+import { ADMIN, denialOf, USER } from "../access.ts";
 import { badRequest, ok } from "../answer.ts";
 import { exchangeNamed, ofEach } from "../reports/reports.ts";
 import * as shown from "../responses.ts";
@@ -28,9 +28,11 @@ export const DISCARD_ROUTE: Route = route("GET discards/:vhost?", USER, {
     if (other !== undefined) throw badRequest("give only one of queue, exchange and entity");
     const { search, reason, count, message_id: messageId, routing_key: routingKey } = options;
     const withEntities = denialOf(SERVICE_BUS_ADMIN, request, api) === undefined;
+    // NATS logins have no tags, so none of them counts as an administrator here.
+    const withExclusive = api.auth !== "nats" && denialOf(ADMIN, request, api) === undefined;
     const all: readonly shown.Discard[] = await ofEach(request.session, request.vhost, async (management, vhost) => {
       const { items } = await management.discards(
-        { place, search, reason, count, messageId, routingKey },
+        { place, search, reason, count, messageId, routingKey, withExclusive },
         withEntities,
       );
       return items.map(({ publisher, ...report }) =>
