@@ -6,7 +6,7 @@
 
 import { type Bucket, decodeRecord, type Entry, type RawRecord } from "@amqp/topology";
 import type { Log } from "../logger.ts";
-import { LEASE_TTL_MS } from "./replica-lease.ts";
+import { formerIds, LEASE_TTL_MS } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 import { ServingTime } from "./serving-time.ts";
 
@@ -32,7 +32,7 @@ export interface WatchedReplica {
   readonly renewal: Renewal;
   /** `gone`: it certainly has no clients, because it has released its lease or was a visitor. */
   readonly state: "stored" | "expired" | "gone";
-  /** The lease's value, while it is stored. */
+  /** The lease's value, if this process has seen it. */
   readonly value?: RawRecord | undefined;
 }
 
@@ -74,7 +74,10 @@ export class LeaseWatch {
       this.#end(prefix, id, isDeleted === true ? "gone" : "expired");
       return;
     }
-    this.#set(prefix, id, { renewal, state: "stored", value: decodeRecord(value) });
+    const isNew = !this.replicas(prefix).has(id);
+    const record = decodeRecord(value);
+    this.#set(prefix, id, { renewal, state: "stored", value: record });
+    if (isNew && prefix === "") this.#renewFormer(record, renewal);
     if (this.isHeldHere(id)) this.confirm();
   }
 
@@ -150,11 +153,23 @@ export class LeaseWatch {
     const replicas = this.replicas(prefix);
     const ended = replicas.get(id);
     if (ended?.state !== "stored") return;
-    const { parent, former, visits } = ended.value ?? {};
+    const { value } = ended;
+    const { parent, visits } = value ?? {};
     const state = visits === true ? "gone" : ending;
     // A tenant's lease is renewed through its parent.
     const renewal = typeof parent === "string" ? this.replica("", parent).renewal : ended.renewal;
-    for (const each of [id, ...(Array.isArray(former) ? former : [])]) this.#set(prefix, each, { state, renewal });
+    for (const each of [id, ...formerIds(value)]) this.#set(prefix, each, { state, renewal, value });
+    if (prefix === "") this.#renewFormer(value, renewal);
+  }
+
+  /** Counts a renewal for the gateway's former leases and their tenants too, because a tenant returns later than its gateway. */
+  #renewFormer(lease: RawRecord | undefined, renewal: Renewal): void {
+    const former: readonly unknown[] = formerIds(lease);
+    if (former.length === 0) return;
+    for (const replicas of this.#replicas.values()) {
+      for (const [id, replica] of replicas)
+        if (former.includes(replica.value?.parent ?? id)) replicas.set(id, { ...replica, renewal });
+    }
   }
 
   #set(prefix: string, id: string, replica: WatchedReplica): void {

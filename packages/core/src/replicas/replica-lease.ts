@@ -86,6 +86,11 @@ export function isVisitor(replica: ReplicaRecord | undefined): boolean {
   return replica?.value.visits === true;
 }
 
+/** The ids under which the holder of a lease had its earlier ones. */
+export function formerIds(lease: ReplicaRecord["value"] | undefined): readonly string[] {
+  return Array.isArray(lease?.former) ? lease.former : [];
+}
+
 /** Versions before this setting had the strict rule. */
 export function namesOfLease({ value }: ReplicaRecord): string {
   return String(value.names ?? "strict").replace(WITH_OWNERS, "");

@@ -7,7 +7,7 @@ import { settledOr, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { CallStamps } from "./late-calls.ts";
-import { isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
+import { formerIds, isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
 /** The timeout of the first attempt to reach a replica. */
@@ -139,10 +139,8 @@ export class Replicas {
 
   /** Whether another gateway has replaced a lease that it had lost. */
   get hasReturnedPeer(): boolean {
-    return this.serving.some((id) => {
-      const former = this.#topology.replicas().get(id)?.value.former;
-      return Array.isArray(former) && former.length > 0 && this.presentId(id) !== this.self;
-    });
+    const leases = this.#topology.replicas();
+    return this.serving.some((id) => formerIds(leases.get(id)?.value).length > 0 && this.presentId(id) !== this.self);
   }
 
   get lastExpiry(): number {
@@ -225,8 +223,7 @@ export class Replicas {
   presentId(id: string): string | undefined {
     const replicas = this.#topology.replicas();
     // A lapsed lease can stay in the bucket beside its successor.
-    for (const [next, { value }] of replicas)
-      if (Array.isArray(value.former) && value.former.includes(id)) return this.presentId(next);
+    for (const [next, { value }] of replicas) if (formerIds(value).includes(id)) return this.presentId(next);
     return id === this.#self() || replicas.has(id) ? id : undefined;
   }
 

@@ -78,6 +78,20 @@ it("a tenant's lease was last renewed with its parent", () => {
   expect(verdicts.dead("tenant")).toBeDefined();
 });
 
+it("a tenant has ten seconds to follow its gateway's return", () => {
+  const { verdicts, renew, end, serve } = watching("o.shop.");
+  renew("r.root");
+  renew("o.shop.r.tenant", { parent: "root", ttlMs: 300_000 });
+  for (const key of ["r.root", "o.shop.r.tenant"]) end(key);
+  serve(9);
+  for (let second = 0; second < 10; second++) {
+    renew("r.next", { former: ["root"] });
+    expect(verdicts.dead("tenant")).toBeUndefined();
+    serve(1);
+  }
+  expect(verdicts.dead("tenant")).toBeDefined();
+});
+
 it("a verdict ends when the gateway returns, or another one vanishes", async () => {
   const { verdicts, alive, renew, end, serve } = watching();
   expect(verdicts.dead("never seen")).toBeUndefined();
