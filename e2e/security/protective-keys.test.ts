@@ -1,7 +1,9 @@
 // A key of rabbitmq.conf that protects messages or the broker is applied, stops the start, or raises a health warning.
+import { spawnSync } from "node:child_process";
 import { connect } from "amqplib";
 import { expect, it } from "vitest";
 import { bootGateway, refusalToBoot } from "../harness/booted.ts";
+import { BIN } from "../harness/gateway.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { httpOf, inImage, troublesOf } from "./logins/image.ts";
 
@@ -19,6 +21,12 @@ it("the keys of a cluster stop a first start unless this is the only node, and w
   await single.stop();
   const later = await bootGateway(inImage(CLUSTER, { dataDir }));
   expect(await troublesOf(httpOf(later), "separate-broker")).toEqual([expect.stringContaining("nodes.1")]);
+});
+
+it("the command config refuses the keys of a cluster as a first start would", () => {
+  const args = [BIN, "config", "--data-dir", temporaryFolder("data")];
+  const { status, stderr } = spawnSync(process.execPath, args, { env: { ...inImage(CLUSTER).env }, encoding: "utf8" });
+  expect([status, stderr]).toEqual([1, expect.stringContaining("AMQP_SINGLE_NODE=1")]);
 });
 
 it("the page and the API send management.hsts.policy, also with a refusal", async () => {

@@ -43,7 +43,7 @@ import { SELF_LIMITED_TIMEOUT_MS, Steps } from "./steps.ts";
 import { bootWorkers } from "./workers.ts";
 
 const NO_USERS =
-  "logins are required, but no user exists: add one to the definitions, run rabbitmqctl add_user or amqp-gateway user set, or start with AMQP_USER=NAME:PASSWORD";
+  "logins are required, but no user exists: add one to the definitions, run rabbitmqctl add_user or AMQP_AUTH=users amqp-gateway user set, or start with AMQP_USER=NAME:PASSWORD";
 
 /** A gateway that serves. Its ports are the configured ones unless those were 0. */
 export interface Gateway extends Ports {

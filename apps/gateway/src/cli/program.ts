@@ -1,10 +1,12 @@
 /** The commands of `amqp-gateway`, their options and examples. The other files of this folder implement them. */
+
 import process from "node:process";
 import type { Management } from "@amqp/broker/internal";
 import { type Machine, thisMachine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import completion from "@bomb.sh/tab/commander";
 import { Command, Option } from "commander";
+import { checkPeers } from "../boot/ignored-settings.ts";
 import { readLimits } from "../config/broker/limits.ts";
 import { readConfig, resolveSettings } from "../config/config.ts";
 import { readServiceBus } from "../config/servicebus/service-bus.ts";
@@ -107,7 +109,9 @@ function addServe(line: Command): Command {
     .action(async (_, command: Command) => {
       if (command.opts().schema === true) return printJson(fileSchema());
       const gathered = gatherSettings(settingFlags(command), machine.env);
-      const { warnings, tenantStreams, serviceBus } = readConfig(gathered, machine);
+      const config = readConfig(gathered, machine);
+      const { warnings, tenantStreams, serviceBus } = config;
+      checkPeers(config, warn);
       if (serviceBus !== undefined) await readServiceBus(serviceBus);
       if (tenantStreams !== undefined) await readTenantStreams(tenantStreams);
       for (const warning of warnings) warn(warning);

@@ -44,7 +44,7 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "queue-stalled": `has ready messages and a consumer with credit on ${hostname()}, but has delivered nothing for 30 seconds`,
   "due-message-late": "has a delayed or scheduled message that is more than 30 seconds late",
   "stream-unavailable": "does not answer",
-  "clock-differs": `on ${hostname()}: it differs from NATS's by more than 5 seconds`,
+  "clock-differs": `on ${hostname()}: it differs by more than 5 seconds from that of the NATS server that leads the streams, and either may be wrong`,
 };
 
 function describeAlarm({ kind, labels }: Alarm): string {

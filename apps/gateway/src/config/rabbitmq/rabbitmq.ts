@@ -9,7 +9,7 @@ import { storesQueueType } from "../broker/profile-settings.ts";
 import { integer } from "../settings/setting-types.ts";
 import { SETTINGS, type SettingName } from "../settings/settings.ts";
 import type { Gathered, Given } from "../sources/gather.ts";
-import { bad, parseAs, profileHas, quoted } from "../sources/values.ts";
+import { bad, parseAs, profileHas, quoted, read } from "../sources/values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { takeDefaultLimits } from "./default-limits.ts";
@@ -96,8 +96,10 @@ export function withRabbitMqSettings(
     for (const [, { from }] of takeAll(conf, prefix)) warnings.push(`${from} has no effect: ${remedy}`);
   const ignoredSettings = takeRisky(given, conf);
   for (const { from, risk, remedy } of ignoredSettings) warnings.push(`${from} has no effect: ${risk}; ${remedy}`);
+  // `checkPeers` reports this one.
+  const fatal = given.natsUrl === undefined && !read(given, "singleNode") ? peerSetting : undefined;
   for (const from of new Set([...conf.values()].map((value) => value.from)))
-    warnings.push(`${from} is not supported and has no effect`);
+    if (from !== fatal?.from) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings, ...logins, peerSetting, ignoredSettings, defaultLimits };
 }
 
