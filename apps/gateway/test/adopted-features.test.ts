@@ -15,7 +15,7 @@ it.for([
 ] as const)("entities that were %s, with %s, are %s", async ([serviceBus, logins, outcome]) => {
   const metadata = { "amqp-features": JSON.stringify({ serviceBus }) };
   const user = { subject: "$KV.amqp.u.ann", seq: 1, time: "2026-01-01T00:00:00Z", data: btoa("{}") };
-  vi.spyOn(Requests.prototype, "read").mockResolvedValue({ config: { metadata } });
+  vi.spyOn(Requests.prototype, "read").mockResolvedValue({ config: { metadata }, state: { last_seq: 0 } });
   vi.spyOn(Requests.prototype, "readMessage").mockResolvedValue(logins === "no logins" ? undefined : user);
   const config = {
     auth: { kind: "none" },

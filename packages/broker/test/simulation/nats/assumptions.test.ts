@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { randomOf } from "../../../../../e2e/random/torture/random.ts";
 import type { JetStream, TrimmedStream } from "../../../../core/src/ports/jetstream.ts";
 import { Site } from "../../../../core/test/queue/site.ts";
+import { StreamClock } from "../../../../jetstream/src/util/nats-time.ts";
 import { jetstreamOf } from "./jetstream.ts";
 import type { Link } from "./link.ts";
 import { bucketOf } from "./peers.ts";
@@ -13,7 +14,7 @@ const SUBJECTS = ["amqp.x.a", "amqp.x.b", "amqp.x.a.b", "amqp.y.a"];
 const FILTERS = [...SUBJECTS, "amqp.x.*", "amqp.x.>", "amqp.*.a", "amqp.none"];
 const atOnce = async (work: () => unknown) => work();
 const connection = { read: atOnce, write: atOnce };
-const link = { publishing: connection, delivering: connection } as unknown as Link;
+const link = { publishing: connection, delivering: connection, clock: new StreamClock() } as unknown as Link;
 const leased = () => undefined;
 
 async function openSite() {
