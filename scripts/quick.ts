@@ -3,8 +3,8 @@ import type { Cost, Costs } from "./costs.ts";
 
 /** The slow tests' share of 20 minutes: 650 seconds of two cores, and of five workers. */
 export const BUDGET: Cost = [2 * 650, 5 * 650];
-/** A file below this cost always runs. */
-const CHEAP_CPU_SECONDS = 10;
+/** A file below both costs always runs. A file that only waits still occupies a worker. */
+const CHEAP: Cost = [10, 30];
 /** A longer file does not fill the budget, because it could run alone at the end. */
 const MAX_FILL_DURATION_SECONDS = 240;
 /** A file that has not been measured counts as a little above the average. */
@@ -23,7 +23,8 @@ export interface Candidates {
 /** Returns all changed and cheap files. The rest of the budget goes to the filters' files, then to unmeasured ones, then to any. */
 export function selectFiles({ files, costs, changed, filters, sample }: Candidates, budget: Cost = BUDGET): string[] {
   const costOf = (file: string): Cost => costs[file] ?? ASSUMED_COST;
-  const isRequired = (file: string): boolean => changed.includes(file) || costOf(file)[0] < CHEAP_CPU_SECONDS;
+  const isCheap = ([cpu, duration]: Cost): boolean => cpu < CHEAP[0] && duration < CHEAP[1];
+  const isRequired = (file: string): boolean => changed.includes(file) || isCheap(costOf(file));
   const start = sample % files.length;
   const rotated = [...files.slice(start), ...files.slice(0, start)];
   const ordered = new Set([

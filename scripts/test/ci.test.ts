@@ -67,6 +67,7 @@ describe("the quick selection", () => {
     ["fills the rest", {}, 45, "cheap new one"],
     ["fills it with other files for another commit", { sample: 2 }, 45, "cheap new two"],
     ["never fills it with a long file", {}, 999, "cheap new one two"],
+    ["does not count a long wait as cheap", { costs: { ...costs, long: [1, 600] as const } }, 0, "cheap"],
     ["keeps the budget without a table", { costs: {} }, 45, "cheap one"],
   ])("%s", (_, given, cpuSeconds, expected) => {
     expect(selectFiles({ ...candidates, ...given }, [cpuSeconds, 999]).join(" ")).toBe(expected);
