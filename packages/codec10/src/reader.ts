@@ -556,7 +556,7 @@ export function decodeValue(octets: Uint8Array, limits?: DecodeLimits): Value {
  * where they are not the shortest ones.
  */
 export function decodeExact(octets: Uint8Array, limits?: DecodeLimits): Value {
-  return whole(new Reader(octets, 0, limits, true));
+  return whole(new Reader(octets, 0, limits, /* keepCodes */ true));
 }
 
 function whole(reader: Reader): Value {

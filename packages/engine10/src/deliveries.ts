@@ -38,13 +38,13 @@ export class Deliveries<Delivery> {
   }
 
   /** The unsettled deliveries from `first` to `last` inclusive, in order. They are removed if `settled`. */
-  range(first: number, last: number, settled: boolean): Delivery[] {
+  range(first: number, last: number, { settled }: { settled: boolean }): Delivery[] {
     const found: Delivery[] = [];
     const steps = distance(first, last);
     if (steps < this.#byId.size) {
-      for (let step = 0; step <= steps; step++) this.#pick((first + step) >>> 0, settled, found);
+      for (let step = 0; step <= steps; step++) this.#pick((first + step) >>> 0, found, { forget: settled });
     } else {
-      for (const id of this.#byId.keys()) if (distance(first, id) <= steps) this.#pick(id, settled, found);
+      for (const id of this.#byId.keys()) if (distance(first, id) <= steps) this.#pick(id, found, { forget: settled });
     }
     return found;
   }
@@ -52,11 +52,11 @@ export class Deliveries<Delivery> {
   /** Forgets the deliveries of which `concerned` is true, and returns them. */
   remove(concerned: (delivery: Delivery) => boolean): Delivery[] {
     const found: Delivery[] = [];
-    for (const [id, delivery] of this.#byId) if (concerned(delivery)) this.#pick(id, true, found);
+    for (const [id, delivery] of this.#byId) if (concerned(delivery)) this.#pick(id, found, { forget: true });
     return found;
   }
 
-  #pick(id: number, forget: boolean, found: Delivery[]): void {
+  #pick(id: number, found: Delivery[], { forget }: { forget: boolean }): void {
     const delivery = this.#byId.get(id);
     if (delivery === undefined) return;
     found.push(delivery);

@@ -116,12 +116,12 @@ export abstract class LinkEndpoint implements LinkBase {
   }
 
   refuse(error: ErrorInput): void {
-    this.finish("host", error, true);
+    this.finish("host", error, { closed: true });
   }
 
   detach(error?: ErrorInput, closed: boolean = this.#isClosedByPeer): void {
     if (!this.#owesDetach) {
-      this.finish("host", error, closed);
+      this.finish("host", error, { closed });
       return;
     }
     this.#owesDetach = false;
@@ -129,7 +129,9 @@ export abstract class LinkEndpoint implements LinkBase {
   }
 
   stolen(): void {
-    this.finish("engine", errorOf(ErrorCondition.STOLEN, `${this.name} was attached again elsewhere`), false);
+    this.finish("engine", errorOf(ErrorCondition.STOLEN, `${this.name} was attached again elsewhere`), {
+      closed: false,
+    });
   }
 
   // --- for the session ---
@@ -163,26 +165,31 @@ export abstract class LinkEndpoint implements LinkBase {
       this.session.writeDeferred();
       this.#owesDetach = true;
       this.#isClosedByPeer = closed;
-      this.lost("peer", error, closed, this.session.forget(this.#link));
-    } else this.finish("peer", error, closed);
+      this.lost("peer", error, this.session.forget(this.#link), { closed });
+    } else this.finish("peer", error, { closed });
   }
 
   /** The peer broke a rule of the link: an error of the smallest scope. */
   fail(condition: string, description: string): void {
-    this.finish("engine", errorOf(condition, description), true);
+    this.finish("engine", errorOf(condition, description), { closed: true });
   }
 
   /** Detaches this side, if it has not detached yet. */
-  finish(by: EndedBy, error: ErrorInput | undefined, closed: boolean): void {
+  finish(by: EndedBy, error: ErrorInput | undefined, { closed }: { closed: boolean }): void {
     if (this.detached) return;
     this.session.writeDeferred();
     if (this.#local === "new") this.attach({});
     this.session.farewell({ type: "detach", handle: this.handle, closed, error: by === "peer" ? undefined : error });
-    this.lost(by, error, closed, this.session.forget(this.#link));
+    this.lost(by, error, this.session.forget(this.#link), { closed });
   }
 
   /** The link is over, and only the host is left to be told. */
-  lost(by: EndedBy, error: ErrorInput | undefined, closed: boolean, unsettled: readonly OutgoingDelivery[]): void {
+  lost(
+    by: EndedBy,
+    error: ErrorInput | undefined,
+    unsettled: readonly OutgoingDelivery[],
+    { closed }: { closed: boolean },
+  ): void {
     if (this.detached) return;
     this.#local = "detached";
     this.drop();

@@ -23,6 +23,6 @@ export class Orphans {
   overlaps(first: number, last: number, live: number): boolean {
     if (live > distance(first, last)) return false;
     if (this.#evictedUpTo !== undefined && inOrder(first, this.#evictedUpTo)) return true;
-    return this.#ids.range(first, last, false).length > 0;
+    return this.#ids.range(first, last, { settled: false }).length > 0;
   }
 }

@@ -116,9 +116,9 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     this.session.outbox.when(isReady, detach);
   }
 
-  override finish(by: EndedBy, error: ErrorInput | undefined, closed: boolean): void {
-    if (by !== "host") super.finish(by, error, closed);
-    else this.afterTransfers(() => super.finish(by, error, closed));
+  override finish(by: EndedBy, error: ErrorInput | undefined, { closed }: { closed: boolean }): void {
+    if (by !== "host") super.finish(by, error, { closed });
+    else this.afterTransfers(() => super.finish(by, error, { closed }));
   }
 
   announce(properties: Entries): void {
@@ -131,7 +131,7 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
       this.#credit = remaining(linkCredit, deliveryCount ?? this.session.initialSerial, this.#deliveryCount);
     this.#drain = drain;
     this.#owesDrained = drain;
-    if (this.attached) this.#react(echo);
+    if (this.attached) this.#react({ echo });
   }
 
   protected override ownFields(): AttachFields & { readonly initialDeliveryCount: number } {
@@ -139,7 +139,7 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   }
 
   protected override opened(): void {
-    if (this.#credit > 0 || this.#drain) this.#react(false);
+    if (this.#credit > 0 || this.#drain) this.#react({ echo: false });
   }
 
   get #isEnding(): boolean {
@@ -164,7 +164,7 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
     else this.#sendFlow();
   }
 
-  #react(echo: boolean): void {
+  #react({ echo }: { echo: boolean }): void {
     if (this.#drain) this.#answerDrain();
     else if (echo) this.#sendFlow();
     this.session.emit({ type: "credit", link: this });

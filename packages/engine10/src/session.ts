@@ -206,7 +206,7 @@ export class SessionEndpoint implements LinkSession {
       ...this.#transmission.drop(),
     ]);
     for (const link of this.links) {
-      link.lost(by, error, false, unsettled.get(link) ?? []);
+      link.lost(by, error, unsettled.get(link) ?? [], { closed: false });
     }
     this.#connection.links -= this.#peerLinks.filter((link) => link !== undefined).length;
     this.#connection.links -= this.#links.filter((link) => link?.owesDetach).length;
@@ -335,22 +335,22 @@ export class SessionEndpoint implements LinkSession {
       this.#settled();
       const outcome = state.type === "transactional-state" ? state.outcome : state;
       if (delivery.link.announcesOutcomes && outcome?.type !== "accepted")
-        this.#settlements.add(Role.RECEIVER, delivery.id, false, state);
+        this.#settlements.add(Role.RECEIVER, delivery.id, state, { settled: false });
     }
-    this.#settlements.add(Role.RECEIVER, delivery.id, !delivery.second, state);
+    this.#settlements.add(Role.RECEIVER, delivery.id, state, { settled: !delivery.second });
     this.#defer();
   }
 
   updateOutgoing(delivery: OutgoingDelivery, state: StateInput): void {
     if (delivery.id === undefined || this.#outgoing.get(delivery.id) !== delivery) return;
-    this.#settlements.add(Role.SENDER, delivery.id, false, state);
+    this.#settlements.add(Role.SENDER, delivery.id, state, { settled: false });
     this.#defer();
   }
 
   settleOutgoing(delivery: OutgoingDelivery, state: StateInput | undefined): void {
     if (delivery.id === undefined || !this.#outgoing.settle(delivery.id, delivery)) return;
     delivery.link.unsettled--;
-    this.#settlements.add(Role.SENDER, delivery.id, true, state);
+    this.#settlements.add(Role.SENDER, delivery.id, state, { settled: true });
     this.#defer();
     this.#settled();
   }
@@ -472,7 +472,7 @@ export class SessionEndpoint implements LinkSession {
       return;
     }
     if (role === Role.RECEIVER) {
-      const live = this.#outgoing.range(first, last, settled);
+      const live = this.#outgoing.range(first, last, { settled });
       if (state?.type === "transactional-state" && this.#orphans.overlaps(first, last, live.length)) {
         this.discarded(state, "a message was settled after its link had ended");
       }
@@ -483,7 +483,7 @@ export class SessionEndpoint implements LinkSession {
         if (known !== undefined) this.emit({ type: "outcome", link, deliveries, state: known, settled });
       }
     } else {
-      for (const [link, deliveries] of byLink(this.#incoming.range(first, last, settled))) {
+      for (const [link, deliveries] of byLink(this.#incoming.range(first, last, { settled }))) {
         if (settled) link.unsettled -= deliveries.length;
         this.emit({ type: "settled", link, deliveries, state, settled });
       }
@@ -510,7 +510,8 @@ export class SessionEndpoint implements LinkSession {
     this.#links[link.handle] = link;
     const { handleMax = link.handle } = this.peer ?? {};
     if (link.handle <= handleMax && link.attach(fields)) this.#asked.add(link);
-    else link.lost("engine", errorOf(ErrorCondition.ILLEGAL_STATE, "the attach could not be sent"), true, []);
+    else
+      link.lost("engine", errorOf(ErrorCondition.ILLEGAL_STATE, "the attach could not be sent"), [], { closed: true });
     return link;
   }
 

@@ -23,7 +23,7 @@ export class Settlements {
     this.#channel = channel;
   }
 
-  add(role: Side, id: number, settled: boolean, state: StateInput | undefined): void {
+  add(role: Side, id: number, state: StateInput | undefined, { settled }: { settled: boolean }): void {
     if (this.#open) {
       const same = role === this.#role && settled === this.#settled && sameState(state, this.#state);
       if (same && id === advance(this.#last, 1)) {

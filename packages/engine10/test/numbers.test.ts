@@ -66,7 +66,9 @@ test("a range holds the deliveries that lie in it, in order", () => {
       for (const step of left) deliveries.add(advance(initial, step), step);
       for (const { first, length, settled } of ranges) {
         const expected = left.filter((step) => step >= first && step <= first + length);
-        expect(deliveries.range(advance(initial, first), advance(initial, first + length), settled)).toEqual(expected);
+        expect(deliveries.range(advance(initial, first), advance(initial, first + length), { settled })).toEqual(
+          expected,
+        );
         if (settled) left = left.filter((step) => !expected.includes(step));
         expect([deliveries.size, tally.count]).toEqual([left.length, left.length]);
       }

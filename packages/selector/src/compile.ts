@@ -71,7 +71,7 @@ export function compile(expression: Expression, dialect: Dialect): Evaluate {
       const list = expression.list.map(sub);
       return (lookup) => {
         const value = operand(lookup);
-        return decide(list, true, (item) => compare("=", value, item(lookup), dialect));
+        return decide(list, { decides: true }, (item) => compare("=", value, item(lookup), dialect));
       };
     }
     case "like": {
@@ -100,7 +100,7 @@ export function compile(expression: Expression, dialect: Dialect): Evaluate {
     case "junction": {
       const operands = expression.operands.map(sub);
       const decides = expression.operator === "OR";
-      return (lookup) => decide(operands, decides, (operand) => operand(lookup));
+      return (lookup) => decide(operands, { decides }, (operand) => operand(lookup));
     }
   }
 }
@@ -149,7 +149,7 @@ function patternOf(
 /** AND or OR over all items, up to the first that decides. */
 export function decide<Item>(
   items: readonly Item[],
-  decides: boolean,
+  { decides }: { decides: boolean },
   truth: (item: Item) => unknown,
 ): boolean | undefined {
   let result: boolean | undefined = !decides;

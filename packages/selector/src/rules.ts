@@ -63,7 +63,7 @@ export function compileExpression(expression: Expression): Evaluate {
       const [operand, list] = [compileExpression(expression.operand), expression.list.map(compileExpression)];
       return (lookup) => {
         const value = operand(lookup);
-        return decide(list, true, (item) => ifKnown(compareOperands, "=", value, item(lookup)));
+        return decide(list, { decides: true }, (item) => ifKnown(compareOperands, "=", value, item(lookup)));
       };
     }
     case "like":
@@ -82,7 +82,7 @@ export function compileExpression(expression: Expression): Evaluate {
     }
     case "junction": {
       const operands = expression.operands.map(compileExpression);
-      return (lookup) => decide(operands, expression.operator === "OR", (operand) => operand(lookup));
+      return (lookup) => decide(operands, { decides: expression.operator === "OR" }, (operand) => operand(lookup));
     }
     case "between":
       throw new Error("the grammar of rules has no BETWEEN");

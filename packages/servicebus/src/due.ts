@@ -113,7 +113,7 @@ export class DueMessages implements DeliverySink {
     if (this.#isClosed || this.#requested > MAX_PULL_MESSAGES / 2 || this.#waitingCount >= MAX_WAITING_MESSAGES) return;
     const count = MAX_PULL_MESSAGES - this.#requested;
     this.#requested += count;
-    this.#pull?.request(count, true);
+    this.#pull?.request(count, /* wait */ true);
   }
 
   async #sendAll(): Promise<void> {

@@ -304,17 +304,17 @@ async function startNats(config: Config, log: Logger, steps: Steps): Promise<Con
   if (nats.kind === "servers") return nats;
   const found = await steps.take(() => findNatsServer({ dataDir: nats.dataDir, tell: (line) => log.info(line) }));
   log.debug({ ...found }, `nats-server ${found.version} from ${found.from}`);
-  const start = (isClosed: boolean, within: Steps): Promise<ConfigOnNats["nats"]> =>
+  const start = (within: Steps, { isClosed }: { isClosed: boolean }): Promise<ConfigOnNats["nats"]> =>
     startEmbedded({ ...config, nats }, found.path, isClosed, log, within);
   // Only a folder with the gateway's key has had users. Its port stays closed unless they are gone.
   const mayHaveUsers =
     config.auth.kind === "none" && !config.ignoresStoredUsers && embeddedLogin(nats.dataDir).kind !== "none";
-  if (!mayHaveUsers) return await start(config.auth.kind === "users", steps);
+  if (!mayHaveUsers) return await start(steps, { isClosed: config.auth.kind === "users" });
   const trial = steps.nested();
-  const closed = await start(true, trial);
+  const closed = await start(trial, { isClosed: true });
   if (await steps.take(() => hasStoredUsers(closed, config.bucket, log))) return closed;
   await trial.undo();
-  return await start(false, steps);
+  return await start(steps, { isClosed: false });
 }
 
 /** `isClosed`: its port admits only the gateway and its commands. */

@@ -106,7 +106,8 @@ async function withPlan<T>(
   use: (plan: Plan) => Promise<T>,
 ): Promise<T> {
   return await withVirtualHosts(broker, async (manage) => {
-    const planning = (): Promise<Plan> => planImport(definitions, manage, true, broker.users, limits);
+    const planning = (): Promise<Plan> =>
+      planImport(definitions, manage, /* createsVhosts */ true, broker.users, limits);
     return await use(await withProgress("comparing with the broker's definitions", planning));
   });
 }

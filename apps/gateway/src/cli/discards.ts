@@ -49,7 +49,7 @@ async function list(management: Management, search: string | undefined, options:
   if ((await management.inspector.gateways()).items.length === 0)
     throw new BootError(`no running gateway has the vhost ${vhost} open`, "only running gateways remember discards");
   const query = { place, search, messageId, routingKey, reason, count: count + 1, withExclusive: true };
-  const { items, missing } = await management.discards(query, true);
+  const { items, missing } = await management.discards(query, /* withEntities */ true);
   if (items.length > count) warn(`only the latest ${count} matches are listed; raise --count to see more`);
   if (missing.length > 0) warn(`the list is incomplete, because ${missing.length} of the gateways did not answer`);
   const discards = items.slice(0, count).map((report) => discardToJson(report, vhost));

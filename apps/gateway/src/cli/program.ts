@@ -101,7 +101,7 @@ function addServe(line: Command): Command {
       const given = withDevDefaults(gatherSettings(settingFlags(command), machine.env), machine);
       // The defaults have used this variable, so it must not be reported as a misspelled one.
       const env = { ...machine.env, AMQP_PORT: undefined };
-      process.exit(await serveForDevelopment(readConfig(given, { ...machine, env }, true)));
+      process.exit(await serveForDevelopment(readConfig(given, { ...machine, env }, /* isDev */ true)));
     });
   addAllSettings(line.command("config").option("--schema", "print a JSON Schema of the file, for editors"))
     .description("check the settings, and print them with the origin of each")

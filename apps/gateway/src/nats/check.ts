@@ -150,14 +150,15 @@ async function checkStreams(connection: NatsConnection, checked: Checked, note: 
     const isBucket = name === `KV_${bucket}`;
     const what = isBucket ? bucket : name;
     if (refusal !== undefined) note("failed", what, refusal);
-    else if (exists) noteUsage(connection, all, name, isBucket, (state, text) => note(state, what, text));
+    else if (exists) noteUsage(connection, all, name, { isBucket }, (state, text) => note(state, what, text));
     else if (!isBucket) note("ok", "stream", `there is no ${name} yet: the first gateway creates it`);
     else if (reports[0]?.exists && reports[0].refusal === undefined)
       note("warning", what, "there is no such bucket: the next gateway creates an empty one");
     for (const warning of warnings) note("warning", what, warning);
   }
   const others = [...all.keys()].filter((name) => !reports.some(({ stream }) => stream === name));
-  for (const name of others) noteUsage(connection, all, name, false, (state, text) => note(state, name, text));
+  for (const name of others)
+    noteUsage(connection, all, name, { isBucket: false }, (state, text) => note(state, name, text));
   await forEachConcurrently(all, COMPARED_STREAMS_AT_ONCE, async ([name, each]) => {
     if (each !== undefined && hasCurrentReplicas(each)) await compareReplicas(new StreamRequests(requests, name), note);
   });
@@ -191,7 +192,7 @@ function noteUsage(
   connection: NatsConnection,
   streams: ReadonlyMap<string, StreamInfo | undefined>,
   name: string,
-  isBucket: boolean,
+  { isBucket }: { isBucket: boolean },
   note: (state: Finding["state"], text: string) => void,
 ): void {
   const info = streams.get(name);

@@ -74,7 +74,12 @@ export async function planImport(
       all.filter((one) => one.vhost === vhost);
     if (isLive && createsVhosts && vhost !== "/")
       steps.settings.push(
-        toStep(root, `vhost ${vhost}`, { part: "vhosts", add: vhost }, root.settings.vhosts.includes(vhost)),
+        toStep(
+          root,
+          `vhost ${vhost}`,
+          { part: "vhosts", add: vhost },
+          { isPresent: root.settings.vhosts.includes(vhost) },
+        ),
       );
     const { settings } = management;
     const own = metadataIn(definitions, vhost);
@@ -134,7 +139,7 @@ function exceededLimits(
 }
 
 function vhostProblemsWithoutProfile(definitions: Definitions): readonly string[] {
-  return vhostsIn(definitions, true).flatMap((vhost) => {
+  return vhostsIn(definitions, /* isLive */ true).flatMap((vhost) => {
     const metadata = metadataIn(definitions, vhost);
     if (typeof metadata === "string") return `vhost ${vhost}: ${metadata}`;
     if (fromVhostLimits(metadata) === undefined) return [];

@@ -52,7 +52,7 @@ export async function loadAccountDefinitions(
     const plan = await planImport(
       { ...parseDefinitions('{"queues":[]}', account), ...own },
       manage,
-      false,
+      /* createsVhosts */ false,
       undefined,
       limits,
     );
@@ -75,10 +75,10 @@ async function loadFile(
     const root = await manage("/");
     const present = await broker.virtualHosts();
     // A virtual host must exist before the plan can inspect it.
-    const missing = vhostsIn(definitions, true).filter((name) => !present.includes(name));
+    const missing = vhostsIn(definitions, /* isLive */ true).filter((name) => !present.includes(name));
     const created = root?.settings === undefined ? [] : missing;
     for (const add of created) await root?.changeSettings({ part: "vhosts", add });
-    const plan = await planImport(definitions, manage, false, broker.users, limits, hasShovels);
+    const plan = await planImport(definitions, manage, /* createsVhosts */ false, broker.users, limits, hasShovels);
     if (plan.problems.length > 0) {
       for (const remove of created) await root?.changeSettings({ part: "vhosts", remove });
       throw refused(file, plan.problems);

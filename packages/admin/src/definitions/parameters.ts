@@ -69,7 +69,7 @@ function planShovel(
 
 function toParameterStep(root: Management, name: string, set: Parameter): Step {
   const isPresent = root.settings?.parameters?.some((each) => isDeepStrictEqual(each, set)) === true;
-  return toStep(root, name, { part: "parameters", set }, isPresent);
+  return toStep(root, name, { part: "parameters", set }, { isPresent });
 }
 
 /** Any set of upstreams counts as containing this one. */

@@ -52,7 +52,7 @@ export function planSettings(
       const isPresent = settings[part].some((policy) => isDeepStrictEqual(policy, put));
       const name = `${part === "policies" ? "policy" : "operator policy"} ${put.name} in vhost ${vhost}`;
       return {
-        ...toStep(management, name, { part, put, acceptsFederationKeys: true }, isPresent),
+        ...toStep(management, name, { part, put, acceptsFederationKeys: true }, { isPresent }),
         details: `, ${JSON.stringify(put.definition)}`,
       };
     }),
@@ -61,10 +61,15 @@ export function planSettings(
   if (typeof merge === "string") return [...steps, refusedStep(name, merge)];
   const shown = (metadata: Metadata): unknown => [fromMetadata(metadata), fromVhostLimits(metadata)];
   const isPresent = isDeepStrictEqual(shown({ ...settings.metadata, ...merge }), shown(settings.metadata));
-  return isPresent ? steps : [...steps, toStep(management, name, { part: "metadata", merge }, false)];
+  return isPresent ? steps : [...steps, toStep(management, name, { part: "metadata", merge }, { isPresent: false })];
 }
 
-export function toStep(management: Management, name: string, change: SettingsChange, isPresent: boolean): Step {
+export function toStep(
+  management: Management,
+  name: string,
+  change: SettingsChange,
+  { isPresent }: { isPresent: boolean },
+): Step {
   const refused = checkSettingsChange(change)?.text;
   const state = refused !== undefined ? { refused } : isPresent ? "present" : "new";
   return { name, details: "", state, run: () => management.changeSettings(change) };

@@ -129,7 +129,9 @@ export class Migration {
       parameters,
     };
     await withVirtualHosts(broker, async (manage) => {
-      const plan = options.skipDefinitions ? undefined : await planImport(imported, manage, true, broker.users, {});
+      const plan = options.skipDefinitions
+        ? undefined
+        : await planImport(imported, manage, /* createsVhosts */ true, broker.users, {});
       const { problems = [], notes = [] } = plan ?? {};
       const { maxMessageSize } = relayOf((await manage("/")) as Management);
       const findings: readonly Finding[] = [
@@ -282,7 +284,10 @@ export class Migration {
   async #declare(queues: readonly LiveQueue[], all: Definitions): Promise<void> {
     if (this.#options.skipDefinitions) return;
     await withVirtualHosts(this.#broker, async (manage) =>
-      run(await planImport(onlyOf(queues, all), manage, true, this.#broker.users, {}), () => undefined),
+      run(
+        await planImport(onlyOf(queues, all), manage, /* createsVhosts */ true, this.#broker.users, {}),
+        () => undefined,
+      ),
     );
   }
 }

@@ -177,7 +177,7 @@ export class QueueMover {
       if (++received === size) void cancel();
       this.#wake();
     };
-    const stored: Stored = (delivery, isNew = true) => {
+    const stored: Stored = (delivery, { isNew }) => {
       this.#stored.add(delivery);
       held.delete(delivery);
       source.release(delivery);
@@ -195,7 +195,7 @@ export class QueueMover {
         if (this.#sourceFailure !== undefined) throw this.#sourceFailure;
         const [first] = held;
         if (first === undefined) await new Promise<void>((resolve) => (this.#wake = resolve));
-        else if (this.#stored.recognise(first)) stored(first, false);
+        else if (this.#stored.recognise(first)) stored(first, { isNew: false });
         else if (size === 1 && this.queue.type === "quorum") {
           for (const delivery of held) source.release(delivery);
           await cancel();
@@ -208,7 +208,7 @@ export class QueueMover {
       for (const delivery of held) source.release(delivery);
       await cancel();
       if (this.#sourceFailure !== undefined) this.#stored.connectionLost({ willReturn: !this.#options.isForced });
-      else if (lastStored !== undefined) source.acknowledge(lastStored, true);
+      else if (lastStored !== undefined) source.acknowledge(lastStored, { withEarlier: true });
     }
     const mayReturn = lastStored?.failures === 0 && this.#options.deliveryLimit > 0;
     this.#roundSize = mayReturn ? Math.min(MAX_ROUND_MESSAGES, Math.ceil(ROUND_BYTES / largest)) : 1;
@@ -219,7 +219,9 @@ export class QueueMover {
     for (let retry = 0; ; retry++) {
       const batch = takeBatch(held, this.#stored.mayBeAmong(held) ? 1 : undefined);
       try {
-        await destination.store(batch.map(toOutgoing), (index) => stored(batch[index] as RemoteDelivery));
+        await destination.store(batch.map(toOutgoing), (index) =>
+          stored(batch[index] as RemoteDelivery, { isNew: true }),
+        );
         return this.#wait(undefined);
       } catch (thrown) {
         const error = thrown as Error;
@@ -293,7 +295,7 @@ export class QueueMover {
   }
 }
 
-type Stored = (delivery: RemoteDelivery, isNew?: boolean) => void;
+type Stored = (delivery: RemoteDelivery, options: { isNew: boolean }) => void;
 
 /** The queue is not read again in this run. */
 class NeedsUser extends Error {}

@@ -283,7 +283,7 @@ export class RemoteEndpoint implements Endpoint {
     if (this.#buffered.delete(delivery)) this.#connection.buffered(-sizeOf(delivery.message));
   }
 
-  acknowledge(delivery: RemoteDelivery, withEarlier: boolean = false): void {
+  acknowledge(delivery: RemoteDelivery, { withEarlier = false }: { withEarlier?: boolean } = {}): void {
     this.release(delivery);
     if (this.#atRisk === delivery) this.#atRisk = undefined;
     if (this.#isOpen) this.#channel.ack({ fields: { deliveryTag: delivery.tag } } as Message, withEarlier);

@@ -49,11 +49,11 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
   const health = new Health(log, natsTimeout);
   const connected = new Set<ServedAccount>();
   // Accounts fail independently: the broker is unavailable only when none is connected.
-  const tell = (account: ServedAccount, isConnected: boolean): void => {
+  const tell = (account: ServedAccount, { isConnected }: { isConnected: boolean }): void => {
     const before = connected.size;
     if (isConnected) connected.add(account);
     else connected.delete(account);
-    if (before === 0 && connected.size > 0) health.reconnected(false);
+    if (before === 0 && connected.size > 0) health.reconnected(/* restarted */ false);
     if (before > 0 && connected.size === 0) health.disconnected();
   };
   const accounts = new Map(

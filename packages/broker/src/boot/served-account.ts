@@ -29,7 +29,7 @@ export interface ServedAccountOptions {
   /** `lose` is called when the account cannot be served any more. */
   open(lose: (error: Error) => void): Promise<OpenAccount>;
   /** Reports whether the gateway is connected to NATS in this account. */
-  tell(account: ServedAccount, isConnected: boolean): void;
+  tell(account: ServedAccount, options: { isConnected: boolean }): void;
   readonly log: Log;
 }
 
@@ -86,18 +86,18 @@ export class ServedAccount implements KnownAccount {
       this.opened = undefined;
       if (error !== undefined) {
         log.error({}, `the account ${name} is lost, and its clients are disconnected: ${error.message}`);
-        this.#options.tell(this, false);
+        this.#options.tell(this, { isConnected: false });
       }
       await opened.close("the gateway has lost this account; connect again");
     }
   }
 
   #follow({ listener }: OpenAccount): void {
-    const tell = (isConnected: boolean): void => this.#options.tell(this, isConnected);
-    tell(true);
+    const tell = ({ isConnected }: { isConnected: boolean }): void => this.#options.tell(this, { isConnected });
+    tell({ isConnected: true });
     listener.join({
-      disconnected: () => tell(false),
-      reconnected: () => tell(true),
+      disconnected: () => tell({ isConnected: false }),
+      reconnected: () => tell({ isConnected: true }),
       full: () => undefined,
       writable: () => undefined,
     });

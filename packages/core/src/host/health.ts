@@ -167,7 +167,7 @@ export class Health implements JetStreamListener {
     if (isLeaderless) this.#log.warn({}, "the stream has no leader; publishes are held until it has one");
     else {
       this.#log.info({}, "the stream has a leader again");
-      this.#listener?.reconnected(true);
+      this.#listener?.reconnected(/* restarted */ true);
     }
     this.#reportBlocked();
   }
@@ -225,8 +225,8 @@ export class JetStreamListeners implements JetStreamListener {
   join(listener: JetStreamListener, prefix = ""): void {
     this.#joined.set(listener, prefix);
     if (this.#isAway) listener.disconnected();
-    if (this.#isFull) listener.full(true);
-    if (this.#isLeaderless) listener.leaderless?.(true);
+    if (this.#isFull) listener.full(/* full */ true);
+    if (this.#isLeaderless) listener.leaderless?.(/* stalled */ true);
   }
 
   leave(listener: JetStreamListener): void {

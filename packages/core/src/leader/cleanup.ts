@@ -72,13 +72,13 @@ export class Cleanup {
    * Searches for consumers without a queue, on a cluster again and again. NATS servers without a leader execute requests late, and deny that a
    * consumer exists, so neither a deletion nor one search is final.
    */
-  searchOrphansLater(isRepeat: boolean = false): void {
+  searchOrphansLater({ isRepeat = false }: { isRepeat?: boolean } = {}): void {
     this.#cancelSearch?.();
     const task = leaderTask(this.#context, "orphans", "looking for consumers without a queue failed");
     const search = async (): Promise<void> => {
       await untilDone({ ...task, delayMs: ELECTION_TIMEOUT_MS }, () => this.#searchOrphans(isRepeat));
       const isLatest = this.#cancelSearch === cancel && this.#context.election.mayWrite;
-      if (isLatest && this.#context.jetstream.isClustered) this.searchOrphansLater(true);
+      if (isLatest && this.#context.jetstream.isClustered) this.searchOrphansLater({ isRepeat: true });
     };
     const cancel = this.#context.lifetime.after(ELECTION_TIMEOUT_MS, () => void search());
     this.#cancelSearch = cancel;
@@ -148,7 +148,7 @@ export class Cleanup {
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;
     // It may be a single copy on a silent server, and a declaration of that name waits for this.
-    const state = await jetstream.consumerState(name, true);
+    const state = await jetstream.consumerState(name, /* isSingleCopy */ true);
     if (state === undefined) return;
     const isNative = state.queueId === 0;
     const isEmpty = async (): Promise<boolean> =>

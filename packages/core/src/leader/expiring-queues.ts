@@ -36,7 +36,7 @@ export class ExpiringQueues {
 
   async mark(name: string): Promise<void> {
     const queue = this.#context.topology.queue(name);
-    if (queue !== undefined) await this.#write(queue, true);
+    if (queue !== undefined) await this.#write(queue, { hasExpiring: true });
   }
 
   async #review(queue: Queue): Promise<void> {
@@ -44,12 +44,12 @@ export class ExpiringQueues {
     if (lifetime.hasEnded || !election.isLeader || !(await this.#isEmpty(queue))) return;
     let isStillEmpty = false;
     try {
-      await this.#write(queue, undefined);
+      await this.#write(queue, { hasExpiring: undefined });
       // Until a gateway has seen this change, it does not report its publishes.
       await replicas.barrier(topology.revision);
       isStillEmpty = await this.#isEmpty(queue);
     } finally {
-      if (!isStillEmpty) await this.#write(queue, true);
+      if (!isStillEmpty) await this.#write(queue, { hasExpiring: true });
     }
   }
 
@@ -62,7 +62,7 @@ export class ExpiringQueues {
     return ready + held.length === 0;
   }
 
-  #write(queue: Queue, hasExpiring: true | undefined): Promise<void> {
+  #write(queue: Queue, { hasExpiring }: { hasExpiring: true | undefined }): Promise<void> {
     return this.#context.mutex.run(queueLock(queue.name), () =>
       changeQueue(this.#context, queue, () => ({ hasExpiring })),
     );

@@ -186,11 +186,13 @@ export class QueueLifecycle {
         await topology.sync();
         // An earlier leader has just created that queue.
         if (topology.queue(queue.name) !== undefined) throw error;
-        const present = await jetstream.consumerState(queue.name, true).catch(async (silence: unknown) => {
-          // A single copy on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
-          if (!mayBeSingleCopy && !(await topology.wasDeleted(queue.name))) throw silence;
-          return undefined;
-        });
+        const present = await jetstream
+          .consumerState(queue.name, /* isSingleCopy */ true)
+          .catch(async (silence: unknown) => {
+            // A single copy on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
+            if (!mayBeSingleCopy && !(await topology.wasDeleted(queue.name))) throw silence;
+            return undefined;
+          });
         if (present?.queueId === 0) return refuse("native-consumer", { queue: queue.name });
         await jetstream.deleteConsumer(queue.name, election.leaseCheck);
       }

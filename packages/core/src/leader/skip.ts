@@ -120,7 +120,7 @@ export class BacklogSkip {
     let arrivals = 0;
     const pull = jetstream.openPull(queue, { message: () => arrivals++, ended: () => undefined });
     try {
-      pull.request(ackPending + 1, true);
+      pull.request(ackPending + 1, /* wait */ true);
       for (let before = -1; before < arrivals; await sleep(PULL_QUIET_MS)) {
         before = arrivals;
         await jetstream.consumerState(queue, isSingleCopy);

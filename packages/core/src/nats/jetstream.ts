@@ -172,7 +172,7 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
       link: publishing,
       inboxPrefix,
       timeout,
-      full: () => void stream.space.read().then(() => stream.space.admit(1, false)),
+      full: () => void stream.space.read().then(() => stream.space.admit(1, /* usesReserve */ false)),
     });
     this.#elections = onElection(delivering.client, "CONSUMER", `${stream.name}.*`, (consumer) => {
       this.#consumers.wholeName(consumer).then(

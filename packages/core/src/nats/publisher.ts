@@ -157,7 +157,15 @@ export class NatsPublisher implements StreamPublisher {
       }, RECORD_SYNC_MS).unref();
     return new Promise((resolve) => {
       const sink: PublishSink = { published: (_, outcome) => resolve(outcome) };
-      this.#writer.publisher.publish(subject, this.#header.block(NO_PROPERTIES), [payload], sink, 0, true, !isSynced);
+      this.#writer.publisher.publish(
+        subject,
+        this.#header.block(NO_PROPERTIES),
+        [payload],
+        sink,
+        0,
+        /* usesReserve */ true,
+        !isSynced,
+      );
     });
   }
 

@@ -60,15 +60,15 @@ export class Conditions {
   until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     if (condition()) return Promise.resolve(true);
     return new Promise((resolve) => {
-      const end = (holds: boolean): void => {
+      const end = ({ holds }: { holds: boolean }): void => {
         cancel();
         this.#checks.delete(check);
         resolve(holds);
       };
       const check = (): void => {
-        if (condition()) end(true);
+        if (condition()) end({ holds: true });
       };
-      const cancel = this.#clock.after(timeoutMs, () => end(condition()));
+      const cancel = this.#clock.after(timeoutMs, () => end({ holds: condition() }));
       this.#checks.add(check);
     });
   }

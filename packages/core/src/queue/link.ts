@@ -68,7 +68,7 @@ export class Link<Incoming extends Event> {
   send(events: readonly Exclude<Event, Incoming>[]): void {
     let pieces: Uint8Array[] = [];
     let room = this.#maxPayload;
-    const flush = (isLast: boolean): void => {
+    const flush = ({ isLast }: { isLast: boolean }): void => {
       this.#send(encodeFrame({ ...this.#head, number: this.#sent++, isLast }, pieces));
       pieces = [];
       room = this.#maxPayload;
@@ -77,12 +77,12 @@ export class Link<Incoming extends Event> {
       while (piece.length > room) {
         pieces.push(piece.subarray(0, room));
         piece = piece.subarray(room);
-        flush(false);
+        flush({ isLast: false });
       }
       pieces.push(piece);
       room -= piece.length;
     }
-    flush(true);
+    flush({ isLast: true });
   }
 
   /** The events that this frame completes; undefined after a gap. */

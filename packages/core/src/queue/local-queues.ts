@@ -162,7 +162,7 @@ export class LocalQueues {
   summoned(name: string): boolean {
     const owner = this.#queues.get(name)?.owner;
     if (owner?.wasUsed !== true || this.#isClosed) return false;
-    owner.rejoin(true);
+    owner.rejoin({ isDue: true });
     return true;
   }
 
@@ -207,7 +207,7 @@ export class LocalQueues {
 
   /** Another server leads that consumer, or the leader has rebuilt it. */
   consumerChanged(name: string): void {
-    this.find(name)?.claim.owner?.resync(false, name);
+    this.find(name)?.claim.owner?.resync({ mayBeDamaged: false }, name);
   }
 
   replicaExpired(id: string): void {

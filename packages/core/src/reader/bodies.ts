@@ -135,7 +135,7 @@ export class Bodies {
     this.#silentTicks = 0;
     return new Reader<PulledMessage>(
       {
-        openCursor: (position) => this.#jetstream.openCursor(isFiltered ? own : [">"], position, true),
+        openCursor: (position) => this.#jetstream.openCursor(isFiltered ? own : [">"], position, /* isReplaced */ true),
         averageBytes: sorter.facts.averageBytes,
         nextAbove: async (position) => sequences.next(position),
       },

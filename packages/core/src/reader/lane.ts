@@ -61,7 +61,8 @@ export class Lane<Member> {
     this.recent = new RecentMessages(above);
     this.reader = new Reader<PulledMessage>(
       {
-        openCursor: (position) => jetstream.openCursor(this.#filters ?? [">"], position, true, this.bodies.readsBodies),
+        openCursor: (position) =>
+          jetstream.openCursor(this.#filters ?? [">"], position, /* isReplaced */ true, this.bodies.readsBodies),
         nextAbove: (position) => jetstream.nextAbove(">", position),
         read: (sequence) => jetstream.readMessage(sequence).then((message) => message && toPulled(message)),
       },

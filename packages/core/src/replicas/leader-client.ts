@@ -101,7 +101,7 @@ export class LeaderClient {
         attempts.abandon();
         if (signal?.aborted === true) this.#cancel(attempts);
         signal?.throwIfAborted();
-        if (shouldRetry?.() === false) throw new NoLeader(this.#noLeaderReason(false));
+        if (shouldRetry?.() === false) throw new NoLeader(this.#noLeaderReason({ isLed: false }));
         this.#search ??= this.#findLeader().finally(() => {
           this.#search = undefined;
         });
@@ -111,7 +111,7 @@ export class LeaderClient {
           leaderless.cancel();
           leaderless = new Deadline(timeoutMs);
         }
-        if (leaderless.hasExpired || whole.hasExpired) throw new NoLeader(this.#noLeaderReason(isLed));
+        if (leaderless.hasExpired || whole.hasExpired) throw new NoLeader(this.#noLeaderReason({ isLed }));
       }
     } finally {
       leaderless.cancel();
@@ -160,7 +160,7 @@ export class LeaderClient {
   }
 
   /** Why there is no answer, for the log and the operator. */
-  #noLeaderReason(isLed: boolean): string {
+  #noLeaderReason({ isLed }: { isLed: boolean }): string {
     if (isLed) return "JetStream does not answer the topology leader";
     const { topology, replicas } = this.#parts;
     const leader = topology.leader();

@@ -220,12 +220,12 @@ export class Routing {
     ) {
       if (this.#expires(publish)) this.#options.expiring(this.queuesFor([route]));
       this.#jetstream.publish(route.subject, properties, body, sink, tag, format);
-    } else this.#submit([route], publish, false);
+    } else this.#submit([route], publish, { isSynced: false });
   }
 
   /** To every queue that one of the routes reaches. To be called after a sync, so that every confirmed binding is known. */
   publishToAll(routes: Routes, publish: Publish): void {
-    this.#submit(routes, publish, true);
+    this.#submit(routes, publish, { isSynced: true });
   }
 
   /** Stores a message that the broker itself delays. */
@@ -265,7 +265,7 @@ export class Routing {
     return this.#inFlight.flushed();
   }
 
-  #submit(routes: Routes, publish: Publish, isSynced: boolean): void {
+  #submit(routes: Routes, publish: Publish, { isSynced }: { isSynced: boolean }): void {
     const arrival = ++this.#arrivals.count;
     const publisher = publish.sink.publisher ?? publish.sink;
     let wait: Wait | undefined;

@@ -28,18 +28,18 @@ describe("turns", () => {
 
   it("waits for a higher priority whose gateway is congested", () => {
     const queue = new TestQueue().consume(1, 9);
-    queue.consume(2, 9, { priority: 1 }, queue.remote).remote.congestionChanged(true);
+    queue.consume(2, 9, { priority: 1 }, queue.remote).remote.congestionChanged({ isCongested: true });
     expect(queue.publish(1).delivered).toEqual([]);
-    queue.remote.congestionChanged(false);
+    queue.remote.congestionChanged({ isCongested: false });
     expect(queue.pass(0).delivered).toEqual(["2:1"]);
   });
 
   it("delivers higher priorities first, and waits for one that may have more messages", () => {
     const queue = new TestQueue().publish([{}, { priority: 1 }, { priority: 5 }, { priority: 1 }]);
-    queue.level(1).announced(1, true);
+    queue.level(1).announced(1, { isWatching: true });
     expect(queue.consume(1, 9).delivered.join(" ")).toBe("1:3 1:2 1:4");
     expect(queue.state.awaited).toBe(queue.level(1));
-    queue.level(1).announced(0, true);
+    queue.level(1).announced(0, { isWatching: true });
     expect([queue.pass(0).delivered.at(-1), queue.state.awaited]).toEqual(["1:1", undefined]);
   });
 
@@ -49,7 +49,7 @@ describe("turns", () => {
       .consume(1, 9)
       .get();
     expect(queue.delivered).toEqual([]);
-    queue.state.decided(queue.entry(1), false);
+    queue.state.decided(queue.entry(1), { isInside: false });
     expect(queue.pass(0)).toMatchObject({ delivered: ["1:2"], settled: ["ack 1"] });
   });
 
@@ -199,7 +199,7 @@ describe("takeovers", () => {
   function unsynced(policy = {}): TestQueue {
     const queue = new TestQueue({ ...DEAD_LETTER, ...policy });
     queue.state.takeoverNeeded(queue.level());
-    queue.level().inherited(false, 0);
+    queue.level().inherited(0, { knowsCounts: false });
     return queue;
   }
 
@@ -376,7 +376,7 @@ describe("pulls", () => {
   it("gives the credit to higher priorities first, and watches the others", () => {
     const queue = new TestQueue();
     queue.level(2);
-    queue.level(1).announced(6, true);
+    queue.level(1).announced(6, { isWatching: true });
     queue.consume(1, 10);
     expect([2, 1, 0].map((priority) => queue.pulls(0, priority))).toEqual([2, 10, 4]);
   });

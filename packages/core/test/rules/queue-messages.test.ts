@@ -63,7 +63,7 @@ describe("length limits", () => {
   ] as const)("waits until it is known whether a binding holds a message (%s)", ([isInside, ready]) => {
     const queue = new TestQueue({ maxLength: 1 }).publish([{}, { isUndecided: true }]);
     expect(queue.ready).toEqual([1, 2]);
-    queue.state.decided(queue.entry(2), isInside);
+    queue.state.decided(queue.entry(2), { isInside });
     expect(queue.pass(0).ready).toEqual(ready);
   });
 

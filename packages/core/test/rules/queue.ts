@@ -70,7 +70,7 @@ export class TestQueue {
     if (known !== undefined) return known;
     const level = this.state.addLevel(`level-${priority}`, priority, progress);
     this.state.takeoverCompleted(level, { delivered: 0, pending: 0, undeliverable: 0, committed: undefined });
-    level.announced(0, true);
+    level.announced(0, { isWatching: true });
     return level;
   }
 

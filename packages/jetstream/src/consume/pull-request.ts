@@ -86,7 +86,12 @@ export class PullRequest {
   }
 
   /** With `maxExpiry` 0 it does not wait, whatever its owner wants. */
-  send(subject: string, count: number, wait: boolean, octets: number, large: boolean, maxExpiry?: number): void {
+  send(
+    subject: string,
+    count: number,
+    octets: number,
+    { wait, large, maxExpiry }: { wait: boolean; large: boolean; maxExpiry?: number | undefined },
+  ): void {
     this.outstanding = count;
     this.came = 0;
     this.width = octets;

@@ -128,7 +128,7 @@ export class Pulls<Message extends Delivery> {
   /** `isBrief`: for a pull that may end at any moment, see {@link BriefPull.expire}. */
   open(stream: StreamRequests, name: string, sink: DeliverySink<Message>, isBrief = false): BriefPull {
     const isDeleted = async (): Promise<boolean> => (await stream.consumers.info(name)) === undefined;
-    return this.#open({ name, subject: stream.consumers.pullSubject(name), stream, isDeleted }, sink, isBrief);
+    return this.#open({ name, subject: stream.consumers.pullSubject(name), stream, isDeleted }, sink, { isBrief });
   }
 
   /**
@@ -145,7 +145,7 @@ export class Pulls<Message extends Delivery> {
     const name = await stream.consumers.createCursor(filters, above, withBodies);
     const source = { name, subject: stream.consumers.pullSubject(name), stream, isDeleted: async () => false };
     return {
-      openPull: (sink) => (isReplaced ? this.#open(source, sink, false) : this.open(stream, name, sink)),
+      openPull: (sink) => (isReplaced ? this.#open(source, sink, { isBrief: false }) : this.open(stream, name, sink)),
       close: () => {
         this.forget(stream, name);
         stream.consumers.discard(name);
@@ -153,7 +153,7 @@ export class Pulls<Message extends Delivery> {
     };
   }
 
-  #open(source: Source, sink: DeliverySink<Message>, isBrief: boolean): NatsPull {
+  #open(source: Source, sink: DeliverySink<Message>, { isBrief }: { isBrief: boolean }): NatsPull {
     const consumer = source.subject;
     const siblings = this.#byConsumer.get(consumer) ?? new Set();
     const closed = (ended: NatsPull): void => {
@@ -455,14 +455,11 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
     if (wait) this.#want -= count;
     else this.#wantNow -= count;
     this.#lastActivity = performance.now();
-    this.#idleRequest().send(
-      this.#source.subject,
-      count,
+    this.#idleRequest().send(this.#source.subject, count, octets, {
       wait,
-      octets,
-      false,
-      hasTurn ? 0 : this.#isBrief && !isQuiet ? BRIEF_MS : expiry,
-    );
+      large: false,
+      maxExpiry: hasTurn ? 0 : this.#isBrief && !isQuiet ? BRIEF_MS : expiry,
+    });
     return true;
   }
 
@@ -489,7 +486,7 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
     if (wait) this.#want--;
     else this.#wantNow--;
     this.#lastActivity = performance.now();
-    this.#idleRequest().send(this.#source.subject, 1, wait, octets, true);
+    this.#idleRequest().send(this.#source.subject, 1, octets, { wait, large: true });
     return true;
   }
 

@@ -90,7 +90,7 @@ export class Reader<Message extends Delivery> {
     const wanted = this.window - reading.requested;
     if (wanted < this.window / 2) return;
     reading.requested += wanted;
-    reading.pull.request(wanted, true);
+    reading.pull.request(wanted, /* wait */ true);
   }
 
   /** Replaces a silent cursor: no later message reveals that the last ones were lost in transit, or that its server is cut off. */

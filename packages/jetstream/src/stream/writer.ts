@@ -37,7 +37,7 @@ export class StreamWriter {
       full: (isFull) => listener?.full?.(isFull),
     };
     stream.space.writers.add(writer);
-    if (stream.space.isFull) listener?.full?.(true);
+    if (stream.space.isFull) listener?.full?.(/* isFull */ true);
     this.#cleanUps = [
       () => stream.space.writers.delete(writer),
       stream.onElected(() => tell((write) => write.elected())),

@@ -492,7 +492,7 @@ export class Connection
     if (error !== undefined) this.#reason = `the socket failed: ${error.message}`;
     // The commands before an orderly close have until the end of that close.
     if (this.#ended === undefined) this.#client?.leave?.();
-    void this.#end(true);
+    void this.#end({ isFinished: true });
     this.#closeTransport("destroy");
   }
 
@@ -522,16 +522,16 @@ export class Connection
     this.#state = "closing";
     // Held deliveries without acknowledgement would be lost.
     if (this.outbox.isHolding) await atMostUntil(this.limits.closing, () => !this.outbox.isHolding);
-    await atMost(this.limits.closing, this.#end(true));
+    await atMost(this.limits.closing, this.#end({ isFinished: true }));
     this.outbox.method(0, "connection.close-ok", {});
-    this.#closeTransport("end", true);
+    this.#closeTransport("end", { afterPeer: true });
   }
 
   /**
    * Releases the connection's resources once, and resolves when that is done. With `isFinished`, the commands that the client
    * sent before its close run first.
    */
-  #end(isFinished = false): Promise<void> {
+  #end({ isFinished = false }: { isFinished?: boolean } = {}): Promise<void> {
     if (this.#ended === undefined) {
       this.outbox.dropHeld();
       this.#ended = this.#release(isFinished);
@@ -567,7 +567,7 @@ export class Connection
     this.login.leave();
   }
 
-  #closeTransport(how: "end" | "destroy", afterPeer: boolean = false): void {
+  #closeTransport(how: "end" | "destroy", { afterPeer = false }: { afterPeer?: boolean } = {}): void {
     if (this.#state === "closed") return;
     // A port probe, which sends nothing, is logged only at debug level. RabbitMQ does not log it either.
     const level = this.#state === "handshake" && !this.#began ? "debug" : "info";

@@ -101,8 +101,8 @@ export class Outbox {
 
   confirm(channel: number, tag: number, stored: boolean): void {
     if (this.#closed) return;
-    if (stored) this.#writer.ack(channel, tag, false);
-    else this.#writer.nack(channel, tag, false);
+    if (stored) this.#writer.ack(channel, tag, /* multiple */ false);
+    else this.#writer.nack(channel, tag, /* multiple */ false);
     this.#schedule();
   }
 

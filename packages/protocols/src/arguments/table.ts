@@ -47,7 +47,7 @@ const LENGTH_REMEDY = "set AMQP_PROFILE=rabbitmq, or limit ages (x-message-ttl) 
 const ARGUMENTS: Readonly<Record<string, Argument>> = {
   // `queueArguments` reads the type first, because other readers depend on it.
   "x-queue-type": { appliesTo: "queue" },
-  ...settingArguments(true),
+  ...settingArguments({ areInHip: true }),
 
   // JetStream decides placement and storage. These are only compared on redeclaration, as in RabbitMQ.
   "x-queue-mode": { appliesTo: "queue" },
@@ -93,7 +93,7 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
 
 /** These rows replace those above under the RabbitMQ profile. */
 const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
-  ...settingArguments(false),
+  ...settingArguments({ areInHip: false }),
   // JetStream decides these too.
   "x-stream-max-segment-size-bytes": { appliesTo: "queue" },
   "x-stream-filter-size-bytes": { appliesTo: "queue" },
@@ -127,7 +127,7 @@ const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
 };
 
 /** The arguments of the settings that the HIP has, or of the others. */
-function settingArguments(areInHip: boolean): Record<string, Argument> {
+function settingArguments({ areInHip }: { areInHip: boolean }): Record<string, Argument> {
   const rows = queueSettings().filter(([, { isInHip = false }]) => isInHip === areInHip);
   return Object.fromEntries(rows.map(([, { key }]) => [`x-${key}`, { appliesTo: "queue", read: settingReader(key) }]));
 }

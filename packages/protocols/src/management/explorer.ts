@@ -155,13 +155,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
         const { copy } = step;
         tally.total++;
         if (copy === undefined) {
-          if (await browser.removeLooping?.(delivery, true)) tally.moved++;
+          if (await browser.removeLooping?.(delivery, /* isDiscard */ true)) tally.moved++;
           continue;
         }
         for (const queue of this.#virtualHost.queuesReached?.(copy.route, copy) ?? [])
           await this.#checkRoom(queue, { messages: 1, bytes: delivery.body.length });
         await this.#commit([step], new Set(), tally);
-        await browser.removeLooping?.(delivery, false);
+        await browser.removeLooping?.(delivery, /* isDiscard */ false);
       }
     } catch (error) {
       throw tally.failure(error);

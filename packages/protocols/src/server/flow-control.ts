@@ -69,7 +69,7 @@ const OVERFULL_FACTOR = 16;
  * which would otherwise be redelivered.
  */
 export class SocketCredit {
-  readonly credit: Credit = new Credit(MAX_DELIVERIES_IN_FLIGHT, true);
+  readonly credit: Credit = new Credit(MAX_DELIVERIES_IN_FLIGHT, /* isWindow */ true);
   readonly #mark: number;
   /** Delivered and not granted again. */
   #owed = 0;

@@ -35,7 +35,7 @@ it("a commit that throws returns the settled deliveries", async () => {
   );
   const txnId = transactions.declare({}) as Uint8Array;
   transactions.end(sent.context, { type: "transactional-state", txnId, outcome: undefined }, "complete", undefined);
-  await expect(transactions.discharge(txnId, false)).rejects.toThrow("no sync");
+  await expect(transactions.discharge(txnId, { fail: false })).rejects.toThrow("no sync");
   expect(sent.ends).toEqual(["requeue"]);
 });
 
@@ -62,10 +62,12 @@ it("a commit has all parts, and tells the client the outcomes that it waits for"
   const { transactions, txnId, state, settle, commits } = open();
   expect(transactions.publish(state, "a", 1)).toBeUndefined();
   const [settled, unsettled] = [settle(true), settle(false)];
-  expect(await transactions.discharge(txnId, false)).toBeUndefined();
+  expect(await transactions.discharge(txnId, { fail: false })).toBeUndefined();
   expect(commits).toEqual([["a", "complete", "complete"]]);
   expect([settled.ends, unsettled.ends]).toEqual([[], [{ type: "accepted" }]]);
-  expect(await transactions.discharge(txnId, false)).toMatchObject({ condition: "amqp:transaction:unknown-id" });
+  expect(await transactions.discharge(txnId, { fail: false })).toMatchObject({
+    condition: "amqp:transaction:unknown-id",
+  });
 });
 
 it.each([
@@ -76,7 +78,7 @@ it.each([
   async (_, outcome, fail) => {
     const { transactions, txnId, settle } = open(outcome);
     const [settled, unsettled] = [settle(true), settle(false)];
-    const error = await transactions.discharge(txnId, fail);
+    const error = await transactions.discharge(txnId, { fail });
     if (fail) expect(error).toBeUndefined();
     else expect(error).toMatchObject({ condition: "amqp:transaction:rollback" });
     expect([settled.ends, unsettled.ends]).toEqual([["requeue"], []]);
@@ -96,7 +98,7 @@ it("a coordinator that ends rolls back its own", () => {
 it("a commit that is not answered is neither", async () => {
   const { transactions, txnId, state } = open("unknown");
   transactions.publish(state, "a", 1);
-  expect(await transactions.discharge(txnId, false)).toBe(IN_DOUBT);
+  expect(await transactions.discharge(txnId, { fail: false })).toBe(IN_DOUBT);
 });
 
 it("one in which nothing is done for too long is rolled back, and holds nothing", async () => {
@@ -120,7 +122,7 @@ it("one in which nothing is done for too long is rolled back, and holds nothing"
   const late = settle(true);
   vi.advanceTimersByTime(TIMEOUT);
   expect(late.ends).toEqual(["requeue"]);
-  expect(await transactions.discharge(txnId, false)).toMatchObject({ condition: "amqp:transaction:timeout" });
+  expect(await transactions.discharge(txnId, { fail: false })).toMatchObject({ condition: "amqp:transaction:timeout" });
   expect(commits).toEqual([]);
 });
 
@@ -136,7 +138,9 @@ it("one that is too large is not committed", async () => {
   const { transactions, txnId, state, commits } = open();
   expect(transactions.publish(state, "a", 20_000_000)).toBeUndefined();
   expect(transactions.publish(state, "a", 20_000_000)).toMatchObject({ condition: "amqp:transaction:rollback" });
-  expect(await transactions.discharge(txnId, false)).toMatchObject({ condition: "amqp:transaction:rollback" });
+  expect(await transactions.discharge(txnId, { fail: false })).toMatchObject({
+    condition: "amqp:transaction:rollback",
+  });
   expect(commits).toEqual([]);
 });
 
@@ -145,7 +149,7 @@ it("all that are open hold no more together than one may", async () => {
   expect(transactions.publish(state, "a", 20_000_000)).toBeUndefined();
   const other = { ...state, txnId: transactions.declare({}) as Uint8Array };
   expect(transactions.publish(other, "b", 20_000_000)).toMatchObject({ condition: "amqp:transaction:rollback" });
-  expect(await transactions.discharge(txnId, false)).toBeUndefined();
+  expect(await transactions.discharge(txnId, { fail: false })).toBeUndefined();
   const next = { ...state, txnId: transactions.declare({}) as Uint8Array };
   expect(transactions.publish(next, "c", 20_000_000)).toBeUndefined();
 });
@@ -160,6 +164,8 @@ it("an outcome that a client states again and again is not kept each time", asyn
   const before = heapUsed();
   for (let times = 0; times < 1_000_000; times++) transactions.settle(event, state, "complete");
   expect(heapUsed() - before).toBeLessThan(20 * 1024 * 1024);
-  expect(await transactions.discharge(txnId, false)).toMatchObject({ condition: "amqp:transaction:rollback" });
+  expect(await transactions.discharge(txnId, { fail: false })).toMatchObject({
+    condition: "amqp:transaction:rollback",
+  });
   expect(answered).toBe(0);
 });

@@ -345,7 +345,7 @@ export class EntityRecords implements Described {
   }
 
   #forget(path: string): void {
-    this.#replicated?.changed(this.#subjectOf(path), false);
+    this.#replicated?.changed(this.#subjectOf(path), /* isCounted */ false);
     this.#byPath.delete(path);
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];

@@ -268,7 +268,7 @@ export class EntityExplorer implements QueueExplorer {
 
   #toBrowsed({ stored, record }: Entry, message: Message): BrowsedMessage {
     const { queue } = this.#node;
-    const { body, contentType, brokerProperties: system, userProperties } = toRest(message, false);
+    const { body, contentType, brokerProperties: system, userProperties } = toRest(message, { isLocked: false });
     const isScheduled = queue === undefined || stored.subject.startsWith(queue.scheduled);
     const isInDeadLetterQueue = queue !== undefined && queue.deadLetters === undefined;
     const source = textOf(lookup(message.messageAnnotations, "x-opt-deadletter-source"));

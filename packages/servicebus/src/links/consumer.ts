@@ -139,7 +139,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   message(message: Delivery): void {
     this.progress++;
     if (this.#requested > 0) this.#requested--;
-    if (this.#requested === 0) this.#fetched?.(false);
+    if (this.#requested === 0) this.#fetched?.(/* isEmpty */ false);
     if (this.#isDetached) {
       this.#strays.push(message);
       return;
@@ -147,7 +147,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
     // The process was paused beyond the session lock, so another client may hold the session.
     if (this.#session !== undefined && performance.now() >= this.#session.until) return;
     const taken =
-      this.#drainEnd?.then((end) => this.#takeUpTo(end, message)) ?? this.#queue.take(message, !this.#link.presettled);
+      this.#drainEnd?.then((end) => this.#takeUpTo(end, message)) ??
+      this.#queue.take(message, { showsToken: !this.#link.presettled });
     // A redelivery, whose decision needs reads, must not be overtaken.
     const before = this.#lastDecision;
     if (taken instanceof Promise || before !== undefined) this.#decide(taken, before);
@@ -158,7 +159,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** Takes a message for a drain, or sets it aside if it was stored after the drain's arrival. */
   async #takeUpTo(end: number, message: Delivery): Promise<Taken | undefined> {
-    if (message.sequence <= end) return await this.#queue.take(message, false);
+    if (message.sequence <= end) return await this.#queue.take(message, { showsToken: false });
     this.#strays.push(message);
     return undefined;
   }
@@ -174,7 +175,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     if (why === "gone") this.#queue.consumerGone();
     if (this.#isDraining) {
       this.#hasDrainFailed ||= why === "lost" || why === "gone";
-      this.#fetched?.(true);
+      this.#fetched?.(/* isEmpty */ true);
     } else if (why === "gone") {
       this.#link.detach(errorOf("amqp:link:detach-forced", "the queue's consumer was deleted; attach again"));
     } else this.#refill();
@@ -210,7 +211,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#unwatch();
     this.#leave();
     this.onUsed();
-    this.#fetched?.(true);
+    this.#fetched?.(/* isEmpty */ true);
     const isLost = by !== "peer";
     const drained = this.#stopPull().then(() => {
       // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
@@ -230,12 +231,12 @@ export class Consumer implements OutgoingLink, DeliverySink {
       if (this.#isDetached || this.#isDraining) return;
       const credit = Math.min(this.#link.credit, MAX_PULL_MESSAGES);
       const missing = credit - this.#deciding.size - this.#requested;
-      if (credit > 0 && missing > 0) this.#request(missing, true);
+      if (credit > 0 && missing > 0) this.#request(missing, { wait: true });
     });
   }
 
-  #request(count: number, wait: boolean): void {
-    this.#pull ??= this.#selecting ?? this.#queue.pull(this, true);
+  #request(count: number, { wait }: { wait: boolean }): void {
+    this.#pull ??= this.#selecting ?? this.#queue.pull(this, { isBrief: true });
     this.#requested += count;
     this.#pull.request(count, wait);
   }
@@ -350,7 +351,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     while (!this.#hasDrainFailed && this.#link.credit > 0 && this.#strays.length === 0) {
       const isEmpty = await new Promise<boolean>((resolve) => {
         this.#fetched = resolve;
-        this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), false);
+        this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), { wait: false });
       });
       if (isEmpty || isEndingBatch) return;
       await Promise.all(this.#deciding);

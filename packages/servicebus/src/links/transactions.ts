@@ -64,11 +64,11 @@ export function inEither(entities: EntityTransactions, queues: Transactions): Tr
       const id = queues.declare(coordinator);
       return id instanceof Uint8Array ? entities.declare(coordinator, id) : id;
     },
-    discharge(id, fail) {
+    discharge(id, { fail }) {
       const [used, other] = queues.isUsed(id) ? [queues, entities] : [entities, queues];
       if (other.isUsed(id)) used.fail(id, TWO_STREAMS);
-      void other.discharge(id, true);
-      return used.discharge(id, fail);
+      void other.discharge(id, { fail: true });
+      return used.discharge(id, { fail });
     },
     fail(id, reason) {
       for (const each of [entities, queues]) each.fail(id, reason);

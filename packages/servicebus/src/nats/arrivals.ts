@@ -83,7 +83,8 @@ export class SessionArrivals {
     const state = await untilDone(task, () => stream.state());
     if (state === undefined) return;
     const source: ReaderSource<Delivery> = {
-      openCursor: (above) => this.#pulls.openCursor(stream, [this.#filter], above, true, false),
+      openCursor: (above) =>
+        this.#pulls.openCursor(stream, [this.#filter], above, /* isReplaced */ true, /* withBodies */ false),
       nextAbove: (above) => stream.nextAbove(this.#filter, above),
       read: async (seq) => {
         const stored = await stream.get({ seq });

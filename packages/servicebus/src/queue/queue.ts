@@ -330,7 +330,7 @@ export class Queue implements Target {
   }
 
   /** `isBrief`: the caller ends the pull with `finish`, at any moment. */
-  pull(sink: DeliverySink, isBrief = false): EndingPull {
+  pull(sink: DeliverySink, { isBrief = false }: { isBrief?: boolean } = {}): EndingPull {
     if (this.reader !== undefined) return this.reader.pull(sink);
     const { consumers } = this.#store;
     const pull = consumers.pull(this.#consumer, sink, isBrief);
@@ -370,7 +370,10 @@ export class Queue implements Target {
    * Locks a pulled message; undefined if it must not be delivered. Synchronous unless a record has to be read. `showsToken` is false
    * for receive-and-delete.
    */
-  take(message: Delivery, showsToken: boolean = true): Taken | undefined | Promise<Taken | undefined> {
+  take(
+    message: Delivery,
+    { showsToken = true }: { showsToken?: boolean } = {},
+  ): Taken | undefined | Promise<Taken | undefined> {
     this.#removals.delivered(message);
     const now = performance.now();
     const since = this.isSession ? now : Math.min(now, this.#store.sentAfter + MAX_TRANSIT_MS);

@@ -70,7 +70,7 @@ export function fromRest(
 }
 
 /** @param message in its delivered form */
-export function toRest(message: Message, isLocked: boolean): RestMessage {
+export function toRest(message: Message, { isLocked }: { isLocked: boolean }): RestMessage {
   const { header, properties, messageAnnotations, deliveryAnnotations, applicationProperties = [] } = message;
   const annotation = (name: string): unknown => {
     const value = toRestValue(lookup(messageAnnotations, name));

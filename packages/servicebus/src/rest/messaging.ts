@@ -75,7 +75,7 @@ export class Messaging implements RestMessaging {
       const taken = await takeNext(queue, waitMs, left);
       if (taken === "empty" && performance.now() >= deadline) break;
       if (taken === "empty" || taken === undefined) continue;
-      const message = toRest(new Message(Buffer.concat(taken.octets)), mode === "lock");
+      const message = toRest(new Message(Buffer.concat(taken.octets)), { isLocked: mode === "lock" });
       if (left.aborted) queue.settlement.release(taken.held);
       else if (mode === "lock" || (await queue.settlement.complete(taken.held))) return message;
     }

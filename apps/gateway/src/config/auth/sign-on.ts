@@ -21,7 +21,7 @@ export function readSignOn(
     for (const { from } of conf.values())
       warnings.push(`${from} has no effect without management.oauth_enabled = true`);
   if (!isOn(enabled)) return {};
-  const hasPasswords = !isOn(take(conf, "disable_basic_auth"), true);
+  const hasPasswords = !isOn(take(conf, "disable_basic_auth"), { byDefault: true });
   const groups = new Map(
     [...takeGroups(conf, "resource_servers.")].map(([name, keys]) => [take(keys, "id")?.text ?? name, keys]),
   );
@@ -74,6 +74,6 @@ function readClient(server: ResourceServer, keys: Conf): SignOn["clients"][numbe
   };
 }
 
-function isOn(value: Given | undefined, byDefault: boolean = false): boolean {
+function isOn(value: Given | undefined, { byDefault = false }: { byDefault?: boolean } = {}): boolean {
   return value === undefined ? byDefault : toggle(value);
 }

@@ -158,7 +158,10 @@ export class ManagementListener {
 
   /** Opens the control socket, on which the operator needs no login. @throws BootError */
   async listenForControl(path: string): Promise<void> {
-    const opened = new HttpPort(LIMITS, (request, response) => void this.#serve(request, response, true));
+    const opened = new HttpPort(
+      LIMITS,
+      (request, response) => void this.#serve(request, response, { isControl: true }),
+    );
     await opened.openPrivate(path).catch((cause: Error) => {
       const remedy = "set AMQP_CONTROL_SOCKET to an unused path in a writable folder, or to an empty value";
       throw new BootError(`the control socket ${path} cannot be opened (${cause.message})`, remedy, { cause });
@@ -166,7 +169,11 @@ export class ManagementListener {
     this.#ports.push(opened);
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse, isControl = false): Promise<void> {
+  async #serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    { isControl = false }: { isControl?: boolean } = {},
+  ): Promise<void> {
     const { method = "GET", url } = request;
     try {
       if (this.#hstsPolicy !== undefined) response.setHeader("strict-transport-security", this.#hstsPolicy);

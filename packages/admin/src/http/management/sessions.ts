@@ -25,7 +25,7 @@ export class Session {
   /** The open virtual hosts that were created at run time. */
   readonly #created: Set<string> = new Set();
 
-  constructor(login: ManagementUser, broker: BrokerManagement, isOperator = false) {
+  constructor(login: ManagementUser, broker: BrokerManagement, { isOperator = false }: { isOperator?: boolean } = {}) {
     this.isOperator = isOperator;
     this.record = login.record;
     this.#broker = broker;
@@ -149,7 +149,9 @@ export class Sessions {
 
   /** Runs `work` with the gateway's own rights, for a request on the control socket. */
   async runAsOperator<T>(work: (session: Session) => Promise<T>): Promise<T> {
-    const session = new Session({ user: "rabbitmqctl", ...everyRight(this.#broker) }, this.#broker, true);
+    const session = new Session({ user: "rabbitmqctl", ...everyRight(this.#broker) }, this.#broker, {
+      isOperator: true,
+    });
     return await work(session).finally(() => session.close());
   }
 

@@ -166,7 +166,7 @@ export class NatsSideStreams implements SideStreams {
             payload,
             answered,
             tag,
-            false,
+            /* usesReserve */ false,
             transient,
           );
         writer.schedules.store(bytes, publish, writer.track(sink), tag);
@@ -210,7 +210,12 @@ export class NatsSideStreams implements SideStreams {
       state: () => this.#stream(side.name).state(),
       nextAbove: (above) => this.#stream(side.name).nextAbove(subject, above),
       openCursor: async (above) => {
-        const cursor = await this.#options.pulls.openCursor(this.#stream(side.name), [subject], above, true);
+        const cursor = await this.#options.pulls.openCursor(
+          this.#stream(side.name),
+          [subject],
+          above,
+          /* isReplaced */ true,
+        );
         if (this.#isClosed) throw new Error("the broker is closed");
         return cursor;
       },

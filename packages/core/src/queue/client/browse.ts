@@ -81,7 +81,7 @@ export class QueueBrowser implements Browser {
     const changed = new Promise<undefined>((resolve) => {
       this.#wake = () => resolve(undefined);
     });
-    const batch = await Promise.race([reading.fetch.request(1, true), changed]);
+    const batch = await Promise.race([reading.fetch.request(1, /* wait */ true), changed]);
     if (batch === undefined || reading !== this.#reading) return;
     const { messages, reason } = batch;
     this.#isWaiting = false;

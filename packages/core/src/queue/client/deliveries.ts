@@ -59,11 +59,11 @@ export class Deliveries implements Settler {
   }
 
   /** Passes a delivery to its subscription. False if the subscription does not accept the message, which is then removed. */
-  deliver(subscription: LocalSubscription, event: DeliverEvent, takesCredit: boolean): boolean {
+  deliver(subscription: LocalSubscription, event: DeliverEvent, { takesCredit }: { takesCredit: boolean }): boolean {
     const { subscriber, options } = subscription;
     const staysPending = options.acknowledge || subscriber.mayDelay?.(event.message) === true;
     // A link that is being drained may have lost its credit meanwhile, and then returns the delivery at once.
-    const delivery = this.accept(event, staysPending || !takesCredit, options.accepts);
+    const delivery = this.accept(event, { staysPending: staysPending || !takesCredit }, options.accepts);
     if (delivery === undefined) return false;
     if (takesCredit) subscription.take();
     subscriber.deliver(delivery);
@@ -74,7 +74,7 @@ export class Deliveries implements Settler {
   /** Undefined if the message is not accepted, or its subject is no AMQP address. Then it is removed. */
   accept(
     event: DeliverEvent,
-    staysPending: boolean,
+    { staysPending }: { staysPending: boolean },
     accepts?: LocalSubscription["options"]["accepts"],
   ): UnackedDelivery | undefined {
     const { message, failures } = event;

@@ -159,7 +159,7 @@ export class LocalQueue implements OwnerListener {
             this.#returnUnseen(event);
             return undefined;
           }
-          const delivery = event && this.deliveries.accept(event, true);
+          const delivery = event && this.deliveries.accept(event, { staysPending: true });
           return event !== undefined && delivery === undefined ? undefined : { delivery, messages };
         },
         signal,
@@ -234,7 +234,8 @@ export class LocalQueue implements OwnerListener {
     const mayReceive = !this.deliveries.unacked.memory.isExhausted;
     for (const subscription of this.#subscriptions.values())
       if (subscription.isOutdated(mayReceive)) this.#touch(subscription);
-    if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS) this.#release(false);
+    if (this.#reservation !== undefined && ++this.#reservation.ticks > RESERVATION_TICKS)
+      this.#release({ isVoid: false });
     this.deliveries.unacked.unstored.tick(this.owner);
     this.owner.tick();
     this.claim.tick();
@@ -246,14 +247,14 @@ export class LocalQueue implements OwnerListener {
     const { delivered = 0, ledger } = this.claim.owner?.state ?? {};
     const wasUsed = delivered + (ledger?.removed ?? 0) > 0;
     this.claim.abort();
-    this.owner.rejoin(wasUsed);
+    this.owner.rejoin({ isDue: wasUsed });
   }
 
   /** See {@link Deliveries.leaseRegained}. */
   leaseRegained(areVoid: boolean): void {
     const hadDeliveries = this.deliveries.unacked.size > 0;
     this.deliveries.leaseRegained(areVoid);
-    this.owner.rejoin(hadDeliveries);
+    this.owner.rejoin({ isDue: hadDeliveries });
   }
 
   /** The queue was deleted: cancels every subscription and drops its deliveries. */
@@ -292,7 +293,7 @@ export class LocalQueue implements OwnerListener {
   }
 
   left(): void {
-    this.#release(true);
+    this.#release({ isVoid: true });
   }
 
   flushing(): void {
@@ -308,7 +309,7 @@ export class LocalQueue implements OwnerListener {
   }
 
   reclaimed(): void {
-    this.#release(false);
+    this.#release({ isVoid: false });
   }
 
   activated(consumer: number, isActive: boolean): void {
@@ -329,7 +330,7 @@ export class LocalQueue implements OwnerListener {
       return false;
     }
     subscription.received++;
-    this.deliveries.deliver(subscription, event, true);
+    this.deliveries.deliver(subscription, event, { takesCredit: true });
     return true;
   }
 
@@ -369,7 +370,7 @@ export class LocalQueue implements OwnerListener {
     const deliver = (events: readonly DeliverEvent[]): number => {
       for (const event of events) {
         if (!this.#subscriptions.has(id)) this.#returnUnseen(event);
-        else if (this.deliveries.deliver(subscription, event, false)) fetched++;
+        else if (this.deliveries.deliver(subscription, event, { takesCredit: false })) fetched++;
       }
       return events.length;
     };
@@ -388,7 +389,7 @@ export class LocalQueue implements OwnerListener {
     this.owner.send({ type: "settle", outcome: "unseen", level, sequence, failures, consumer });
   }
 
-  #release(isVoid: boolean): void {
+  #release({ isVoid }: { isVoid: boolean }): void {
     const reservation = this.#reservation;
     const end = reservation?.end;
     if (isVoid) this.#reservation = undefined;

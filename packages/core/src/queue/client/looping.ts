@@ -16,6 +16,11 @@ export async function* readLooping(
     const message = await jetstream.readMessage(report.sequence);
     const address = message && fromSubject(message.routed?.origin ?? message.subject, topology.root);
     if (message !== undefined && address !== undefined)
-      yield new UnackedDelivery({ ...report, consumer: 0, group: undefined, message }, true, address, undefined);
+      yield new UnackedDelivery(
+        { ...report, consumer: 0, group: undefined, message },
+        /* isRedelivered */ true,
+        address,
+        undefined,
+      );
   }
 }

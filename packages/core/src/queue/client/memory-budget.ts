@@ -23,7 +23,7 @@ export class MemoryShare {
   take(bytes: number): void {
     this.#bytes.add(bytes);
     freeBytes -= bytes;
-    if (this.#bytes.value > freeBytes && !this.isExhausted) this.#set(true);
+    if (this.#bytes.value > freeBytes && !this.isExhausted) this.#set({ isExhausted: true });
   }
 
   /** Releases everything by default. */
@@ -31,10 +31,11 @@ export class MemoryShare {
     this.#bytes.add(-bytes);
     freeBytes += bytes;
     if (exhausted.size === 0) return;
-    for (const share of exhausted) if (share.#bytes.value <= Math.max(0, freeBytes * RESUME_RATIO)) share.#set(false);
+    for (const share of exhausted)
+      if (share.#bytes.value <= Math.max(0, freeBytes * RESUME_RATIO)) share.#set({ isExhausted: false });
   }
 
-  #set(isExhausted: boolean): void {
+  #set({ isExhausted }: { isExhausted: boolean }): void {
     this.isExhausted = isExhausted;
     if (isExhausted) exhausted.add(this);
     else exhausted.delete(this);

@@ -143,7 +143,7 @@ export class OwnerClient {
   }
 
   /** Ends the session, and begins another one if there is a reason. */
-  rejoin(isDue: boolean = false): void {
+  rejoin({ isDue = false }: { isDue?: boolean } = {}): void {
     // A reservation ends with the session here, but the owner keeps it until the next join.
     if (isDue || this.#listener.isBusy) this.#changes++;
     this.#leave();
@@ -198,7 +198,7 @@ export class OwnerClient {
   abandonRequests(): void {
     if (this.#requests.size === 0) return;
     this.#failAll();
-    this.rejoin(true);
+    this.rejoin({ isDue: true });
   }
 
   close(): void {
@@ -314,7 +314,7 @@ export class OwnerClient {
     if (session !== this.#session) return;
     // Without a lease this replica may deliver nothing, and its next join says what it has not received.
     if (!this.#context.peers.holdsLease) {
-      this.rejoin(true);
+      this.rejoin({ isDue: true });
       return;
     }
     this.#silentTicks = 0;
@@ -343,7 +343,7 @@ export class OwnerClient {
     if (event.type === "answer") pending?.answered(event.value as never, pending.deliveries, event.id);
     else if (event.type === "failure" && pending !== undefined) {
       pending.failed(new (event.kind === "missing" ? ConsumerMissing : JetStreamUnavailable)(event.text));
-      if (pending.deliveries.length > 0) this.rejoin(true);
+      if (pending.deliveries.length > 0) this.rejoin({ isDue: true });
     }
   }
 }

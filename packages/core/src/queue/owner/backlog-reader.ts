@@ -79,7 +79,12 @@ export class BacklogReader {
 
   async #read(reading: object): Promise<void> {
     const { jetstream, topology } = this.#parts;
-    const cursor = await jetstream.openCursor(topology.filters(this.#storage.level.name), this.#position, false, false);
+    const cursor = await jetstream.openCursor(
+      topology.filters(this.#storage.level.name),
+      this.#position,
+      /* isReplaced */ false,
+      /* withBodies */ false,
+    );
     const fetch = new Fetch<PulledMessage>(
       (sink) => cursor.openPull(sink),
       () => undefined,

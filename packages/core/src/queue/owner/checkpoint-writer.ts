@@ -48,7 +48,7 @@ export class CheckpointWriter {
   async settled(): Promise<boolean> {
     const { changes, stored } = this.#level.progress;
     if (changes === stored.changes) return true;
-    return await (this.#latest?.changes === changes ? this.#latest.isStored : this.write(false));
+    return await (this.#latest?.changes === changes ? this.#latest.isStored : this.write({ isSynced: false }));
   }
 
   /** For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for them. */
@@ -92,17 +92,17 @@ export class CheckpointWriter {
   async flagged(delivered: number): Promise<void> {
     const { flaggedUpTo, highestDelivered, progress } = this.#level;
     if (Math.max(flaggedUpTo, highestDelivered) > Math.max(delivered, progress.stored.seenUpTo))
-      await this.write(false);
+      await this.write({ isSynced: false });
   }
 
   /** The last write of an owner that has ended. It also replaces a former owner's checkpoint that arrived late. */
   async close(): Promise<void> {
-    if (this.hasWritten || this.#level.progress.isUnstored) await this.write(true);
+    if (this.hasWritten || this.#level.progress.isUnstored) await this.write({ isSynced: true });
     if (this.#level.progress.isUnstored && this.isRefused) await this.#storeInRecord();
   }
 
   /** `isSynced`: it waits for the disk, where the gateway syncs the store. */
-  write(isSynced: boolean): Promise<boolean> {
+  write({ isSynced }: { isSynced: boolean }): Promise<boolean> {
     const { jetstream, topology, state, clock, peers } = this.#parts;
     const { name, progress } = this.#level;
     const { epoch, changes } = progress;

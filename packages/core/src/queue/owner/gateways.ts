@@ -97,7 +97,7 @@ export class Gateways {
       [...this.sessions.keys()].find((each) => each.origin === origin) ?? new JoinedGateway(origin, session.isRemote);
     const before = this.sessions.get(gateway);
     if (before !== undefined) before.isOpen = false;
-    gateway.congestionChanged(false);
+    gateway.congestionChanged({ isCongested: false });
     session.gateway = gateway;
     this.hasRemote ||= session.isRemote;
     this.sessions.set(gateway, session);
@@ -106,7 +106,7 @@ export class Gateways {
   }
 
   /** See `OwnerSteps.census`. */
-  async census(isRequeueing: boolean): Promise<void> {
+  async census({ isRequeueing }: { isRequeueing: boolean }): Promise<void> {
     if (!this.#isShared) return;
     const { peers } = this.#parts;
     do {

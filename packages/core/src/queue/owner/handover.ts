@@ -17,7 +17,7 @@ export function toHandover(
   { name: queue, id: queueId }: { readonly name: string; readonly id: number },
   state: StateView,
   stoppedAt: ReadonlyMap<Level, number | undefined>,
-  isExact: boolean,
+  { isExact }: { isExact: boolean },
 ): Handover {
   const marks = new Map<number, Mark>(
     [...state.marks].filter(([sequence]) =>
@@ -53,5 +53,5 @@ export function inherit(level: Level, state: ConsumerState, handovers: readonly 
   const seenUpTo = own.map(([, , sequence]) =>
     level.progress.isVolatile ? sequence : Math.min(sequence, state.delivered),
   );
-  level.inherited(knowsCounts, Math.max(unknownUpTo, ...seenUpTo));
+  level.inherited(Math.max(unknownUpTo, ...seenUpTo), { knowsCounts });
 }

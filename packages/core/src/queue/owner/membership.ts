@@ -135,7 +135,7 @@ export class Membership {
       const open = covered.filter(({ entry, subject }) => {
         const isInside = this.holds({ subject, sequence: entry.sequence });
         if (!isInside && (!isCurrent || topology.isUndecided(this.#level.name, subject, entry.sequence))) return true;
-        state.decided(entry, isInside);
+        state.decided(entry, { isInside });
         return false;
       });
       this.#undecided = [...open, ...this.#undecided];

@@ -84,7 +84,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const taken = await reads.take({ gateway, consumer, request, isWanted: mayTake }, count, end);
       if (id > 0 || taken === 0) return 0;
       // The answers carry the messages, so they leave in the order in which those were taken.
-      const counting = Promise.all([reads.announcedCount() ?? reads.count(end, true), session.latestGet]);
+      const counting = Promise.all([reads.announcedCount() ?? reads.count(end, { isQuick: true }), session.latestGet]);
       session.latestGet = counting.catch(() => undefined);
       return (await counting)[0];
     },
@@ -168,7 +168,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const storage = await verified(name);
       const { level } = storage;
       await storage.settled();
-      if (level.progress.epoch === undefined || !(await storage.checkpoints.write(true)))
+      if (level.progress.epoch === undefined || !(await storage.checkpoints.write({ isSynced: true })))
         throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(name)} was not stored`);
       const { checkpoint } = level.progress;
       const { position } = level;

@@ -165,7 +165,7 @@ export class Owner {
   }
 
   /** JetStream may have lost deliveries or acknowledgements, of one level or of all. */
-  resync(mayBeDamaged: boolean = false, name?: string): void {
+  resync({ mayBeDamaged = false }: { mayBeDamaged?: boolean } = {}, name?: string): void {
     for (const storage of this.#ordered)
       if ((name ?? storage.level.name) === storage.level.name) storage.resync(mayBeDamaged);
   }
@@ -176,7 +176,7 @@ export class Owner {
       this.isDormant &&
       this.state.ledger.entries.size === 0 &&
       this.#ordered.every(({ isDormant, level }) => isDormant && !level.progress.isUnstored);
-    if (!isUnaffected) this.resync(mayBeDamaged);
+    if (!isUnaffected) this.resync({ mayBeDamaged });
   }
 
   replicaExpired(): void {
@@ -240,7 +240,7 @@ export class Owner {
     );
     await within(clock, STOP_TIMEOUT_MS * 2, Promise.all(storing));
     const isExact = this.state.levels.every((level) => stoppedAt.has(level) && !level.progress.isUnstored);
-    const handover = toHandover(this.#queue, this.state, stoppedAt, isExact);
+    const handover = toHandover(this.#queue, this.state, stoppedAt, { isExact });
     // A level without unsettled messages has nothing to hand over.
     const unsettled = [...cutOff, ...[...this.state.ledger.entries.values()].map(({ level }) => level)];
     const names = new Set(unsettled.map(({ name }) => name));
@@ -257,7 +257,7 @@ export class Owner {
     this.#end();
     if (!this.#hasInherited || !this.state.verify()) return undefined;
     const stoppedAt = new Map(this.#ordered.map(({ level, mark }) => [level, mark]));
-    return toHandover(this.#queue, this.state, stoppedAt, false);
+    return toHandover(this.#queue, this.state, stoppedAt, { isExact: false });
   }
 
   #end(): void {
@@ -290,11 +290,13 @@ export class Owner {
         ),
       );
     const storage: LevelStorage = usesReader(record)
-      ? new ReaderStorage(this.#parts, level, () => this.#gateways.census(true))
+      ? new ReaderStorage(this.#parts, level, () => this.#gateways.census({ isRequeueing: true }))
       : new ConsumerStorage(this.#parts, level, {
           // After a restart JetStream may have forgotten deliveries, and makes them again without a requeue.
-          census: (isRequeueing) =>
-            this.#gateways.census(isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile),
+          census: ({ isRequeueing }) =>
+            this.#gateways.census({
+              isRequeueing: isRequeueing || mayBeDamaged || flaggedUpTo > 0 || progress.isVolatile,
+            }),
           inherit: (own, state) => inherit(own, state, handovers),
         });
     this.#storages.set(level, storage);
@@ -343,7 +345,7 @@ export class Owner {
         break;
       case "received":
         session.received(event.bytes);
-        gateway.congestionChanged(session.isCongested);
+        gateway.congestionChanged({ isCongested: session.isCongested });
         break;
       case "request":
         this.#answer(session, toOperations(this.#parts, session, gateway), event);
@@ -396,7 +398,7 @@ export class Owner {
           group: entry.group ?? undefined,
           message: entry.properties === undefined ? message : { ...message, properties: entry.properties },
         });
-        if (session.isRemote) gateway.congestionChanged(session.isCongested);
+        if (session.isRemote) gateway.congestionChanged({ isCongested: session.isCongested });
         return isTaken;
       },
     };

@@ -92,7 +92,7 @@ export class Reads {
   }
 
   /** Counts the ready messages of all levels. `isQuick`: the count may miss the last milliseconds. */
-  async count(end: StreamEnd, isQuick: boolean = false): Promise<number> {
+  async count(end: StreamEnd, { isQuick = false }: { isQuick?: boolean } = {}): Promise<number> {
     const counts = await Promise.all(this.#parts.storages().map((storage) => this.countLevel(storage, end, isQuick)));
     return counts.reduce((sum, each) => sum + each, 0);
   }
@@ -165,7 +165,7 @@ export class Reads {
     // A request that stays open behind the head shows that nothing follows it, so lower levels need not wait.
     const count = skipped + Math.min(2, this.#parts.state.levels.length);
     if ((await this.reach(storage, end, count, hasHead)) || arrivals !== storage.arrivals) return;
-    level.announced(0, storage.lacksConfirmed !== true);
+    level.announced(0, { isWatching: storage.lacksConfirmed !== true });
   }
 
   async #untilUnblocked(entry: Entry): Promise<void> {

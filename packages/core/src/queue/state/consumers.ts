@@ -20,7 +20,7 @@ export class Consumers {
   readonly #all: Set<Consumer> = new Set();
   readonly #unranked: Set<Consumer> = new Set();
   readonly #rules: ConsumerRules;
-  readonly #activated: (consumer: Consumer, isActive: boolean) => void;
+  readonly #activated: (consumer: Consumer, options: { isActive: boolean }) => void;
   readonly #groups: Map<string, Group> = new Map();
   #active: Consumer | undefined;
   #best: Consumer | undefined;
@@ -29,7 +29,7 @@ export class Consumers {
   #selective = 0;
   #grouping = 0;
 
-  constructor(rules: ConsumerRules, activated: (consumer: Consumer, isActive: boolean) => void) {
+  constructor(rules: ConsumerRules, activated: (consumer: Consumer, options: { isActive: boolean }) => void) {
     this.#rules = rules;
     this.#activated = activated;
   }
@@ -78,12 +78,12 @@ export class Consumers {
     if (active !== undefined) {
       active.isEligible = false;
       if (active.unsettled > 0) return;
-      this.#activated(active, false);
+      this.#activated(active, { isActive: false });
     }
     this.#active = best;
     if (best === undefined) return;
     this.#admit(best);
-    this.#activated(best, true);
+    this.#activated(best, { isActive: true });
   }
 
   /** Whether the consumer's selector and the message's group allow the delivery. */
@@ -131,7 +131,7 @@ export class Consumers {
     const all = [...this.#all];
     if (this.#active === undefined) {
       this.#active = all.find(({ spec }) => spec.wasActive === true);
-      if (this.#active !== undefined) this.#activated(this.#active, true);
+      if (this.#active !== undefined) this.#activated(this.#active, { isActive: true });
     }
     const rank = ({ priority }: Consumer): number => (this.#rules.isRanked ? priority : 0);
     const isActive = (consumer: Consumer): number => Number(consumer === this.#active);
@@ -139,7 +139,7 @@ export class Consumers {
     for (const consumer of all) consumer.isEligible = false;
     // A new consumer learns that it waits. The best one is told when it becomes active.
     for (const consumer of this.#unranked)
-      if (consumer !== this.#best && consumer !== this.#active) this.#activated(consumer, false);
+      if (consumer !== this.#best && consumer !== this.#active) this.#activated(consumer, { isActive: false });
     this.#unranked.clear();
     if (this.#best !== undefined && this.#best === this.#active) this.#admit(this.#best);
   }

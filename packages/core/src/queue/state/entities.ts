@@ -139,7 +139,7 @@ export class Level {
     this.backlog.removeUpTo(sequence);
   }
 
-  inherited(knowsCounts: boolean, seenUpTo: number): void {
+  inherited(seenUpTo: number, { knowsCounts }: { knowsCounts: boolean }): void {
     this.knowsCounts = knowsCounts;
     this.flagUpTo(seenUpTo);
   }
@@ -149,7 +149,7 @@ export class Level {
   }
 
   /** JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed. */
-  announced(pending: number, isWatching: boolean): void {
+  announced(pending: number, { isWatching }: { isWatching: boolean }): void {
     this.pending = pending;
     this.hasMore = pending > 0 || !isWatching;
   }
@@ -186,7 +186,7 @@ export class Gateway {
     this.isRemote = isRemote;
   }
 
-  congestionChanged(isCongested: boolean): void {
+  congestionChanged({ isCongested }: { isCongested: boolean }): void {
     this.isCongested = isCongested;
   }
 }

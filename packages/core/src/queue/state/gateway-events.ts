@@ -73,7 +73,7 @@ export class GatewayEvents {
   credit(gateway: Gateway, { consumer: id, generation, received, capacity, isPaced }: CreditEvent): void {
     const consumer = gateway.consumers.get(id);
     if (consumer === undefined) return;
-    this.#confirm(consumer, received, generation !== consumer.generation);
+    this.#confirm(consumer, received, { areVoid: generation !== consumer.generation });
     consumer.generation = generation;
     consumer.allowed = received + capacity;
     consumer.isPaced = isPaced;
@@ -84,7 +84,7 @@ export class GatewayEvents {
   cancel(gateway: Gateway, id: number, received: number): void {
     const consumer = gateway.consumers.get(id);
     if (consumer === undefined) return;
-    this.#confirm(consumer, received, true);
+    this.#confirm(consumer, received, { areVoid: true });
     this.#parts.consumers.remove(consumer);
   }
 
@@ -165,7 +165,7 @@ export class GatewayEvents {
   }
 
   /** The gateway has the first `received` deliveries. If the others `areVoid`, they return as if they had not been sent. */
-  #confirm(consumer: Consumer, received: number, areVoid: boolean): void {
+  #confirm(consumer: Consumer, received: number, { areVoid }: { areVoid: boolean }): void {
     const { inFlight } = consumer;
     while (inFlight.length > Math.max(0, consumer.sent - received)) inFlight.shift();
     if (!areVoid) return;

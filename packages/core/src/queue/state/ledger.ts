@@ -77,7 +77,7 @@ export class Ledger {
   }
 
   /** Keeps the message if the budget allows it, or if it `isDue`. */
-  cache(entry: Entry, message: Message, isDue: boolean = false): void {
+  cache(entry: Entry, message: Message, { isDue = false }: { isDue?: boolean } = {}): void {
     // A consumer on the local gateway has the same bytes, which count against that gateway's budget. A get may drop its copy.
     const isShared = entry.holder?.isRemote === false && entry.consumer !== undefined;
     const bytes = isShared ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;

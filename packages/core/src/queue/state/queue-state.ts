@@ -85,7 +85,7 @@ export class QueueState {
     this.#acks = acks;
     this.#effects = effects;
     this.#inspection = inspection;
-    this.consumers = new Consumers(rules, (consumer, isActive) => effects.activated(consumer, isActive));
+    this.consumers = new Consumers(rules, (consumer, { isActive }) => effects.activated(consumer, isActive));
     this.ledger = new Ledger(this.consumers, acks, effects);
     this.sessions = new GatewayEvents({
       ledger: this.ledger,
@@ -189,13 +189,13 @@ export class QueueState {
     level.repeats = repeats;
     level.backlog.removeUpTo(Math.max(delivered, this.#uncountedUpTo(level)));
     if (repeats.length > 0) level.backlog.remove(new Set(repeats));
-    level.announced(pending, false);
+    level.announced(pending, { isWatching: false });
     level.isSynced = true;
   }
 
   /** The message of a ready entry was read from the stream again. */
   loaded(entry: Entry, message: Message): void {
-    this.ledger.cache(entry, message, true);
+    this.ledger.cache(entry, message, { isDue: true });
   }
 
   /** The stream did not return the message of a ready or dying entry. The next takeover brings it again if it exists. */
@@ -293,7 +293,7 @@ export class QueueState {
       return undefined;
     }
     if (entry.message === undefined)
-      this.ledger.cache(entry, message, sequence <= (level.ready.at(0)?.sequence ?? sequence));
+      this.ledger.cache(entry, message, { isDue: sequence <= (level.ready.at(0)?.sequence ?? sequence) });
     if (!isFirst) return undefined;
     entry.time = message.time;
     entry.lifetimeMs = this.#inspection.lifetimeOf(message);
@@ -318,7 +318,7 @@ export class QueueState {
   }
 
   /** The bindings are known now. A message that none holds was never in the queue. */
-  decided(entry: Entry, isInside: boolean): void {
+  decided(entry: Entry, { isInside }: { isInside: boolean }): void {
     entry.isUndecided = false;
     if (isInside || !this.ledger.has(entry) || !entry.isReady) return;
     entry.level.dropped++;
@@ -331,7 +331,7 @@ export class QueueState {
     if (sequences.some((sequence) => sequence > level.position)) level.backlog.remove(new Set(sequences));
     for (const sequence of sequences) {
       const entry = this.ledger.entries.get(sequence);
-      if (entry?.level === level) this.decided(entry, false);
+      if (entry?.level === level) this.decided(entry, { isInside: false });
     }
   }
 

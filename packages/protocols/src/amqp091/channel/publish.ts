@@ -142,7 +142,7 @@ export class ChannelPublisher {
     const isProvisional = fields.mandatory && this.#upToDate < content.arrival;
     if (isProvisional && !(this.#virtualHost.isCurrent && isRouted)) return this.#publishAgain(fields, content);
     if (fields.mandatory && !isRouted) this.#return(fields, route, properties, content.body);
-    else this.#publish(route, properties, content.body, isRouted);
+    else this.#publish(route, properties, content.body, { isRouted });
     return undefined;
   }
 
@@ -166,7 +166,7 @@ export class ChannelPublisher {
     return this.publish(fields, content);
   }
 
-  #publish(route: Route, properties: Uint8Array, body: Content["body"], isRouted: boolean): void {
+  #publish(route: Route, properties: Uint8Array, body: Content["body"], { isRouted }: { isRouted: boolean }): void {
     this.#gate.publish(
       isRouted ? "routed" : "dropped",
       route,
@@ -196,7 +196,7 @@ export class ChannelPublisher {
   async #reply(fields: Publish, route: Route, properties: Uint8Array, body: Content["body"]): Promise<undefined> {
     const isHeard = await this.#virtualHost.hearsReplies(route.routingKey);
     if (!this.#channel.isOpen) return;
-    if (isHeard) this.#publish(route, properties, body, true);
+    if (isHeard) this.#publish(route, properties, body, { isRouted: true });
     else this.#return(fields, route, properties, body);
   }
 

@@ -127,13 +127,13 @@ export const BASIC: Handlers<"basic"> = {
     return undefined;
   },
 
-  "basic.ack": (channel, { deliveryTag, multiple }) => settleTag(channel, deliveryTag, multiple, "complete"),
+  "basic.ack": (channel, { deliveryTag, multiple }) => settleTag(channel, deliveryTag, "complete", { multiple }),
 
   "basic.nack": (channel, { deliveryTag, multiple, requeue }) =>
-    settleTag(channel, deliveryTag, multiple, requeue ? nackOutcome(channel) : "discard"),
+    settleTag(channel, deliveryTag, requeue ? nackOutcome(channel) : "discard", { multiple }),
 
   "basic.reject": (channel, { deliveryTag, requeue }) =>
-    settleTag(channel, deliveryTag, false, requeue ? "requeue" : "discard"),
+    settleTag(channel, deliveryTag, requeue ? "requeue" : "discard", { multiple: false }),
 
   "basic.recover": (channel, { requeue }) => {
     const refusal = recover(channel, requeue);
@@ -187,7 +187,12 @@ async function publishInTransaction(
  * `multiple` settles all deliveries up to the tag, or all if it is 0, and it is no error if none is left (HIP §3). A tag that was
  * never assigned means that the client has lost count, and settles nothing. RabbitMQ also refuses a tag that is settled.
  */
-function settleTag(channel: Channel, deliveryTag: bigint, multiple: boolean, how: SettleOutcome): Refusal | undefined {
+function settleTag(
+  channel: Channel,
+  deliveryTag: bigint,
+  how: SettleOutcome,
+  { multiple }: { multiple: boolean },
+): Refusal | undefined {
   const { unacked, transaction } = channel;
   const tag = Number(deliveryTag);
   if (multiple && tag !== 0 && serves(channel.virtualHost.profile, "strict-settlements"))

@@ -138,7 +138,7 @@ async function attachConsumer(link: Sender, connection: LinkConnection): Promise
     acknowledge: !link.presettled,
     exclusive: false,
     credits,
-    check: sameType(node.queue, false),
+    check: sameType(node.queue, { isStream: false }),
     priority: priorityOf(link),
     selector: filters.selector,
     keepsGroups: source.capabilities?.some((each) => JMS_QUEUES.includes(each)),
@@ -175,7 +175,7 @@ async function findStream(
 }
 
 /** Refuses a queue that was declared again with another type after the link's filters were read. */
-function sameType(queue: string, isStream: boolean): NonNullable<SubscribeOptions["check"]> {
+function sameType(queue: string, { isStream }: { isStream: boolean }): NonNullable<SubscribeOptions["check"]> {
   return (type) => ((type === "stream") === isStream ? undefined : refuse("no-queue", { queue }));
 }
 
@@ -191,7 +191,7 @@ async function attachStream(link: Sender, connection: LinkConnection, source: So
     credits,
     offset,
     accepts,
-    check: sameType(queue, true),
+    check: sameType(queue, { isStream: true }),
   };
   const subscription = await connection.quota.admitConsumer(() =>
     connection.virtualHost.subscribe(connection.client, queue, consumer, options),

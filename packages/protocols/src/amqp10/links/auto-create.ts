@@ -20,7 +20,9 @@ export async function createIfMissing(
   right: "read" | "write",
 ): Promise<Refusal | undefined> {
   const isTemporary = GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"));
-  return connection.autoCreate && !isTemporary ? await create(name, capabilities, true, connection, right) : undefined;
+  return connection.autoCreate && !isTemporary
+    ? await create(name, capabilities, connection, right, { durable: true })
+    : undefined;
 }
 
 /** As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as the terminus. */
@@ -32,15 +34,15 @@ export async function createNode(
 ): Promise<Refusal | undefined> {
   if (address.type === "name") return await createIfMissing(address.name, capabilities, connection, right);
   if (address.type !== "queue" || address.declares !== true) return undefined;
-  return await create(address.queue, ["queue"], Boolean(durable), connection, right);
+  return await create(address.queue, ["queue"], connection, right, { durable: Boolean(durable) });
 }
 
 async function create(
   name: string,
   capabilities: readonly string[],
-  durable: boolean,
   { virtualHost, client, quota }: LinkConnection,
   right: "read" | "write",
+  { durable }: { durable: boolean },
 ): Promise<Refusal | undefined> {
   const isTopic = capabilities.includes("topic");
   const exists = (): boolean => {

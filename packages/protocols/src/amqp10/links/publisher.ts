@@ -67,7 +67,7 @@ export class Publisher implements IncomingLink {
     const error = checkTransfer(delivery);
     if (error !== undefined) this.#confirms.reject(delivery, error);
     else if (this.#isCatchingUp) this.#waiting.push(delivery);
-    else if (!this.#publish(delivery, false)) this.#connection.finish(this.#catchUp(delivery));
+    else if (!this.#publish(delivery, { isCurrent: false })) this.#connection.finish(this.#catchUp(delivery));
   }
 
   /** Messages already received are still published: clients that want no outcome send and leave. */
@@ -79,7 +79,7 @@ export class Publisher implements IncomingLink {
   }
 
   /** Returns false if the message must wait for a topology sync. `isCurrent`: a sync has happened since it arrived. */
-  #publish(delivery: IncomingDelivery, isCurrent: boolean): boolean {
+  #publish(delivery: IncomingDelivery, { isCurrent }: { isCurrent: boolean }): boolean {
     const { virtualHost } = this.#connection;
     let message: Message;
     let stored: StoredMessage;
@@ -250,11 +250,11 @@ export class Publisher implements IncomingLink {
       }
       for (const delivery of this.#waiting.take(covered)) {
         const refusal = refusals.get(delivery);
-        if (refusal === undefined) this.#publish(delivery, true);
+        if (refusal === undefined) this.#publish(delivery, { isCurrent: true });
         else this.#refuse(delivery, refusal);
       }
       for (const delivery of this.#waiting.peek()) {
-        if (!this.#publish(delivery, false)) break;
+        if (!this.#publish(delivery, { isCurrent: false })) break;
         this.#waiting.take(1);
       }
     }

@@ -117,9 +117,9 @@ async function putQueue(connection: LinkConnection, { names: [name = ""], body }
   if (name === "") return badRequest("a queue needs a name");
   const fields = readBody(body, ["durable", "exclusive", "auto_delete", "arguments"]);
   const flags = {
-    durable: booleanOf(fields, "durable", true),
-    exclusive: booleanOf(fields, "exclusive", false),
-    autoDelete: booleanOf(fields, "auto_delete", false),
+    durable: booleanOf(fields, "durable", { absent: true }),
+    exclusive: booleanOf(fields, "exclusive", { absent: false }),
+    autoDelete: booleanOf(fields, "auto_delete", { absent: false }),
   };
   const spec = queueSpec({ name, ...flags }, tableOf(fields.get("arguments")), virtualHost);
   if (isRefusal(spec)) return spec;
@@ -188,9 +188,9 @@ async function putExchange(
   const fields = readBody(body, ["type", "durable", "auto_delete", "internal", "arguments"]);
   const kind = fields.has("type") ? textField(fields, "type") : "direct";
   const flags = {
-    durable: booleanOf(fields, "durable", true),
-    autoDelete: booleanOf(fields, "auto_delete", false),
-    internal: booleanOf(fields, "internal", false),
+    durable: booleanOf(fields, "durable", { absent: true }),
+    autoDelete: booleanOf(fields, "auto_delete", { absent: false }),
+    internal: booleanOf(fields, "internal", { absent: false }),
   };
   const spec = exchangeSpec({ name, kind, ...flags }, tableOf(fields.get("arguments")), virtualHost);
   const refusal = isRefusal(spec) ? spec : await virtualHost.declareExchange(spec, client.signal);
@@ -336,7 +336,7 @@ function entriesOf(value: Value | undefined): Entries {
   throw new BadBody("a map is needed");
 }
 
-function booleanOf(fields: ReadonlyMap<string, Value>, name: string, absent: boolean): boolean {
+function booleanOf(fields: ReadonlyMap<string, Value>, name: string, { absent }: { absent: boolean }): boolean {
   const value = fields.get(name) ?? absent;
   if (typeof value !== "boolean") throw new BadBody(`'${name}' must be a boolean`);
   return value;

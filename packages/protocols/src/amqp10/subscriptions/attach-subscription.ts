@@ -191,7 +191,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       return this.#left;
     };
     this.#consumer.start({ cancel, fetch: (count) => subscription.fetch(count) });
-    if (this.#link.detached) this.#end(false);
+    if (this.#link.detached) this.#end({ isClosed: false });
   }
 
   get queue(): string {
@@ -215,7 +215,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       event.by === "peer" && !isClosed && (expiry === CONNECTION_CLOSE || (expiry === SESSION_END && !session.ended));
     this.#consumer.detached(event);
     if (this.#isKept) this.#keep(expiry === SESSION_END ? session : undefined);
-    else this.#end(isClosed);
+    else this.#end({ isClosed });
   }
 
   /** The queue goes on collecting messages, without a delivery. */
@@ -228,10 +228,10 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
       description: describeSubscription(this.#plan.subscription),
       release: () => {
         this.#left = this.#subscription?.cancel() ?? this.#left;
-        this.#end(false);
+        this.#end({ isClosed: false });
       },
     });
-    this.#link.detach(undefined, false);
+    this.#link.detach(undefined, /* closed */ false);
   }
 
   mayDelay(message: Pick<Delivery, "properties" | "body">): boolean {
@@ -301,7 +301,7 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     return toInUse(refusal, this.#connection.vhost);
   }
 
-  #end(isClosed: boolean): void {
+  #end({ isClosed }: { isClosed: boolean }): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#connection.quota.deleted(this.#queue);

@@ -82,7 +82,7 @@ export class Coordinator implements IncomingLink {
     try {
       // Messages of the transaction may wait until the topology is known.
       await this.#connection.idle();
-      const error = await transactions.discharge(txnId, fail);
+      const error = await transactions.discharge(txnId, { fail });
       if (error === undefined) delivery.settle({ type: "accepted" });
       else if (error !== IN_DOUBT) this.#reject(delivery, error);
       else if (this.#connection.keepsCoordinator?.() === true) {

@@ -180,7 +180,7 @@ export class Transactions<M = RoutedMessage, D extends Endable = Delivery> {
   }
 
   /** Commits or rolls back. Returns the error if a requested commit failed. */
-  async discharge(id: Uint8Array, fail: boolean): Promise<ErrorInput | typeof IN_DOUBT | undefined> {
+  async discharge(id: Uint8Array, { fail }: { fail: boolean }): Promise<ErrorInput | typeof IN_DOUBT | undefined> {
     const transaction = this.#open.get(keyOf(id));
     if (transaction === undefined) return unknownId();
     this.#open.delete(keyOf(id));

@@ -115,14 +115,21 @@ export function withPermission(
 ): User {
   const others = user.permissions === "all" ? [] : user.permissions.filter((each) => each.vhost !== vhost);
   if (patterns === undefined)
-    return user.permissions === "all" ? withRevocation(user, vhost, true) : { ...user, permissions: others };
+    return user.permissions === "all"
+      ? withRevocation(user, vhost, { isRevoked: true })
+      : { ...user, permissions: others };
   const checked = (right: string): string => readPattern(patterns, right, `in vhost ${vhost}`);
   const permission = { vhost, configure: checked("configure"), write: checked("write"), read: checked("read") };
-  if (user.permissions === "all" && isUnrestricted(permission)) return withRevocation(user, vhost, false);
+  if (user.permissions === "all" && isUnrestricted(permission))
+    return withRevocation(user, vhost, { isRevoked: false });
   return { ...user, permissions: [...others, permission].sort((a, b) => (a.vhost < b.vhost ? -1 : 1)) };
 }
 
-function withRevocation({ revokedVhosts: before = [], ...user }: User, vhost: string, isRevoked: boolean): User {
+function withRevocation(
+  { revokedVhosts: before = [], ...user }: User,
+  vhost: string,
+  { isRevoked }: { isRevoked: boolean },
+): User {
   const revokedVhosts = [...before.filter((each) => each !== vhost), ...(isRevoked ? [vhost] : [])];
   return revokedVhosts.length === 0 ? user : { ...user, revokedVhosts };
 }

@@ -76,7 +76,7 @@ async function readDefinitions(
   const present = await session.virtualHosts();
   const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");
   // A virtual host must exist before the plan can look into it. An invalid name becomes a problem of the plan.
-  const created = mayCreate ? vhostsIn(definitions, true).filter((name) => !present.includes(name)) : [];
+  const created = mayCreate ? vhostsIn(definitions, /* isLive */ true).filter((name) => !present.includes(name)) : [];
   for (const add of created) await root.changeSettings({ part: "vhosts", add });
   const manage = async (name: string): Promise<Management | undefined> => {
     try {
@@ -90,7 +90,14 @@ async function readDefinitions(
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
     throw error;
   };
-  const plan = await planImport(definitions, manage, false, broker.users, limits, runsShovels(auth)).catch(undo);
+  const plan = await planImport(
+    definitions,
+    manage,
+    /* createsVhosts */ false,
+    broker.users,
+    limits,
+    runsShovels(auth),
+  ).catch(undo);
   if (plan.problems.length > 0) await undo(badRequest(`nothing was imported: ${plan.problems.join("; ")}`));
   for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
   const refusals = await runImport(

@@ -41,7 +41,7 @@ const MAX_SETTLED_RANGES = 50;
 
 export interface OwnerSteps {
   /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
-  census(isRequeueing: boolean): Promise<void>;
+  census(options: { isRequeueing: boolean }): Promise<void>;
   /** Gets the consumer's state as the previous owner left it. */
   inherit(level: Level, state: ConsumerState): void;
 }
@@ -125,7 +125,7 @@ export class ConsumerStorage implements LevelStorage {
       });
       this.#pull = pull;
     }
-    this.#pull.request(count, true);
+    this.#pull.request(count, /* wait */ true);
   }
 
   settle({ ackSubject }: Entry, how: Settlement): void {
@@ -299,7 +299,7 @@ export class ConsumerStorage implements LevelStorage {
     // Parsing the count takes time. For a single level it matters only near the end of a request.
     const isCounted = this.#outstanding < COUNTED_MESSAGES || this.#parts.state.levels.length > 1;
     if (isCounted) this.pendingAt = this.#parts.clock.elapsed();
-    level.announced(isCounted ? message.pending : 0, this.#outstanding > 0);
+    level.announced(isCounted ? message.pending : 0, { isWatching: this.#outstanding > 0 });
   }
 
   #arrived(message: PulledMessage): void {
@@ -370,7 +370,7 @@ export class ConsumerStorage implements LevelStorage {
     // A server has restarted while this takeover waited for its turn.
     if (this.#needsRepair && level.progress.isVolatile) return;
     const isFirst = this.#deliverySequence === undefined;
-    if (isFirst) await this.#steps.census(false);
+    if (isFirst) await this.#steps.census({ isRequeueing: false });
     const prepareReplay = this.#replay.begin(isRepaired, check);
     const takeover = new Takeover(this.#parts, level, {
       check,
@@ -380,7 +380,7 @@ export class ConsumerStorage implements LevelStorage {
         if (!this.hasInherited) this.#steps.inherit(level, first);
         this.hasInherited = true;
       },
-      mayRequeue: async () => (isFirst ? await this.#steps.census(true) : undefined),
+      mayRequeue: async () => (isFirst ? await this.#steps.census({ isRequeueing: true }) : undefined),
       arrived: (message) => this.#arrived(message),
       findRepeats: (position) => this.membership.findRepeats(position),
     });

@@ -163,7 +163,7 @@ export class Allowance {
     this.#renewal = "running";
     // Lets the caller finish its batch of messages before the checkpoint is taken.
     await undefined;
-    let isRenewed = this.#parts.isActive() && (await this.#writer.write(false));
+    let isRenewed = this.#parts.isActive() && (await this.#writer.write({ isSynced: false }));
     if (!isRenewed && this.#writer.isRefused) {
       const before = this.#unboundedUpTo;
       this.#unboundedUpTo = await this.#parts.peers.recordUnbounded().catch(() => before);

@@ -96,7 +96,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   confirmed(upTo: number): void {
     if (upTo <= this.#confirmedUpTo) return;
     this.#confirmedUpTo = upTo;
-    if (this.lacksConfirmed) this.level.announced(this.feed.sequences.length, false);
+    if (this.lacksConfirmed) this.level.announced(this.feed.sequences.length, { isWatching: false });
   }
 
   resync(): void {
@@ -281,10 +281,9 @@ export class ReaderStorage implements LevelStorage, Recovering {
     if (level.isSynced && this.isActive)
       while (this.#demand > 0 && this.#mayTakeFirst(lane?.lag) && this.takeFirst()) this.#demand--;
     // Only a lane at the stream's end shows that no message of this priority follows.
-    level.announced(
-      sequences.length,
-      this.#parts.state.levels.length === 1 || (!this.lacksConfirmed && lane?.lag === 0),
-    );
+    level.announced(sequences.length, {
+      isWatching: this.#parts.state.levels.length === 1 || (!this.lacksConfirmed && lane?.lag === 0),
+    });
     this.#updateInterest();
     if (arrivals !== this.arrivals || hasMore !== level.hasMore || !level.isSynced) this.#parts.changed();
   }

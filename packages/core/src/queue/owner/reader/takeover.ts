@@ -102,7 +102,7 @@ async function inherit({ jetstream, topology, peers, sorter }: OwnerParts, stora
   }
   feed.moveTo(Math.max(firstSequence - 1, topology.queue(name)?.from ?? 0, settledUpTo(progress.checkpoint)));
   level.passed(feed.position);
-  level.inherited(true, progress.checkpoint.seenUpTo);
+  level.inherited(progress.checkpoint.seenUpTo, { knowsCounts: true });
   allowance?.inherit(stored, suspect);
   storage.hasInherited = true;
   sorter.add(feed);
