@@ -7,6 +7,7 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../log.ts";
 import { permissionViolationIn } from "./client-errors.ts";
+import { followClockSteps } from "./clock-steps.ts";
 import { ignoreLateErrors } from "./late-errors.ts";
 import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
@@ -318,6 +319,7 @@ export function sharedBy(connection: NatsConnection): Shared {
   let found = shared.get(connection);
   if (found === undefined) {
     ignoreLateErrors(connection);
+    followClockSteps(connection);
     const seams = clientInternals(connection);
     const wire = seams === undefined ? new ClientWire(connection) : new RawWire(connection, seams);
     const replies = new ReplyInbox(wire);
