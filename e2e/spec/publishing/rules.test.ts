@@ -210,6 +210,19 @@ describe("a shovel into a queue", () => {
     expect(await copiesIn(names)).toEqual([]);
   });
 
+  it("does not copy a message into the source of a shovel that would copy it back", async () => {
+    const names = await declare();
+    for (const [source, destination] of Object.entries({ ping: names.a, pong: names.b })) {
+      await startShovel(site, source, { "dest-queue": destination });
+      await expect.poll(() => site.http.get(`queues/%2F/${source}`)).toMatchObject({ consumers: 1 });
+    }
+    await storeIn(site, "ping", { headers: { CC: ["ping", "pong"] } });
+    await expect.poll(() => site.http.get(`queues/%2F/${names.a}`)).not.toMatchObject({ messages: 0 });
+    for (const source of ["ping", "pong"]) await site.http.ask("DELETE", `parameters/shovel/%2F/${source}`);
+    expect(await site.http.get("queues/%2F/pong")).toMatchObject({ messages: 0 });
+    expect(await copiesIn(names)).toEqual(["a"]);
+  });
+
   it("does not copy a message back into its source", async () => {
     const names = await declare();
     await storeIn(site, "looping", { headers: { CC: ["looping", names.b] } });

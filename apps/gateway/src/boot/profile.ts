@@ -37,14 +37,14 @@ export async function storeVhostDefaults(
 }
 
 export async function startShovels(
-  { shovelHosts = ["*"] }: Config,
+  { shovelHosts = ["*"], limits }: Config,
   broker: RunningBroker,
   log: Logger,
   steps: Steps,
 ): Promise<void> {
   const { Shovels } = await import("@amqp/admin/shovels");
   await steps.take(
-    async () => new Shovels((await broker.manage("/")) as Management, { broker, hosts: shovelHosts, log }),
+    async () => new Shovels((await broker.manage("/")) as Management, { broker, hosts: shovelHosts, limits, log }),
     (shovels) => shovels.close(),
   );
 }

@@ -1,4 +1,5 @@
 /** One end of a shovel or a migration, and its implementation for this broker. `remote.ts` has that for other brokers. */
+
 import { isRefusal, type Refusal, textIn } from "@amqp/core/ports";
 import {
   type JsonObject,
@@ -9,6 +10,7 @@ import {
   type RelayedMessage,
   type RelayReceiver,
 } from "@amqp/protocols";
+import { lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 
 /** Its methods reject with an error that names the cause. */
 export interface Endpoint {
@@ -57,11 +59,20 @@ export function takeBatch<T extends { readonly message: RelayedMessage }>(
 }
 
 /** The endpoint closes `management`, and then calls `closed`. */
-export function localEndpoint(management: Management, vhost: string, closed?: () => void): Endpoint {
+export function localEndpoint(
+  management: Management,
+  vhost: string,
+  limits: NamespaceLimits,
+  closed?: () => void,
+): Endpoint {
   const relay = management.attach((virtualHost, client) => new Relay(virtualHost, client));
   const granted = <T>(answer: T | Refusal): T => {
     if (isRefusal(answer)) throw new Error(textIn(answer, vhost));
     return answer;
+  };
+  const requireRoom = (kind: "queues" | "bindings"): void => {
+    const lack = lackOfRoom(management, limits, kind, 1);
+    if (lack !== undefined) throw new Error(lack);
   };
   let cancel: (() => Promise<void>) | undefined;
   return {
@@ -69,9 +80,12 @@ export function localEndpoint(management: Management, vhost: string, closed?: ()
       const queue = await management.queue(name);
       if (queue !== undefined) return queue.ready;
       if (args === undefined) throw new Error(`there is no queue '${name}' on this broker`);
+      requireRoom("queues");
       return granted(await management.declareQueue(name, { arguments: args })).messages;
     },
     bindTemporaryQueue: async (exchange, key) => {
+      requireRoom("queues");
+      requireRoom("bindings");
       const { name } = granted(await management.declareQueue("", { durable: false, exclusive: true }));
       granted(await management.bind({ exchange, queue: name, key }));
       return name;

@@ -1,9 +1,11 @@
 /** Runs the stored shovels while this gateway is the topology leader of `/`. The next leader takes them over. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { BrokerManagement } from "@amqp/broker/internal";
 import { changeProperties, isLoginRefused, type Management } from "@amqp/protocols";
 import { Lifetime } from "@amqp/util";
 import type { Logger } from "pino";
+import type { NamespaceLimits } from "../vhosts/quota.ts";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";
 import { Pump, type PumpEnds, type PumpStatus } from "./pump.ts";
@@ -16,6 +18,7 @@ export interface ShovelsOptions {
   readonly broker: BrokerManagement;
   /** The other brokers that shovels may connect to. */
   readonly hosts: readonly string[];
+  readonly limits?: NamespaceLimits;
   readonly log: Logger;
 }
 
@@ -28,10 +31,14 @@ interface Running {
   stopped?: Promise<void>;
 }
 
+/** The source queues of the running shovels whose destination is on this broker. */
+type LocalSources = Map<Parameter, { readonly queue: string; readonly vhosts: readonly string[] }>;
+
 export class Shovels {
   readonly #options: ShovelsOptions;
   readonly #root: Management;
   readonly #running: Map<string, Running> = new Map();
+  readonly #sources: LocalSources = new Map();
   readonly #lifetime: Lifetime = new Lifetime();
 
   /** Closes `root` when it is closed. */
@@ -69,7 +76,10 @@ export class Shovels {
       const { halted, restartedAt = 0 } = parameter;
       if (halted?.restartedAt === restartedAt)
         throw new Error(`${halted.reason}. Remove the cause, and restart the shovel`);
-      const pump = new Pump({ ...endsOf(parameter, this.#options), halt: (reason) => this.#halt(parameter, reason) });
+      const pump = new Pump({
+        ...endsOf(parameter, this.#options, this.#sources),
+        halt: (reason) => this.#halt(parameter, reason),
+      });
       const running: Running = { parameter, pump };
       void pump.ended.then((isDone) => Object.assign(running, { isDone }));
       return running;
@@ -88,7 +98,10 @@ export class Shovels {
   }
 
   #stop(key: string, running: Running): Promise<void> {
-    running.stopped ??= Promise.resolve(running.pump?.stop()).then(() => void this.#running.delete(key));
+    running.stopped ??= Promise.resolve(running.pump?.stop()).then(() => {
+      this.#running.delete(key);
+      this.#sources.delete(running.parameter);
+    });
     return running.stopped;
   }
 
@@ -113,13 +126,15 @@ export class Shovels {
 }
 
 /** @throws InvalidShovel */
-function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omit<PumpEnds, "halt"> {
+function endsOf(parameter: Parameter, options: ShovelsOptions, sources: LocalSources): Omit<PumpEnds, "halt"> {
+  const { vhost, name, value } = parameter;
   const shovel = parseShovel(value);
   const { source, destination, prefetch, deleteAfter } = shovel;
-  const staysInVirtualHost = source.uris.some(
-    (from) => from.host === "" && destination.uris.some((to) => to.host === "" && to.vhost === from.vhost),
-  );
-  let sourceQueue: string | undefined;
+  const [sourceVhosts, destinationVhosts] = [localVhosts(source), localVhosts(destination)];
+  const isForwarded = (name: string): boolean =>
+    [...sources.values()].some(
+      ({ queue, vhosts }) => queue === name && vhosts.some((each) => destinationVhosts.includes(each)),
+    );
   const hop = {
     ...{ "shovelled-by": "amqp", "shovel-type": "dynamic", "shovel-name": name, "shovel-vhost": vhost },
     ...describeHop("src", source),
@@ -129,7 +144,7 @@ function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omi
     openSource: opener(source, name, options),
     prepareSource: async (endpoint, receiver) => {
       const queue = source.queue ?? (await endpoint.bindTemporaryQueue(source.exchange ?? "", source.key ?? ""));
-      if (staysInVirtualHost) sourceQueue = queue;
+      if (destinationVhosts.length > 0) sources.set(parameter, { queue, vhosts: sourceVhosts });
       const length = source.queue === undefined ? 0 : await endpoint.ensureQueue(queue, source.queueArguments);
       const total =
         deleteAfter === "never" ? Number.POSITIVE_INFINITY : deleteAfter === "queue-length" ? length : deleteAfter;
@@ -144,7 +159,7 @@ function endsOf({ vhost, name, value }: Parameter, options: ShovelsOptions): Omi
       exchange: destination.queue === undefined ? (destination.exchange ?? exchange) : "",
       routingKey: destination.queue ?? destination.key ?? routingKey,
       mandatory: destination.queue !== undefined,
-      sourceQueue,
+      isForwarded,
       properties: changeProperties(properties, {
         set: shovel.properties,
         hop: shovel.addsForwardHeaders ? hop : undefined,
@@ -169,14 +184,22 @@ function describeHop(end: string, { uris, queue, exchange, key }: ShovelEnd): ob
   };
 }
 
+function localVhosts({ uris }: ShovelEnd): string[] {
+  return uris.filter(({ host }) => host === "").map(({ vhost }) => vhost);
+}
+
 /** Opens the first of the URIs that can be reached. */
-function opener({ uris }: ShovelEnd, name: string, { broker, hosts }: ShovelsOptions): PumpEnds["openSource"] {
+function opener(
+  { uris }: ShovelEnd,
+  name: string,
+  { broker, hosts, limits = {} }: ShovelsOptions,
+): PumpEnds["openSource"] {
   return async (lost, signal) => {
     const reasons: string[] = [];
     for (const uri of uris) {
       try {
         if (!isAllowed(uri, hosts)) throw new Error(`AMQP_SHOVEL_HOSTS does not list the host of ${uri.shown}`);
-        if (uri.host === "") return await openLocal(uri, broker);
+        if (uri.host === "") return await openLocal(uri, broker, limits);
         const { RemoteConnection } = await import("./remote.ts");
         return await (await RemoteConnection.open(uri, `Shovel ${name}`, signal)).endpoint(lost, { isSole: true });
       } catch (error) {
@@ -188,7 +211,11 @@ function opener({ uris }: ShovelEnd, name: string, { broker, hosts }: ShovelsOpt
 }
 
 /** A URI without a login has every right. Who may store one is checked when it is stored. */
-async function openLocal({ user, password = "", vhost, shown }: AmqpUri, broker: BrokerManagement): Promise<Endpoint> {
+async function openLocal(
+  { user, password = "", vhost, shown }: AmqpUri,
+  broker: BrokerManagement,
+  limits: NamespaceLimits,
+): Promise<Endpoint> {
   const login =
     user === undefined
       ? undefined
@@ -202,5 +229,5 @@ async function openLocal({ user, password = "", vhost, shown }: AmqpUri, broker:
   }
   if (management === undefined)
     throw new Error(`the virtual host of ${shown} does not exist, or its user has no access`);
-  return localEndpoint(management, vhost, () => login?.leave());
+  return localEndpoint(management, vhost, limits, () => login?.leave());
 }

@@ -35,8 +35,8 @@ export interface RelayedMessage {
 export interface OutgoingMessage extends RelayedMessage {
   /** It counts as stored only if a queue takes it under its own routing key. */
   readonly mandatory: boolean;
-  /** The shovel's source, if it is in the same virtual host. A `CC` copy into it would be forwarded without end. */
-  readonly sourceQueue?: string | undefined;
+  /** Whether a shovel forwards a queue's messages within this broker. A `CC` copy into it could circle without end. */
+  readonly isForwarded?: (queue: string) => boolean;
   /** Marks a migrated message, with the address that its consumers see ({@link shownRoute}). A dead letter then also stays one. */
   readonly origin?: Pick<RelayedMessage, "exchange" | "routingKey">;
 }
@@ -173,12 +173,12 @@ export class Relay {
 
   #plan(outgoing: OutgoingMessage): RoutedMessage | Refusal {
     const virtualHost = this.#virtualHost;
-    const { origin, sourceQueue } = outgoing;
+    const { origin, isForwarded } = outgoing;
     const message = (origin === undefined ? this.#shovelGate : this.#migrationGate).prepare(outgoing);
     if (isRefusal(message)) return message;
     if (origin === undefined) {
       const others = message.others?.filter(
-        (route) => !virtualHost.queuesReached?.(route, message).some((queue) => queue === sourceQueue),
+        (route) => !virtualHost.queuesReached?.(route, message).some((queue) => isForwarded?.(queue)),
       );
       return { ...message, others, needsFirstRoute: true };
     }

@@ -7,6 +7,7 @@
  */
 
 import {
+  type BindingSpec,
   type Client,
   isRefusal,
   type QueueCounts,
@@ -29,6 +30,7 @@ export class Quota {
   readonly #consumers: Count;
   /** Requests that are under way count too, because a client can send many at once. A generated name is a symbol. */
   readonly #pendingQueues: Set<string | symbol> = new Set();
+  #pendingBindings = 0;
   #pendingConsumers = 0;
 
   /** @param virtualHost only asked once the connection is open */
@@ -79,12 +81,33 @@ export class Quota {
     this.#queues.delete(name);
   }
 
+  /** Counts a queue with exactly so many bindings. */
+  recount(name: string, bindings: number): void {
+    this.deleted(name);
+    this.#queues.set(name, bindings);
+    this.#bindings += bindings;
+  }
+
   forBindings(count: number): Refusal | undefined {
-    const { namespaceBindings } = this.#limits;
+    const { bindings, namespaceBindings } = this.#limits;
     if (this.#virtualHost().size.bindings + count > namespaceBindings) {
       return refuse("too-many-in-namespace", { text: "bindings", present: `${namespaceBindings}` });
     }
-    return this.#check(() => this.#bindings + count <= this.#limits.bindings, "bindings", this.#limits.bindings);
+    return this.#check(() => this.#bindings + this.#pendingBindings + count <= bindings, "bindings", bindings);
+  }
+
+  /** Adds bindings if the limits allow all of them, and counts them. */
+  async bind(client: Client, specs: readonly BindingSpec[]): ReturnType<VirtualHost["bind"]> {
+    const refusal = this.forBindings(specs.length);
+    if (refusal !== undefined) return { done: 0, refusal };
+    this.#pendingBindings += specs.length;
+    try {
+      const result = await this.#virtualHost().bind(client, specs);
+      for (const { queue } of specs.slice(0, result.done)) this.bound(queue);
+      return result;
+    } finally {
+      this.#pendingBindings -= specs.length;
+    }
   }
 
   bound(queue: string): void {

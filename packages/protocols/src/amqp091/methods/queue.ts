@@ -43,8 +43,8 @@ export const QUEUE: Handlers<"queue"> = {
     // The binds queued directly behind this one share its topology update.
     const binds = [fields, ...channel.takeBinds().map((method) => method.fields)];
     const specs: BindingSpec[] = [];
-    let refusal = channel.connection.quota.forBindings(binds.length);
-    for (const bind of refusal === undefined ? binds : []) {
+    let refusal: Refusal | undefined;
+    for (const bind of binds) {
       const spec = toBinding(channel, bind);
       if (isRefusal(spec)) {
         refusal = spec;
@@ -54,10 +54,9 @@ export const QUEUE: Handlers<"queue"> = {
     }
     const bound =
       specs.length > 0
-        ? await inTurn(channel, () => channel.virtualHost.bind(channel.connection.client, specs))
+        ? await inTurn(channel, () => channel.connection.quota.bind(channel.connection.client, specs))
         : { done: 0, refusal: undefined };
     if (isRefusal(bound)) return bound;
-    for (const { queue } of specs.slice(0, bound.done)) channel.connection.quota.bound(queue);
     for (const bind of binds.slice(0, bound.done)) if (!bind.nowait) channel.reply("queue.bind-ok", {});
     return bound.refusal ?? refusal;
   },

@@ -1,7 +1,9 @@
 // Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The node is
 // declared through the connection's own virtual host, so the login's rights and limits apply.
+
 import type { Source, Target } from "@amqp/codec10";
 import { isRefusal, type Refusal } from "@amqp/core/ports";
+import { queueSpec } from "../../arguments/specs.ts";
 import type { Address } from "../../message/addresses.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
@@ -63,6 +65,7 @@ async function create(
   if (refused !== undefined) return refused;
   const common = { name, durable, autoDelete: false, arguments: "" };
   if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false }, client.signal);
-  const declared = await quota.declareQueue(client, { ...common, exclusive: false, type: "classic" });
+  const spec = queueSpec({ ...common, exclusive: false }, [], virtualHost);
+  const declared = isRefusal(spec) ? spec : await quota.declareQueue(client, spec);
   return isRefusal(declared) ? declared : undefined;
 }

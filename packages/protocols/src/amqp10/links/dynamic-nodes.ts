@@ -77,9 +77,6 @@ async function declareTopic(
   // No message has this key.
   const binding = { queue, exchange: name, key: randomUUID(), arguments: "" };
   const refusal =
-    quota.forBindings(1) ??
-    (await virtualHost.declareExchange(spec)) ??
-    (await virtualHost.bind(client, [binding])).refusal;
-  if (refusal === undefined) quota.bound(queue);
+    quota.forBindings(1) ?? (await virtualHost.declareExchange(spec)) ?? (await quota.bind(client, [binding])).refusal;
   return refusal ?? name;
 }

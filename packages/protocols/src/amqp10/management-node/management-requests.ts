@@ -239,14 +239,11 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
     key: textField(fields, "binding_key"),
     arguments: canonical(tableOf(fields.get("arguments"))),
   };
-  const over = quota.forBindings(1);
-  if (over !== undefined) return over;
   const refusal =
     "queue" in binding
-      ? (await virtualHost.bind(client, [binding])).refusal
-      : await changeExchangeBinding(virtualHost, "bind", binding, connection.client.signal);
+      ? (await quota.bind(client, [binding])).refusal
+      : (quota.forBindings(1) ?? (await changeExchangeBinding(virtualHost, "bind", binding, connection.client.signal)));
   if (refusal !== undefined) return refusal;
-  if ("queue" in binding) quota.bound(binding.queue);
   if (binding.arguments !== "") {
     if (bindingArguments.size >= MAX_CACHED_BINDING_ARGUMENTS) bindingArguments.clear();
     bindingArguments.set(binding.arguments, fields.get("arguments") ?? null);

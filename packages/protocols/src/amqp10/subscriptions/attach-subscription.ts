@@ -168,15 +168,14 @@ class SubscriptionLink implements OutgoingLink, Subscriber {
     if (isRefusal(subscription)) return await this.#abandon(subscription);
     this.#subscription = subscription;
     const bindings = keys.map((key) => ({ queue: this.#queue, exchange, key, arguments: "" }));
-    const bound = await virtualHost.bind(client, bindings);
+    const bound = await quota.bind(client, bindings);
     if (bound.refusal !== undefined) {
       await subscription.cancel();
       return await this.#abandon(bound.refusal);
     }
     // It may have been the same queue: it counts once.
     this.#connection.keptSubscriptions.release(this.#link.name);
-    quota.declared(this.#queue);
-    for (const { queue } of bindings) quota.bound(queue);
+    quota.recount(this.#queue, bindings.length);
     this.#link.context = this;
     this.#link.answersDetach = !this.#isPrivate;
     return undefined;
