@@ -123,7 +123,7 @@ export default defineConfig({
     testTimeout: 3 * PATIENCE,
     hookTimeout: 3 * PATIENCE,
     expect: { poll: { timeout: PATIENCE } },
-    setupFiles: "e2e/harness/each-file.ts",
+    setupFiles: ["e2e/harness/each-file.ts"],
     // What a run has made of the sources, the next one takes.
     fsModuleCache: true,
     // Node runs the product's sources itself. Vite would turn each use of an import into a call of a getter.
@@ -181,7 +181,7 @@ export default defineConfig({
           name: "slow-last",
           include: LAST,
           exclude: leftOut,
-          setupFiles: "e2e/harness/low-priority.ts",
+          setupFiles: ["e2e/harness/low-priority.ts"],
           testTimeout: 8 * PATIENCE,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },

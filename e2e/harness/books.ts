@@ -1,5 +1,5 @@
 // Checks the broker's books (packages/util/src/books.ts): no assertion has failed, and a stopped gateway has returned every count.
-import { ASSERTION_FAILED, openCounts, resetCounts, takeFailedAssertions } from "@amqp/util";
+import { ASSERTION_FAILED, CLIENT_COUNTS, openCounts, resetCounts, takeFailedAssertions } from "@amqp/util";
 import { until } from "./patience.ts";
 
 /** Longer than the timeout of a request to NATS, which may outlast the stop. */
@@ -22,6 +22,18 @@ export function watchLogLine(text: string): void {
 export function checkAssertions(): void {
   const failures = [...takeFailedAssertions().map(({ stack }) => stack), ...loggedFailures.splice(0)];
   if (failures.length > 0) throw new Error(failures.join("\n"));
+}
+
+/** Resolves to the counts that departed clients have left in the running gateways of this process. A stop could hide these. */
+export async function leftByClients(timeoutMs: number = BALANCE_TIMEOUT_MS): Promise<string | undefined> {
+  if (!hasBooted) return undefined;
+  // The totals do not say which client holds a count, so nothing is known while one is connected.
+  const isBalanced = (counts = openCounts()): boolean =>
+    counts.connections !== undefined || CLIENT_COUNTS.every((name) => counts[name] === undefined);
+  return await until(() => isBalanced(), timeoutMs).then(
+    () => undefined,
+    () => `counts are not zero after all clients have left: ${JSON.stringify(openCounts())}`,
+  );
 }
 
 /** Resolves to the counts that the stopped gateways of this process have not returned, if there are any. */

@@ -6,7 +6,7 @@ import { takeCoverage } from "node:v8";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeEach } from "vitest";
 import { keepErrorListener } from "../../packages/jetstream/src/connection/late-errors.ts";
-import { checkAssertions, closeBooks } from "./books.ts";
+import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
@@ -34,6 +34,7 @@ afterEach(async () => {
 });
 // biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern for the fixtures
 afterAll(async ({}, file) => {
+  const leftBehind = await leftByClients();
   await releaseAll();
   Object.assign(file.meta, { cpuSeconds: cpuSeconds() - cpuAtStart });
   stopOwnTime();
@@ -41,11 +42,7 @@ afterAll(async ({}, file) => {
   takeCoverage();
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);
-  // Slow tests stop gateways in the middle of outages, where work may outlast the stop. Their open counts are only printed.
-  const isSlow = file.name.endsWith(".slow.test.ts");
-  const imbalance = await closeBooks(isSlow ? 3_000 : undefined);
+  const imbalance = (await closeBooks()) ?? leftBehind;
   checkAssertions();
-  if (imbalance === undefined) return;
-  if (!isSlow) throw new Error(imbalance);
-  console.warn(`${file.name}: ${imbalance}`);
+  if (imbalance !== undefined) throw new Error(imbalance);
 });

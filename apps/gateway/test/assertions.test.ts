@@ -1,10 +1,10 @@
 // A failed assertion ends only its connection or queue owner. These tests damage the state of a gateway in their own process.
 
-import { takeFailedAssertions } from "@amqp/util";
+import { Count, takeFailedAssertions } from "@amqp/util";
 import { connect, type GetMessage } from "amqplib";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { drain } from "../../../e2e/harness/amqplib/drain.ts";
-import { closeBooks } from "../../../e2e/harness/books.ts";
+import { closeBooks, leftByClients } from "../../../e2e/harness/books.ts";
 import { bootGateway } from "../../../e2e/harness/booted.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { Ledger } from "../../../packages/core/src/queue/state/ledger.ts";
@@ -75,12 +75,24 @@ it("a negative count closes only its connection", async () => {
   await gateway.stop();
 });
 
+it("a negative count of the gateway is logged as a bug", async () => {
+  const gateway = await bootGateway();
+  const count = new Count("cursors");
+  for (const change of [-1, 1]) count.add(change);
+  await expect.poll(() => gateway.lines.filter(({ task }) => task === "assertion")).toMatchObject([{ level: "error" }]);
+  expect(takeFailedAssertions()).toHaveLength(1);
+  await gateway.stop();
+});
+
 it("the harness reports a count that a departed client has not returned", async () => {
   const gateway = await bootGateway();
-  const channel = await channelOn(gateway);
+  const connection = await connect(gateway.url);
+  const channel = await connection.createChannel();
   await channel.assertQueue("q");
   await channel.consume("q", () => undefined);
   vi.spyOn(Quota.prototype, "consuming").mockReturnValue();
+  await connection.close();
+  await expect.poll(() => leftByClients(0)).toContain('"consumers":1');
   await gateway.stop();
   expect(await closeBooks(0)).toContain('"consumers":1');
 });

@@ -5,25 +5,34 @@
  * gateway has stopped, where the test harness requires every total to be zero.
  */
 
+/** The counts that are zero while the gateway has no client. */
+export const CLIENT_COUNTS = [
+  "connections",
+  "consumers",
+  "held input bytes",
+  "waiting commands",
+  "waiting command bytes",
+  "incomplete message bytes",
+  "reserved output bytes",
+  "transaction bytes",
+  "queue subscriptions",
+  "credit waiters",
+  "unacknowledged bytes",
+] as const;
+
 export type CountName =
-  // Of a client.
-  | "connections"
-  | "consumers"
-  | "held input bytes"
-  | "waiting commands"
-  | "waiting command bytes"
-  | "incomplete message bytes"
-  | "reserved output bytes"
-  | "transaction bytes"
-  | "queue subscriptions"
-  | "unacknowledged bytes"
-  // Of a gateway.
+  | (typeof CLIENT_COUNTS)[number]
   | "publishes in flight"
+  | "bytes in flight"
+  | "admitted batch bytes"
+  | "pull bytes"
+  | "message reads"
   | "unrouted bytes"
   | "side stream window bytes"
   | "priority window bytes"
   | "Service Bus window bytes"
   | "queue owners"
+  | "cached message bytes"
   | "recent message bytes"
   | "cursors"
   | "timers";
@@ -34,6 +43,17 @@ const MAX_KEPT_FAILURES = 16;
 
 const totals: Map<CountName, { value: number }> = new Map();
 const failures: Error[] = [];
+const watchers: Set<(error: Error) => void> = new Set();
+
+/** Reports each negative count that has no `failed` of its own. Returns the function that ends this. */
+export function watchCounts(watcher: (error: Error) => void): () => void {
+  watchers.add(watcher);
+  return () => void watchers.delete(watcher);
+}
+
+function tellWatchers(error: Error): void {
+  for (const watcher of watchers) watcher(error);
+}
 
 /** A number that goes up and down, and is zero when its owner has ended. */
 export class Count {
@@ -43,7 +63,7 @@ export class Count {
   #value = 0;
 
   /** `failed` is called once, in a microtask, if the count becomes negative. */
-  constructor(name: CountName, failed?: (error: Error) => void) {
+  constructor(name: CountName, failed: (error: Error) => void = tellWatchers) {
     this.#name = name;
     this.#failed = failed;
     this.#total = totals.get(name) ?? { value: 0 };

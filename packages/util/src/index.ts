@@ -2,12 +2,14 @@
 
 export {
   ASSERTION_FAILED,
+  CLIENT_COUNTS,
   Count,
   type CountName,
   failedAssertion,
   openCounts,
   resetCounts,
   takeFailedAssertions,
+  watchCounts,
 } from "./books.ts";
 export { BootError } from "./boot-error.ts";
 export { isWithinDepth } from "./chain-depth.ts";

@@ -4,6 +4,8 @@
  * A consumer's prefetch, a channel's shared prefetch, a full socket and AMQP 1.0's link credit are all credits. One credit
  * may limit several subscriptions.
  */
+import { Count } from "@amqp/util";
+
 /** Told when a credit that was used up is granted again. */
 export interface CreditWaiter {
   credited(credit: Credit): void;
@@ -17,6 +19,7 @@ export class Credit {
   #left: number;
   #paused: boolean = false;
   readonly #waiters: Set<CreditWaiter> = new Set<CreditWaiter>();
+  readonly #joined: Count = new Count("credit waiters");
 
   readonly isWindow: boolean;
 
@@ -70,10 +73,11 @@ export class Credit {
   }
 
   join(waiter: CreditWaiter): void {
+    if (!this.#waiters.has(waiter)) this.#joined.add(1);
     this.#waiters.add(waiter);
   }
 
   leave(waiter: CreditWaiter): void {
-    this.#waiters.delete(waiter);
+    if (this.#waiters.delete(waiter)) this.#joined.add(-1);
   }
 }

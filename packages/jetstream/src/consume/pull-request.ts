@@ -8,7 +8,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { Fifo } from "@amqp/util";
+import { Count, Fifo } from "@amqp/util";
 import { type PullLimits, pullLimitOf } from "../api/errors.ts";
 import type { Connection } from "../connection/connection.ts";
 import { type Frame, readHeader, readStatus } from "../connection/frame.ts";
@@ -237,8 +237,8 @@ export interface BudgetWaiter {
 export class PullBudget {
   readonly #waiting: Fifo<BudgetWaiter> = new Fifo();
   readonly #waitingLarge: Fifo<BudgetWaiter> = new Fifo();
-  #free: number = PULL_OCTETS;
-  #grantedLarge = 0;
+  readonly #shares: Count = new Count("pull bytes");
+  readonly #grantedLarge: Count = new Count("pull bytes");
   #largest: number;
   /** The part of the budget that is used: less than 1 for a server with a low `max_pending`. */
   scale: number = 1;
@@ -256,12 +256,12 @@ export class PullBudget {
 
   /** Octets not given out. */
   get free(): number {
-    return this.#free;
+    return PULL_OCTETS - this.#shares.value;
   }
 
   /** The most bytes that the open requests can bring. */
   get granted(): number {
-    return PULL_OCTETS - this.#free + this.#grantedLarge;
+    return this.#shares.value + this.#grantedLarge.value;
   }
 
   /** Gives a share, now or later. */
@@ -272,7 +272,7 @@ export class PullBudget {
 
   giveBack(octets: number): void {
     if (octets <= 0) return;
-    this.#free += octets;
+    this.#shares.add(-octets);
     if (this.#waiting.length > 0) this.#deal();
   }
 
@@ -283,36 +283,36 @@ export class PullBudget {
   }
 
   giveBackLargest(): void {
-    this.#grantedLarge -= this.#largest;
+    this.#grantedLarge.add(-this.#largest);
     this.#dealLarge();
   }
 
   #deal(): void {
-    while (this.#waiting.length > 0 && this.#free >= MIN_SHARE_BYTES) {
+    while (this.#waiting.length > 0 && this.free >= MIN_SHARE_BYTES) {
       const waiter = this.#waiting.shift();
       if (waiter === undefined) return;
       const share = this.#share(waiter.wanted);
-      this.#free -= share;
-      if (!waiter.granted(share)) this.#free += share;
+      this.#shares.add(share);
+      if (!waiter.granted(share)) this.#shares.add(-share);
     }
   }
 
   #share(appetite: number): number {
     const total = PULL_OCTETS * this.scale;
-    const free = this.#free - (PULL_OCTETS - total);
+    const free = this.free - (PULL_OCTETS - total);
     const even = Math.min(MAX_EVEN_SHARE_BYTES, Math.floor((free - total / 4) / Math.max(1, this.pulls)));
     const wanted = Math.max(even, Math.min(appetite, MAX_SHARE_BYTES, (free - total / 2) >> 2));
-    return Math.min(this.#free, Math.max(MIN_SHARE_BYTES, wanted));
+    return Math.min(this.free, Math.max(MIN_SHARE_BYTES, wanted));
   }
 
   #dealLarge(): void {
     // At least one of the largest messages must fit.
     const reserve = Math.max(LARGE_RESERVE_BYTES * this.scale, this.#largest);
-    while (this.#waitingLarge.length > 0 && this.#grantedLarge + this.#largest <= reserve) {
+    while (this.#waitingLarge.length > 0 && this.#grantedLarge.value + this.#largest <= reserve) {
       const waiter = this.#waitingLarge.shift();
       if (waiter === undefined) return;
-      this.#grantedLarge += this.#largest;
-      if (!waiter.granted(this.#largest)) this.#grantedLarge -= this.#largest;
+      this.#grantedLarge.add(this.#largest);
+      if (!waiter.granted(this.#largest)) this.#grantedLarge.add(-this.#largest);
     }
   }
 }

@@ -51,7 +51,7 @@ export class InFlight {
   #windowOctets: number;
   #next = 1;
   readonly #count: Count = new Count("publishes in flight");
-  #octets = 0;
+  readonly #octets: Count = new Count("bytes in flight");
   #subjectBytes = 0;
 
   /** A window that `adapts` starts small, and follows the times of the answers. */
@@ -75,7 +75,7 @@ export class InFlight {
 
   /** Of subjects, headers and bodies. */
   get bytes(): number {
-    return this.#octets + this.#subjectBytes;
+    return this.#octets.value + this.#subjectBytes;
   }
 
   /** The number that the next publish gets. */
@@ -90,7 +90,7 @@ export class InFlight {
 
   /** Whether the publishes in flight fill the window, or that part of it. */
   isFull(part: number = 1): boolean {
-    return this.#count.value >= WINDOW_MESSAGES * part || this.#octets >= this.#windowOctets * part;
+    return this.#count.value >= WINDOW_MESSAGES * part || this.#octets.value >= this.#windowOctets * part;
   }
 
   add(publish: Publish): number {
@@ -98,7 +98,7 @@ export class InFlight {
     publish.number = number;
     this.#ring[number % RING_SLOTS] = publish;
     this.#count.add(1);
-    this.#octets += publish.size;
+    this.#octets.add(publish.size);
     this.#subjectBytes += publish.subject.length;
     return number;
   }
@@ -112,7 +112,7 @@ export class InFlight {
   remove(publish: Publish): void {
     this.#ring[publish.number % RING_SLOTS] = undefined;
     this.#count.add(-1);
-    this.#octets -= publish.size;
+    this.#octets.add(-publish.size);
     this.#subjectBytes -= publish.subject.length;
   }
 

@@ -3,6 +3,7 @@
  * elections and its room by itself.
  */
 
+import { Count } from "@amqp/util";
 import { Code, tooLarge } from "../api/errors.ts";
 import type { Outgoing } from "../connection/wire.ts";
 import type { BatchResult, BatchTerms } from "../publish/batch.ts";
@@ -18,7 +19,7 @@ export class StreamWriter {
   readonly #options: PublisherOptions;
   /** The atomic writes that JetStream has not answered. */
   readonly #running: Set<Batch> = new Set();
-  #admittedBytes = 0;
+  readonly #admittedBytes: Count = new Count("admitted batch bytes");
   readonly #cleanUps: readonly (() => void)[];
   #isClosed: boolean = false;
 
@@ -32,7 +33,7 @@ export class StreamWriter {
       for (const write of [publisher, ...this.#running]) event(write);
     };
     const writer: SpaceWriter = {
-      pendingBytes: () => publisher.pendingBytes + this.#admittedBytes,
+      pendingBytes: () => publisher.pendingBytes + this.#admittedBytes.value,
       retry: () => publisher.retry(),
       full: (isFull) => listener?.full?.(isFull),
     };
@@ -85,11 +86,11 @@ export class StreamWriter {
       if (admission === "admitted") break;
       await stream.space.read();
     }
-    this.#admittedBytes += bytes;
+    this.#admittedBytes.add(bytes);
     const result = await this.publisher.inOrder<BatchResult>(async () =>
       stream.refusesPublishes ? { outcome: "refused" } : await this.write(messages, { before }),
     );
-    this.#admittedBytes -= bytes;
+    this.#admittedBytes.add(-bytes);
     if (result.outcome === "full") stream.space.refused(bytes);
     if (result.outcome !== "stored" || sync === undefined) return result;
     return await sync().then(

@@ -29,7 +29,7 @@ export function reportRefusedPurge(log: Log, fields: object): void {
 }
 
 /** Logs and counts a failed assertion of work that no connection owns. */
-export function reportFailedAssertion(log: Log, fields: { readonly err: Error; readonly queue: string }): void {
+export function reportFailedAssertion(log: Log, fields: { readonly err: Error; readonly queue?: string }): void {
   const task = "assertion";
   countFailure(task);
   log.error({ ...fields, task }, `${fields.err.message}; this is a bug, please report it`);

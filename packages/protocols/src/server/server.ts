@@ -7,8 +7,8 @@
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { FrontEnd, Log, Profile, TrafficCounts } from "@amqp/core/ports";
-import { untilDone } from "@amqp/jetstream/util";
-import { sleep } from "@amqp/util";
+import { reportFailedAssertion, untilDone } from "@amqp/jetstream/util";
+import { sleep, watchCounts } from "@amqp/util";
 import {
   type AuthenticatedUser,
   type Authenticator,
@@ -94,11 +94,13 @@ export class Server {
   readonly #ports: Set<Port> = new Set<Port>();
   readonly #registry: ConnectionRegistry = new ConnectionRegistry();
   readonly #statisticsLog: StatisticsLog;
+  readonly #unwatchCounts: () => void;
   #rateLimiter: LoginRateLimiter | undefined;
 
   constructor(options: ServerOptions) {
     this.#options = options;
     this.#statisticsLog = new StatisticsLog(this.#registry, options.log);
+    this.#unwatchCounts = watchCounts((err) => reportFailedAssertion(options.log, { err }));
   }
 
   /**
@@ -165,6 +167,7 @@ export class Server {
   async close(reason?: string): Promise<void> {
     await Promise.all([...this.#ports].map((port) => port.close(reason)));
     this.#statisticsLog.stop();
+    this.#unwatchCounts();
   }
 }
 

@@ -2,6 +2,7 @@
  * Where each unsettled message of a queue is: ready, held by a gateway, or becoming a dead letter. These are the only transitions
  * of an entry; `queue-state.ts` decides which to make.
  */
+import { Count } from "@amqp/util";
 import type { Settlement } from "../../ports/jetstream.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import { keepOwnBytes } from "../../util/own-bytes.ts";
@@ -46,7 +47,9 @@ export class Ledger {
   #amendedBytes = 0;
   #cachedBytes = 0;
   #mayHaveViews: boolean = false;
-  #shared: SharedCache = { bytes: 0 };
+  #shared: SharedCache | undefined;
+  /** Its part of the shared cache. */
+  readonly #sharedBytes: Count = new Count("cached message bytes");
 
   constructor(consumers: Consumers, acks: RecentAcks, effects: StorageEffects) {
     this.#consumers = consumers;
@@ -82,7 +85,7 @@ export class Ledger {
     const isShared = entry.holder?.isRemote === false && entry.consumer !== undefined;
     const bytes = isShared ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;
     this.#charge(entry, 0);
-    const maxBytes = this.#shared.bytes + bytes > MAX_SHARED_BYTES ? MIN_CACHED_BYTES : MAX_CACHED_BYTES;
+    const maxBytes = (this.#shared?.bytes ?? 0) + bytes > MAX_SHARED_BYTES ? MIN_CACHED_BYTES : MAX_CACHED_BYTES;
     const fits = isDue || bytes === 0 || this.#cachedBytes + bytes <= maxBytes;
     this.hasEvicted ||= !fits;
     entry.message = fits ? message : undefined;
@@ -98,10 +101,16 @@ export class Ledger {
   }
 
   /** From now on, the cached bytes count there instead. */
-  share(shared: SharedCache): void {
-    this.#shared.bytes -= this.#cachedBytes;
+  share(shared: SharedCache | undefined): void {
+    this.#addShared(-this.#cachedBytes);
     this.#shared = shared;
-    shared.bytes += this.#cachedBytes;
+    this.#addShared(this.#cachedBytes);
+  }
+
+  #addShared(bytes: number): void {
+    if (this.#shared === undefined) return;
+    this.#shared.bytes += bytes;
+    this.#sharedBytes.add(bytes);
   }
 
   /** Replaces the entry's stored properties, unless there are none. */
@@ -176,7 +185,7 @@ export class Ledger {
 
   #charge(entry: Entry, bytes: number): void {
     this.#cachedBytes += bytes - entry.cachedBytes;
-    this.#shared.bytes += bytes - entry.cachedBytes;
+    this.#addShared(bytes - entry.cachedBytes);
     entry.cachedBytes = bytes;
   }
 

@@ -117,7 +117,7 @@ export class QueueState {
 
   ended(): void {
     for (const level of this.levels) this.checkpoint(level);
-    this.ledger.share({ bytes: 0 });
+    this.ledger.share(undefined);
   }
 
   /**
