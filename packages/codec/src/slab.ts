@@ -117,10 +117,11 @@ export function putShortstr(slab: Buffer, at: number, text: Shortstr): number {
   const length = text.length;
   if (length <= MAX_ASCII_LOOP_CHARS) {
     let i = 0;
-    for (; i < length; i++) {
+    while (i < length) {
       const code = text.charCodeAt(i);
       if (code > 0x7f) break;
       slab[at + 1 + i] = code;
+      i++;
     }
     if (i === length) {
       slab[at] = length;

@@ -167,7 +167,8 @@ export class Writer {
   #bodyFrames(channel: number, pieces: readonly Uint8Array[], size: number, room: number): void {
     let index = 0;
     let offset = 0; // within pieces[index]
-    for (let left = size; left > 0; ) {
+    let left = size;
+    while (left > 0) {
       let missing = Math.min(room, left); // of this frame
       left -= missing;
       this.#frameHeader(FrameType.BODY, channel, missing);

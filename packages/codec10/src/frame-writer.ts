@@ -198,7 +198,12 @@ export class FrameWriter {
     const absent = ABSENT[name];
     let fields = count;
     let end = at;
-    if (this.#padded) for (; fields < absent.length; fields++) buffer[end++] = absent[fields] as number;
+    if (this.#padded) {
+      while (fields < absent.length) {
+        buffer[end++] = absent[fields] as number;
+        fields++;
+      }
+    }
     putFrameHeader(buffer, start, end - start + payload, FrameType.AMQP, channel);
     buffer[start + 8] = 0x00;
     buffer[start + 9] = 0x53;

@@ -90,7 +90,10 @@ export class Reader {
 
   /** Leaves a list, and passes over fields that a later version of the type may have. */
   closeList(outerEnd: number, outerLeft: number): void {
-    for (; this.left > 0; this.left--) this.skip();
+    while (this.left > 0) {
+      this.skip();
+      this.left--;
+    }
     if (this.position !== this.end) throw decodeError("a list is larger than its fields");
     this.end = outerEnd;
     this.left = outerLeft;
@@ -465,9 +468,10 @@ export class Reader {
     if (length === 0) return [];
     const descriptors: Value[] = [];
     let code = this.octet();
-    for (; code === DESCRIBED; code = this.octet()) {
+    while (code === DESCRIBED) {
       this.#enter();
       descriptors.push(this.value());
+      code = this.octet();
     }
     const values: Value[] = [];
     for (let i = 0; i < length; i++) {

@@ -88,7 +88,9 @@ async function readLines<Last, Step>(
 ): Promise<Last | undefined> {
   const response = await request(path, init, "application/x-ndjson");
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = "", isEnded = false; !isEnded; ) {
+  let rest = "";
+  let isEnded = false;
+  while (!isEnded) {
     const chunk = await reader?.read().catch(() => undefined);
     if (chunk === undefined) break;
     isEnded = chunk.done;

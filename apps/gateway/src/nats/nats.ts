@@ -180,7 +180,8 @@ async function untilJetStreamAnswers(
   electionTimeoutMs: number,
   log: Logger,
 ): Promise<void> {
-  for (let end = performance.now() + electionTimeoutMs, tries = 1; ; tries++) {
+  const end = performance.now() + electionTimeoutMs;
+  for (let tries = 1; ; tries++) {
     try {
       await clientRequests(connection, { domain: domain || undefined, timeout: SERVER_TIMEOUT_MS }).account();
       return;

@@ -47,12 +47,14 @@ export class Consuming {
   ): Promise<Refusal | Subscription> {
     const { name } = options;
     if (name === undefined) return await this.#subscribeInTurn(client, queue, subscriber, options);
-    for (let isRepeated = false; ; isRepeated = true) {
+    let isRepeated = false;
+    for (;;) {
       const hasDisplaced = await this.#displaceAll(toWord("queue", queue), name);
       const subscription = await this.#subscribeInTurn(client, queue, subscriber, options);
       // Another replica may have subscribed by that name at the same time.
       const mayHelp = isRefusal(subscription) && subscription.name === "exclusive-use" && (hasDisplaced || !isRepeated);
       if (!mayHelp) return subscription;
+      isRepeated = true;
     }
   }
 

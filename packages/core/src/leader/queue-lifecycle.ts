@@ -175,7 +175,8 @@ export class QueueLifecycle {
     const mayBeSingleCopy = this.#singleCopies.takes(queue);
     // The last attempt creates it replicated.
     const attempts = mayBeSingleCopy ? MAX_PLACEMENTS : MAX_CREATE_ATTEMPTS;
-    for (let tries = 1, refusals = 0; ; tries++) {
+    let refusals = 0;
+    for (let tries = 1; ; tries++) {
       const isSingleCopy = mayBeSingleCopy && tries < attempts;
       try {
         return await this.#filters.create(queue, { filters, isSingleCopy, startsAbove }, revision);

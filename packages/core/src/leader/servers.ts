@@ -70,7 +70,8 @@ export class Servers {
   /** The present run of that server, or of any; undefined if it does not answer. */
   async run(wanted?: string, timeoutMs: number = REPLY_TIMEOUT_MS): Promise<ServerRun | undefined> {
     const began = this.#now();
-    for (let isAsked = false; ; ) {
+    let isAsked = false;
+    for (;;) {
       for (const [name, { id, at }] of this.#heard)
         if ((wanted ?? name) === name && at > began - REPLY_MAX_AGE_MS) return { name, id };
       const left = began + timeoutMs - this.#now();

@@ -399,7 +399,8 @@ export class ReplicaInspector implements Inspector {
     const items = [...(this.#items(kind, queue) ?? [])].map(([, item]) => item as T);
     const missing: string[] = [];
     const ask = async (replica: string): Promise<void> => {
-      for (let after: Place | undefined; ; ) {
+      let after: Place | undefined;
+      for (;;) {
         const page = await replicas.ask<Page>(replica, "inspect", { kind, after, queue }, GATEWAY_TIMEOUT_MS);
         if (page === undefined) {
           missing.push(replica);

@@ -196,8 +196,10 @@ function readHiddenKeys(block: Buffer, at: number): Pick<Routed, "hiddenKeys"> |
   if (block[at + 7] !== LETTER_B || block.toString("latin1", at, start) !== HIDDEN_KEYS) return undefined;
   let bytes = Buffer.from(block.toString("latin1", start, block.indexOf(13, start)), "base64");
   const hiddenKeys: string[] = [];
-  for (; bytes[0] !== undefined; bytes = bytes.subarray(1 + bytes[0]))
+  while (bytes[0] !== undefined) {
     hiddenKeys.push(bytes.toString("utf8", 1, 1 + bytes[0]));
+    bytes = bytes.subarray(1 + bytes[0]);
+  }
   return { hiddenKeys };
 }
 

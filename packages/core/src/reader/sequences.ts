@@ -63,7 +63,8 @@ export class Sequences {
     let place = 0;
     for (let index = 0; index < bounds.length; index += 2) {
       const last = bounds[index + 1] as number;
-      for (let first = bounds[index] as number; first <= last; ) {
+      let first = bounds[index] as number;
+      while (first <= last) {
         const [above, until] = ranges[place] ?? [last, last];
         if (first <= above) this.#append(first, Math.min(last, above));
         if (until <= last) place++;

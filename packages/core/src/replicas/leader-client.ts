@@ -135,7 +135,8 @@ export class LeaderClient {
   /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */
   async #findLeader(): Promise<boolean> {
     const { topology, election, replicas, isRolledBack } = this.#parts;
-    for (const end = performance.now() + MAX_SEARCH_MS; performance.now() < end && !isRolledBack(); ) {
+    const end = performance.now() + MAX_SEARCH_MS;
+    while (performance.now() < end && !isRolledBack()) {
       if (!(await this.#lifetime.sleep(POLL_INTERVAL_MS))) break;
       await election.campaign();
       const leader = topology.leader();

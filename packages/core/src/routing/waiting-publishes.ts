@@ -58,7 +58,8 @@ export class WaitingPublishes {
 
   async #drain(publisher: unknown, line: Waiting[], first: Wait | undefined): Promise<void> {
     this.#lines.set(publisher, line);
-    for (let wait = first; line.length > 0; ) {
+    let wait = first;
+    while (line.length > 0) {
       let done = 0;
       try {
         await wait;

@@ -115,7 +115,8 @@ async function confirmAbsence({ client, send }: StreamRead): Promise<string> {
 /** The API has an offset but no page size. So the list is read from its end, in steps that are certain to fit. */
 async function listSubjects(read: StreamRead, request: { readonly offset?: number }): Promise<string> {
   const { offset: wanted = 0 } = request;
-  for (let offset = BEYOND_LAST_SUBJECT; ; ) {
+  let offset = BEYOND_LAST_SUBJECT;
+  for (;;) {
     const reply = await read.send(JSON.stringify({ ...request, offset }));
     const { total = 0 } = JSON.parse(reply) as { readonly total?: number };
     if (Math.min(offset, total) <= wanted) return reply;

@@ -203,12 +203,15 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const browser = granted(await this.#virtualHost.browse(this.#client, queue));
     try {
       // Batches grow, because the size of the messages is unknown at first.
-      for (let wanted = 4, largest = 0; ; wanted = Math.min(2 * wanted, batchSize(largest))) {
+      let wanted = 4;
+      let largest = 0;
+      for (;;) {
         const read = await browser.read(wanted);
         if (read === undefined) throw new ExplorerError("not-found", `the queue '${queue}' was deleted`);
         largest = Math.max(largest, ...read.map(sizeOf));
         yield* read;
         if (read.length < wanted) return;
+        wanted = Math.min(2 * wanted, batchSize(largest));
       }
     } finally {
       browser.close();

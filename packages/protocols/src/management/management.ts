@@ -305,7 +305,8 @@ export class Management {
       const messages: ManagedMessage[] = [];
       // This many messages fit, whatever their size.
       const atOnce = Math.max(1, Math.floor(MAX_READ_BYTES / this.#virtualHost.maxMessageSize));
-      for (let room = MAX_READ_BYTES; messages.length < count && room > 0; ) {
+      let room = MAX_READ_BYTES;
+      while (messages.length < count && room > 0) {
         const wanted = Math.min(atOnce, count - messages.length);
         const read = await browser.read(wanted);
         if (read === undefined) return refuse("no-queue", { queue: toWord("queue", queue) });
@@ -349,7 +350,8 @@ export class Management {
       return answers.get(key) === true;
     };
     // If hidden entries have filled the first answer, the second one has no limit.
-    for (let { count } = query; ; count = undefined) {
+    let { count } = query;
+    for (;;) {
       const { items: all = [], missing = [] } = (await this.inspector.discards?.({ ...query, count })) ?? {};
       const items: DiscardReport[] = [];
       for (let start = 0; start < all.length && items.length !== query.count; start += DISCARDS_PER_TURN) {
@@ -364,6 +366,7 @@ export class Management {
         }
       }
       if (all.length !== count || items.length === count) return { items, missing };
+      count = undefined;
     }
   }
 
@@ -392,7 +395,8 @@ export class Management {
     const taken: Delivery[] = [];
     const messages: TakenMessage[] = [];
     try {
-      for (let room = MAX_READ_BYTES; messages.length < count && room > 0; ) {
+      let room = MAX_READ_BYTES;
+      while (messages.length < count && room > 0) {
         const got = await this.#virtualHost.get(this.#client, queue, { acknowledge: true });
         if (isRefusal(got)) {
           await this.#virtualHost.requeue(taken);

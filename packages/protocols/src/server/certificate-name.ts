@@ -80,7 +80,8 @@ function attributeNumbers({ raw }: X509Certificate, part: "subject" | "issuer"):
 /** The contents of consecutive DER values. */
 function contents(der: Buffer = Buffer.alloc(0)): Buffer[] {
   const values: Buffer[] = [];
-  for (let at = 0; at < der.length; ) {
+  let at = 0;
+  while (at < der.length) {
     const short = der[at + 1] ?? 0;
     const start = at + 2 + Math.max(0, short - 0x80);
     at = start + (short < 0x80 ? short : der.subarray(at + 2, start).reduce((length, byte) => length * 256 + byte, 0));

@@ -56,13 +56,16 @@ export class Records {
   /** The sequences of the deferred messages, among `count` records from a stream sequence on. It may lack the latest ones. */
   async deferred(from: number = 1, count: number = Number.POSITIVE_INFINITY): Promise<ReadonlySet<number>> {
     const found = new Set<number>();
-    for (let next = from, left = count; ; left -= BROWSED_RECORDS) {
+    let next = from;
+    let left = count;
+    for (;;) {
       const page = await this.#store.browse(`${this.#subject}.*`, next, Math.min(left, BROWSED_RECORDS));
       for (const { subject, sequence, payload } of page) {
         if (decode(payload).state === "deferred") found.add(Number(subject.slice(this.#subject.length + 1)));
         next = sequence + 1;
       }
       if (page.length < BROWSED_RECORDS) return found;
+      left -= BROWSED_RECORDS;
     }
   }
 

@@ -109,7 +109,8 @@ class Parser {
   /** Skips code such as `fun(X) -> X end`, if that comes next. */
   #skipBlock(): boolean {
     if (!this.#match(BLOCK_START)) return false;
-    for (let open = 1; open > 0; ) {
+    let open = 1;
+    while (open > 0) {
       if (this.#match(BLOCK_START)) open++;
       else if (this.#match(/end\b/y)) open--;
       else if (![STRING, QUOTED_ATOM, CHARACTER, /\w+|[^"']/y].some((token) => this.#match(token)))

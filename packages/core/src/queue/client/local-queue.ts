@@ -374,7 +374,8 @@ export class LocalQueue implements OwnerListener {
       }
       return events.length;
     };
-    for (let isEmpty = false; !isEmpty && fetched < count && this.#subscriptions.has(id); ) {
+    let isEmpty = false;
+    while (!isEmpty && fetched < count && this.#subscriptions.has(id)) {
       // What is on its way for its former credit returns first, and keeps its place in the queue.
       subscription.generation++;
       this.#touch(subscription);

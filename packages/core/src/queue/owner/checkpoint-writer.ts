@@ -54,7 +54,8 @@ export class CheckpointWriter {
   /** For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for them. */
   async secure(): Promise<boolean> {
     const { clock, jetstream } = this.#parts;
-    for (const deadline = clock.elapsed() + jetstream.outageTimeoutMs; !(await this.settled()); ) {
+    const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
+    while (!(await this.settled())) {
       if (this.isRefused && this.#parts.isActive()) return await this.#storeInRecord();
       if (clock.elapsed() > deadline)
         throw new JetStreamUnavailable(`the checkpoint of the queue ${shownName(this.#level.name)} was not stored`);

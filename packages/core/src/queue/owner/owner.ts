@@ -411,7 +411,8 @@ export class Owner {
   async #serving(): Promise<void> {
     const { conditions, clock, jetstream } = this.#parts;
     const name = shownName(this.#queue);
-    for (const deadline = clock.elapsed() + jetstream.outageTimeoutMs; !this.#isServing; ) {
+    const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
+    while (!this.#isServing) {
       const now = clock.elapsed();
       if (this.#ordered.some(({ missingSince = now }) => now - missingSince > REPAIR_WAIT_MS))
         throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);

@@ -151,7 +151,8 @@ export class QueueState {
     }
     // The highest deliveries may have come back before they reached a client.
     let seenUpTo = highestDelivered;
-    for (let entry = this.ledger.entries.get(seenUpTo); entry?.isReady === true && !entry.isSeen; ) {
+    let entry = this.ledger.entries.get(seenUpTo);
+    while (entry?.isReady === true && !entry.isSeen) {
       seenUpTo = entry.follows ?? seenUpTo - 1;
       entry = this.ledger.entries.get(seenUpTo);
     }
@@ -395,7 +396,7 @@ export class QueueState {
     let index = 0;
     let bytes = 0;
     let entry = this.#dropDeadAndPeek(level, 0, now);
-    for (; taken < count && entry?.isDeliverable === true; entry = this.#dropDeadAndPeek(level, index, now)) {
+    while (taken < count && entry?.isDeliverable === true) {
       if (!isWithinReach(index, bytes)) break;
       if (consumer === undefined || this.consumers.accepts(consumer, this.#withGroup(entry))) {
         this.#deliver(entry, index, gateway, consumer, request);
@@ -404,6 +405,7 @@ export class QueueState {
         index++;
         bytes += entry.bodyBytes;
       }
+      entry = this.#dropDeadAndPeek(level, index, now);
     }
     this.#pulls.stepped(taken, now);
     const isSpent = !isWithinReach(index, bytes);
@@ -434,7 +436,9 @@ export class QueueState {
   #dispatch(level: Level, now: number): boolean {
     const { consumers } = this;
     const isSelective = consumers.areSelective;
-    for (let index = 0, bytes = 0; isWithinReach(index, bytes); ) {
+    let index = 0;
+    let bytes = 0;
+    while (isWithinReach(index, bytes)) {
       const entry = this.#dropDeadAndPeek(level, index, now);
       if (entry === undefined && level.hasMore && level !== this.levels[this.levels.length - 1]) this.awaited = level;
       if (entry === undefined) return !level.hasMore;
