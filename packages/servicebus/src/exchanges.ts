@@ -2,6 +2,7 @@
 // to all such exchanges, and one replica at a time copies its messages to the subscriptions, in order and by their rules. A mark
 // is stored with each message's copies, so a redelivery, as after a kill, is not copied twice.
 
+import { Count } from "@amqp/util";
 import {
   type BindingSpec,
   type Client,
@@ -59,6 +60,7 @@ export class TopicExchanges implements Subscriber {
   /** Exchanges of which the log has said that they cannot be bound. */
   readonly #reported: Set<string> = new Set<string>();
   #subscription: Subscription | undefined;
+  readonly #consumers: Count = new Count("internal consumers");
   #following: Promise<void> = Promise.resolve();
   /** The versions of the topology and the records at the last {@link follow}. */
   #seen: string | undefined;
@@ -105,6 +107,7 @@ export class TopicExchanges implements Subscriber {
     await this.#copying;
     // If no leader answers, the subscription ends with this replica's lease.
     await this.#subscription?.cancel().catch(() => undefined);
+    this.#consumers.add(-this.#consumers.value);
     for (const delivery of this.#waiting) delivery.settle("release");
     await this.#options.virtualHost.closeClient(this.#client);
   }
@@ -248,6 +251,7 @@ export class TopicExchanges implements Subscriber {
 
   async #subscribe(): Promise<void> {
     if (this.#subscription !== undefined) return;
+    if (this.#consumers.value === 0) this.#consumers.add(1);
     const options = { acknowledge: true, exclusive: false, credits: [this.#credit] };
     const subscription = await this.#options.virtualHost.subscribe(this.#client, QUEUE, this, options);
     if (isRefusal(subscription)) this.#hasFailed(subscription);

@@ -22,6 +22,7 @@ export const CLIENT_COUNTS = [
 
 export type CountName =
   | (typeof CLIENT_COUNTS)[number]
+  | "internal consumers"
   | "publishes in flight"
   | "bytes in flight"
   | "admitted batch bytes"

@@ -1,5 +1,6 @@
 /** This broker's end of a shovel or a migration: takes and stores messages with their encoded AMQP 0-9-1 properties unchanged. */
 
+import { Count } from "@amqp/util";
 import { decodeProperties, encodeProperties, getField, peekProperty } from "@amqp/codec";
 import {
   type Client,
@@ -149,9 +150,12 @@ export class Relay {
       activity: subscription.activity?.(),
     });
     this.#client.consumers?.add(describe);
+    const running = new Count("internal consumers");
+    running.add(1);
     credit.grant(prefetch);
     return async () => {
       this.#client.consumers?.delete(describe);
+      running.add(-running.value);
       const cancelled = subscription.cancel();
       const unacked = [...held];
       held.clear();
