@@ -29,7 +29,8 @@ export async function leftByClients(timeoutMs: number = BALANCE_TIMEOUT_MS): Pro
   if (!hasBooted) return undefined;
   // The totals do not say which client holds a count, so nothing is known while one is connected or a shovel runs.
   const isBalanced = (counts = openCounts()): boolean =>
-    (counts.connections ?? counts["internal consumers"]) !== undefined || CLIENT_COUNTS.every((name) => counts[name] === undefined);
+    (counts.connections ?? counts["internal consumers"]) !== undefined ||
+    CLIENT_COUNTS.every((name) => counts[name] === undefined);
   return await until(() => isBalanced(), timeoutMs).then(
     () => undefined,
     () => `counts are not zero after all clients have left: ${JSON.stringify(openCounts())}`,

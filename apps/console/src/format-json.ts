@@ -3,7 +3,7 @@
 const TOKENS = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
 const MAX_INDENT_LEVELS = 24;
 
-/** Undefined if the text is not JSON. */
+/** Indents JSON. Undefined if the text is not JSON. */
 export function formatJson(text: string): string | undefined {
   try {
     JSON.parse(text);

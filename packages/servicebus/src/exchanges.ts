@@ -2,7 +2,6 @@
 // to all such exchanges, and one replica at a time copies its messages to the subscriptions, in order and by their rules. A mark
 // is stored with each message's copies, so a redelivery, as after a kill, is not copied twice.
 
-import { Count } from "@amqp/util";
 import {
   type BindingSpec,
   type Client,
@@ -17,7 +16,7 @@ import {
 } from "@amqp/core/ports";
 import { TaskStatus } from "@amqp/jetstream/util";
 import { DeliveryEncoder } from "@amqp/protocols/shared";
-import { retry } from "@amqp/util";
+import { Count, retry } from "@amqp/util";
 import { namespaceOf, pathOf } from "./descriptions/addresses.ts";
 import { allows, type Entities } from "./entities/entities.ts";
 import type { EntityRecords } from "./entities/records.ts";

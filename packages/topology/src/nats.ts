@@ -200,7 +200,10 @@ class KvBucket implements Bucket {
     return { key, value: gone ? undefined : found.payload, revision: found.sequence };
   }
 
-  /** Rejects if the bucket was purged, so that no reader takes its queues for deleted. Only a purge removes the manifest. */
+  /**
+   * Reads the bucket's last revision.
+   * Rejects if the bucket was purged, so that no reader takes its queues for deleted. Only a purge removes the manifest.
+   */
   async lastRevision(): Promise<number> {
     const whole = this.#whole;
     const { state } = await this.#stream.info();

@@ -36,7 +36,10 @@ export function implicitFilter(queue: string, root: string = ROOT): string {
   return `${root}._.${toWords(queue)}`;
 }
 
-/** Only a whole word is a wildcard; any other `*` or `#` is an ordinary character, as in RabbitMQ. */
+/**
+ * Translates a topic binding's key into NATS filters.
+ * Only a whole word is a wildcard; any other `*` or `#` is an ordinary character, as in RabbitMQ.
+ */
 function topicFilters(prefix: string, bindingKey: string): readonly string[] | Fault {
   const words = bindingKey.split(".");
   const isOpen = words.at(-1) === "#";

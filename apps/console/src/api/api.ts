@@ -13,7 +13,7 @@ class NotLoggedIn extends Error {}
 /** The gateway cannot answer now, as a rule because NATS is unavailable. */
 export class Unavailable extends Error {}
 
-/** Without a user, the password may be a token. @throws Error that says why not */
+/** Logs in to the management API. Without a user, the password may be a token. @throws Error that says why not */
 export async function logIn(user: string, password: string, session?: ProviderSession): Promise<void> {
   const octets = new TextEncoder().encode(`${user}:${password}`);
   const isToken = user === "" && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);

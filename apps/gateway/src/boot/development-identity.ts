@@ -4,7 +4,7 @@ import type { ManagedIdentity } from "@amqp/admin/managed-identity";
 import type { Config } from "../config/config.ts";
 import type { Logger } from "../telemetry/log.ts";
 
-/** Undefined unless it is configured. @throws BootError */
+/** Opens the managed identity for development. Undefined unless it is configured. @throws BootError */
 export async function openIdentity({ serviceBus }: Pick<Config, "serviceBus">): Promise<ManagedIdentity | undefined> {
   const folder = serviceBus?.identityFolder;
   if (folder === undefined) return undefined;

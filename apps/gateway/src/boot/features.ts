@@ -19,7 +19,10 @@ import type { Logger } from "../telemetry/log.ts";
 /** An unanswered request is repeated after this time. */
 const REQUEST_TIMEOUT_MS = 2_000;
 
-/** Undefined if the account has no broker yet, or the settings leave nothing open. */
+/**
+ * Completes the settings with the features that the broker has stored.
+ * Undefined if the account has no broker yet, or the settings leave nothing open.
+ */
 export async function withStoredFeatures(
   config: ConfigOnNats,
   connection: NatsConnections["publishing"],

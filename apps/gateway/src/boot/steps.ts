@@ -74,7 +74,7 @@ export class Steps {
     return this.#signal?.aborted === true;
   }
 
-  /** Throws if the signal was aborted during the last step. */
+  /** Ends the start. Throws if the signal was aborted during the last step. */
   done(): void {
     this.#signal?.throwIfAborted();
   }

@@ -338,7 +338,7 @@ async function logStatus(connection: NatsConnection, log: Logger): Promise<void>
   }
 }
 
-/** Also closes connections that are still opening. */
+/** Drains and closes the connections. Also closes connections that are still opening. */
 async function closeAll(connections: readonly Promise<NatsConnection>[]): Promise<void> {
   await Promise.allSettled(
     connections.map(async (opening) => {

@@ -11,7 +11,7 @@ const SMALLEST_CLUSTER = 3;
 const NO_ANSWER = "no answer";
 const NETWORK_ERRORS = /^(ECONNREFUSED|ECONNRESET|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|ENOTFOUND|EAI_AGAIN)$/;
 
-/** Never rejects, and answers within the timeout. */
+/** Finds out which NATS servers can be reached. Never rejects, and answers within the timeout. */
 export async function probeServers(address: NatsAddress, timeoutMs: number): Promise<Reachability> {
   const expected = Math.max(address.servers.length, SMALLEST_CLUSTER);
   const probes = await Promise.all(address.servers.map((url) => probe(address, url, expected, timeoutMs)));
@@ -43,7 +43,7 @@ async function probe(
   }
 }
 
-/** Undefined for other errors: a server that refuses the login or the certificate is running. */
+/** Describes an error of the network. Undefined for other errors: a server that refuses the login or the certificate is running. */
 function networkFailure(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error instanceof TimeoutError) return NO_ANSWER;

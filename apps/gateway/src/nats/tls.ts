@@ -35,7 +35,7 @@ export async function busTls(tls: NatsTls | undefined): Promise<{ tls?: TlsOptio
   };
 }
 
-/** Undefined where TLS is not what failed. */
+/** Explains a failure of TLS, with its remedy. Undefined where TLS is not what failed. */
 export function explainTls(causes: readonly Error[]): { readonly what: string; readonly remedy: string } | undefined {
   for (const cause of causes) {
     const code = "code" in cause ? String(cause.code) : "";

@@ -14,7 +14,7 @@ export interface Tracing {
   stop(): Promise<void>;
 }
 
-/** Undefined if tracing is not configured. Nothing is loaded then. */
+/** Starts the export of traces. Undefined if tracing is not configured. Nothing is loaded then. */
 export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise<Tracing | undefined> {
   const hasExporter = !["", "none"].includes(env.OTEL_TRACES_EXPORTER?.trim() ?? "");
   if (!(hasExporter || env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT)) return undefined;

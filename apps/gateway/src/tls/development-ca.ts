@@ -126,7 +126,7 @@ function prepare(forge: Forge, publicKey: pki.rsa.PublicKey, days: number): pki.
   return certificate;
 }
 
-/** Undefined where there is no such file. */
+/** Reads a text file. Undefined where there is no such file. */
 async function read(file: string): Promise<string | undefined> {
   try {
     return await readFile(file, "utf8");

@@ -11,7 +11,10 @@ interface Trusted {
   readonly warnings: readonly string[];
 }
 
-/** Empty if the folder cannot be read. Names with a leading dot are left out, as Kubernetes mounts its own under them. */
+/**
+ * Lists the files of the trust store.
+ * Empty if the folder cannot be read. Names with a leading dot are left out, as Kubernetes mounts its own under them.
+ */
 export async function trustStoreFiles({ path }: NamedFile): Promise<readonly string[]> {
   const names = await readdir(path).catch(() => []);
   return names
@@ -20,7 +23,7 @@ export async function trustStoreFiles({ path }: NamedFile): Promise<readonly str
     .map((name) => join(path, name));
 }
 
-/** Never rejects: a failed reload would keep a removed certificate trusted. */
+/** Reads the trusted certificates of the folder and the provider. Never rejects: a failed reload would keep a removed certificate trusted. */
 export async function readTrustStore({ trustStore, trustProvider }: TlsConfig): Promise<Trusted | undefined> {
   const own = trustStore && (await readFolder(trustStore));
   if (trustProvider === undefined) return own;

@@ -51,7 +51,7 @@ export function planParameters(
   return { steps, notes };
 }
 
-/** Undefined if the file has a masked password that no stored shovel supplies. */
+/** Plans the import of a shovel. Undefined if the file has a masked password that no stored shovel supplies. */
 function planShovel(
   label: string,
   { vhost, name, value }: ParameterDefinition,

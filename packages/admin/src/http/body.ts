@@ -30,7 +30,7 @@ export async function reserveBody(request: IncomingMessage): Promise<() => void>
   return release;
 }
 
-/** Undefined if the body exceeds `maxBytes`, or does not arrive within `timeoutMs`. */
+/** Reads a request's body as text. Undefined if the body exceeds `maxBytes`, or does not arrive within `timeoutMs`. */
 export async function readBody(
   request: IncomingMessage,
   maxBytes: number,

@@ -48,7 +48,7 @@ export class HttpPort {
     this.#server.maxConnections = connections;
   }
 
-  /** Rejects with the system's error where it cannot be opened. */
+  /** Starts listening. Rejects with the system's error where it cannot be opened. */
   async open(host: string, port: number): Promise<void> {
     this.#server.listen({ host, port });
     await once(this.#server, "listening");

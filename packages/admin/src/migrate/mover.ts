@@ -50,7 +50,7 @@ export class Mover {
     return this.#queues.get(labelOf(queue))?.isStopped === false;
   }
 
-  /** Rejects unless the right broker accepts the login in one of these virtual hosts. */
+  /** Tries the login at the source. Rejects unless the right broker accepts the login in one of these virtual hosts. */
   async verify(vhosts: ReadonlySet<string>): Promise<void> {
     let failure: unknown;
     for (const vhost of vhosts) {

@@ -1,7 +1,7 @@
 /** A queue's bytes by RabbitMQ's names, for the management API and the commands. */
 import type { QueueSize } from "@amqp/core/ports";
 
-/** Empty for a queue that is not measured yet. */
+/** Returns a queue's sizes by RabbitMQ's field names. Empty for a queue that is not measured yet. */
 export function toByteFields(size: QueueSize | undefined): Readonly<Record<string, number>> {
   if (size === undefined) return {};
   const { readyBytes, unackedBytes } = size;

@@ -23,7 +23,10 @@ export function resolveProfileSettings(options: ReplicaOptions, topology: Topolo
   return { profile, names };
 }
 
-/** Throws if a record needs another profile, and warns of a queue that the name rule hides from clients. */
+/**
+ * Checks the stored topology against the settings.
+ * Throws if a record needs another profile, and warns of a queue that the name rule hides from clients.
+ */
 export function checkRecords(
   { profile, names, visits, log }: ProfileSettings & Pick<ReplicaOptions, "visits" | "log">,
   topology: Topology,

@@ -170,7 +170,10 @@ export class ReplicaPeers implements Peers {
     return writing;
   }
 
-  /** Without a gateway there is no leader. A visitor takes a queue that no other one has or wants; a starting leader asks it. */
+  /**
+   * Claims a queue by asking the other replicas.
+   * Without a gateway there is no leader. A visitor takes a queue that no other one has or wants; a starting leader asks it.
+   */
   async #contest({ queue }: Ownership): Promise<Grant> {
     const { answers } = await this.#options.replicas.callAll<boolean>("claiming", { queue });
     const [rival] = [...answers].find(([, isClaiming]) => isClaiming) ?? [];

@@ -32,7 +32,10 @@ export class ConsumerRestorer {
     this.#singleCopies = singleCopies;
   }
 
-  /** Without checkpoints, only the old consumer knew the acknowledged messages. So all stored ones are delivered, and flagged. */
+  /**
+   * Rebuilds a queue's lost or damaged consumer.
+   * Without checkpoints, only the old consumer knew the acknowledged messages. So all stored ones are delivered, and flagged.
+   */
   async restore(queue: Queue, damage: string): Promise<void> {
     const context = this.#context;
     if (isVolatile(queue) && damage !== LOST_FILTER) {

@@ -19,7 +19,10 @@ const MAX_GAPS = 100;
 
 type Gap = readonly [above: number, until: number];
 
-/** False while the record is full, or a replica of an earlier release would ignore the gap. */
+/**
+ * Checks whether the queue's record can take another gap.
+ * False while the record is full, or a replica of an earlier release would ignore the gap.
+ */
 export async function canExclude(context: LeaderContext, queue: string): Promise<boolean> {
   return context.replicas.areCurrent && neededGaps(context, queue, await stateOf(context, queue)).length < MAX_GAPS;
 }

@@ -182,7 +182,7 @@ export class Policies {
     });
   }
 
-  /** Without the RabbitMQ profile, neither policies nor the profile's defaults apply. */
+  /** Returns the settings that apply to a queue. Without the RabbitMQ profile, neither policies nor the profile's defaults apply. */
   #effective(queue: Queue): { readonly policy?: Queue["policy"]; readonly applied?: Queue["applied"] } {
     const { topology, profile } = this.#context;
     if (queue.level !== undefined) return { policy: levelPolicy(topology.queue(queue.level.queue) ?? queue) };

@@ -26,7 +26,7 @@ export class Rebinds {
     this.#context = context;
   }
 
-  /** Must run outside the queue's mutex, which its owner may need. */
+  /** Shortens the records of a queue's repeated bindings. Must run outside the queue's mutex, which its owner may need. */
   async shorten(name: string): Promise<void> {
     const queue = this.#context.topology.queue(name);
     if (queue?.state !== "ready" || this.#running.has(name)) return;

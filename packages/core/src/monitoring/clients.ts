@@ -114,7 +114,7 @@ export class Clients {
     return client;
   }
 
-  /** Idempotent. */
+  /** Forgets a client, and adds its traffic to the totals. Idempotent. */
   close(id: string): void {
     const traffic = this.#open.get(id)?.counts;
     this.#open.delete(id);

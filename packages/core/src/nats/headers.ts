@@ -155,7 +155,7 @@ function spilledBytes(head: Buffer, payloadBytes: number): number {
   return length >= NO_PROPERTIES.length && length <= payloadBytes ? length : 0;
 }
 
-/** Undefined if the payload is only the body. */
+/** Splits a payload into the properties that did not fit a header, and the body. Undefined if the payload is only the body. */
 function readSpilled(head: Buffer, payload: Uint8Array): Pick<PulledMessage, "properties" | "body"> | undefined {
   const length = spilledBytes(head, payload.length);
   if (length === 0) return undefined;

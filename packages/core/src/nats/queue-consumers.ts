@@ -80,7 +80,7 @@ export class QueueConsumers {
     return [...all].map(([name, info]) => this.#toListed(name, info));
   }
 
-  /** Undefined if there is none, or it is not durable. */
+  /** Reads a consumer's state, even while it has no leader. Undefined if there is none, or it is not durable. */
   async stateOrLeaderless(name: string): Promise<ConsumerState | undefined> {
     const info = await this.#stream.consumers.infoOrLeaderless(name);
     return info && this.#toListed(name, info);

@@ -129,7 +129,7 @@ function exchangeWord(name: unknown): string | undefined {
   return typeof name === "string" ? toWord("exchange", name) : undefined;
 }
 
-/** Without its undefined fields, as it is after JSON. */
+/** Drops the undefined fields, as JSON does. */
 function defined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
 }

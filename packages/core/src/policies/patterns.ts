@@ -10,7 +10,7 @@ const PCRE_ONLY = /(?<!\\)(?:\\\\)*\\[AZzQEGKRhHpP]|\[\[:\w+:\]/;
 let context: Context | undefined;
 let isTimed = false;
 
-/** Undefined if the pattern is invalid or not supported. */
+/** Compiles a policy's pattern. Undefined if the pattern is invalid or not supported. */
 export function compilePattern(pattern: string): RegExp | undefined {
   if (PCRE_ONLY.test(pattern)) return undefined;
   const ignoresCase = pattern.startsWith("(?i)");

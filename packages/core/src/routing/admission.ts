@@ -56,7 +56,10 @@ export class Admission {
     this.#source = source;
   }
 
-  /** Only a count rejects, never the sum of a count and later admissions: consumers may have taken those. */
+  /**
+   * Checks whether a load fits the queue's length limit.
+   * Only a count rejects, never the sum of a count and later admissions: consumers may have taken those.
+   */
   fits(load: Load, arrival: number): boolean | Wait {
     if (this.#reservation !== undefined) {
       const { room, isAll, upTo, expiresAt, admitted } = this.#reservation;

@@ -46,7 +46,7 @@ export function encodeDelayed({ address, content: { properties, body, format } }
   return [encoded, properties, ...body];
 }
 
-/** Undefined if another NATS client wrote something else. */
+/** Decodes a delayed message. Undefined if another NATS client wrote something else. */
 export function decodeDelayed(payload: Uint8Array): Delayed | undefined {
   try {
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);

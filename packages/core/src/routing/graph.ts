@@ -52,7 +52,7 @@ export class ExchangeGraph {
     return this.#nodeOf(exchange)?.isPlain !== false;
   }
 
-  /** Without `content`, the message counts as having no properties. One that `hasWaited` is not held back again. */
+  /** Finds what the routes reach. Without `content`, the message counts as having no properties. One that `hasWaited` is not held back again. */
   reach(routes: Routes, content?: MessageContent, hasWaited: boolean = false): Reach {
     this.#refresh();
     const [first] = routes;

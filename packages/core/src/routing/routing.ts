@@ -502,7 +502,7 @@ export class Routing {
     return waits.length > 0 ? Promise.all(waits) : { queues, full };
   }
 
-  /** False if the message is stored on its own subject, whichever queues that reaches. */
+  /** Checks whether a publish needs the list of its queues. False if the message is stored on its own subject, whichever queues that reaches. */
   #needsQueues(routes: Routes, message: Message): boolean {
     const { directSubjects } = this.#sides;
     if (this.#admissions.size > 0 || (directSubjects.size > 0 && directSubjects.has(routes[0].subject))) return true;

@@ -31,6 +31,7 @@ export class ConsumerLag {
   }
 
   /**
+   * Checks whether a consumer lags behind its stream.
    * True, after a pause, if `holdsAny(until)` finds a message up to `until` that the consumer has not: try again. False
    * if there is none, or after longer than any consumer is behind.
    */

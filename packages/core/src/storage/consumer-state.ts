@@ -35,6 +35,7 @@ export function isLostCopy(queue: Pick<Queue, "server">, { server, isLeaderless 
 }
 
 /**
+ * Reads the state of a queue's consumer.
  * Undefined if there is none, or if it is a single copy that is lost. NATS does not answer for one whose server is gone, so a caller
  * that holds the queue's mutex, and thereby delays the rebuild, has to pass `servers`.
  */
@@ -74,6 +75,7 @@ export async function findConsumer(
 }
 
 /**
+ * Reads the state of a consumer that must exist.
  * Undefined if the queue is deleted. `repair` has the leader rebuild a consumer that NATS had in memory.
  * @throws ConsumerMissing
  */

@@ -157,7 +157,10 @@ export class HeaderScan {
       for (const span of spans) if (isOpen(span)) span.upTo = Math.max(span.upTo, last);
   }
 
-  /** Empty only if the stream has no message in that range. Any server may list, so the leader confirms the end and the widest gap. */
+  /**
+   * Lists the headers of the next messages.
+   * Empty only if the stream has no message in that range. Any server may list, so the leader confirms the end and the widest gap.
+   */
   async read(above: number, end: number, count: number = BATCH_MESSAGES): Promise<readonly StoredMessage[]> {
     const stream = this.#stream;
     for (let failures = 0; failures < MAX_FAILED_LISTS; failures++) {

@@ -306,7 +306,7 @@ export class DueMessages {
     return "stored";
   }
 
-  /** None if the exchange was deleted, or the queue of a retry. */
+  /** Returns the routes of a due message. None if the exchange was deleted, or the queue of a retry. */
   #routesOf({ exchange, keys, retry }: Delayed["address"]): readonly Route[] {
     const { topology, routing, log } = this.#parts;
     if (retry !== undefined && topology.queue(toWord("queue", keys[0] ?? ""))?.id !== retry.queueId) return [];

@@ -59,7 +59,7 @@ export class StreamQueues {
     }));
   }
 
-  /** Undefined if the queue was deleted meanwhile. */
+  /** Starts a consumer of a stream queue. Undefined if the queue was deleted meanwhile. */
   async subscribe(queue: Queue, subscriber: Subscriber, options: SubscribeOptions): Promise<Subscription | undefined> {
     const stream = this.streamOf(queue);
     const log = childLogger(this.#log, { queue: toName(queue.name) });

@@ -178,7 +178,7 @@ export function portServedFrom(folder: string): number | undefined {
     .find((port) => port !== undefined);
 }
 
-/** Undefined too while the file is half written. */
+/** Reads the client port from nats-server's ports file. Undefined while the file is missing or half written. */
 function portIn(file: string): number | undefined {
   try {
     const { nats } = JSON.parse(readFileSync(file, "utf8")) as { readonly nats?: readonly string[] };

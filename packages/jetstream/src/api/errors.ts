@@ -147,7 +147,7 @@ export function wasInterrupted(code: number, description: string): boolean {
   return code === Code.storeFailed && description === "store is closed";
 }
 
-/** Not done, and it may work in a moment. */
+/** Whether JetStream has not carried out the request, and may do so in a moment. */
 export function isTemporary(code: number): boolean {
   return code === Code.noResponders || isLeaderless(code);
 }

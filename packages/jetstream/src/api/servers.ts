@@ -95,7 +95,10 @@ const MAX_SAFE_PAYLOAD_BYTES: number = 24 * 1024 * 1024;
 /** A server that has just started may still be opening its store. */
 const STARTUP_MS = 3_000;
 
-/** Throws {@link BootError} if the broker cannot work with this server. A command that only `visits` is not warned of the version. */
+/**
+ * Checks the server's version and settings.
+ * Throws {@link BootError} if the broker cannot work with this server. A command that only `visits` is not warned of the version.
+ */
 export async function checkServer(
   connection: NatsConnection,
   requests: Requests,

@@ -520,7 +520,7 @@ class NatsPull implements BriefPull, RequestOwner, BudgetWaiter, TurnTaker {
     return turns !== undefined && budget.pulls > turns.size;
   }
 
-  /** False while it waits for a turn, or for the last request of its turn. */
+  /** Checks whether the pull may send a request. False while it waits for a turn, or for the last request of its turn. */
   #mayRead(): boolean {
     const { turns } = this.#context;
     if (turns === undefined) return true;

@@ -65,7 +65,7 @@ export class Deletions {
     ];
   }
 
-  /** Rejects without an answer within `timeoutMs`. */
+  /** Deletes one message. Rejects without an answer within `timeoutMs`. */
   remove(sequence: number, timeoutMs: number): Promise<Deleted> {
     return this.#request(this.#one, `{"seq":${sequence},"no_erase":true}`, timeoutMs);
   }

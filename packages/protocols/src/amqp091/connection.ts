@@ -361,7 +361,10 @@ export class Connection
     if (!this.virtualHost.hasCapacity) this.#pauses.pause("capacity");
   }
 
-  /** Nothing else tells a publisher without confirms, and applications recover when their connection ends. */
+  /**
+   * Closes the connection after a publish without a confirm was not stored.
+   * Nothing else tells a publisher without confirms, and applications recover when their connection ends.
+   */
   notStored(outcome: PublishOutcome): void {
     if (outcome === "rejected" || this.#notStored++ > 0) return;
     this.warn({ outcome }, "a publish without confirm was not stored");

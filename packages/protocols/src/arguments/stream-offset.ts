@@ -13,7 +13,7 @@ export function offsetAtTime(milliseconds: number): StreamOffset {
   return new Date(Math.min(Math.max(milliseconds, 1), MAX_TIME_MS));
 }
 
-/** Undefined for a negative number. */
+/** Converts a number into a stream offset. Undefined for a negative number. */
 export function offsetAt(offset: number): StreamOffset | undefined {
   return offset >= 0 ? Math.min(offset, Number.MAX_SAFE_INTEGER - 1) : undefined;
 }

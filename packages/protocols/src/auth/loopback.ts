@@ -8,7 +8,10 @@ import {
   type LoginRefused,
 } from "./authenticator.ts";
 
-/** Without logins a name proves nothing, so an authenticator that accepts everybody is returned as it is. */
+/**
+ * Restricts the named users to local connections.
+ * Without logins a name proves nothing, so an authenticator that accepts everybody is returned as it is.
+ */
 export function withLoopbackUsers(authenticator: Authenticator, names: readonly string[]): Authenticator {
   if (names.length === 0 || authenticator.acceptsAnonymous === true) return authenticator;
   const { serviceBusHost } = authenticator;

@@ -191,7 +191,7 @@ export class Management {
     return queue === undefined ? undefined : queueInJson(queue);
   }
 
-  /** Without those of the default exchange. Of one queue if it is named. */
+  /** Lists the bindings of one queue or of all, without those of the default exchange. */
   bindings(queue?: string): readonly InJson<BindingSpec>[] {
     return this.inspector.bindings(queue).map(inJson);
   }

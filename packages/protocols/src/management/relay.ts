@@ -1,6 +1,5 @@
 /** This broker's end of a shovel or a migration: takes and stores messages with their encoded AMQP 0-9-1 properties unchanged. */
 
-import { Count } from "@amqp/util";
 import { decodeProperties, encodeProperties, getField, peekProperty } from "@amqp/codec";
 import {
   type Client,
@@ -14,6 +13,7 @@ import {
   type Subscriber,
   type VirtualHost,
 } from "@amqp/core/ports";
+import { Count } from "@amqp/util";
 import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
 import { contentOf } from "../message/content.ts";
 import type { JsonObject } from "../message/json.ts";

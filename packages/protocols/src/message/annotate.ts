@@ -13,7 +13,10 @@ import { headerOf, openStored } from "./stored-message.ts";
 
 type Stored = Pick<Delivery, "properties" | "format" | "body">;
 
-/** Undefined if another NATS client wrote malformed properties. `deliveryCount` goes into an AMQP 1.0 header. */
+/**
+ * Returns the message's properties with the annotations added.
+ * Undefined if another NATS client wrote malformed properties. `deliveryCount` goes into an AMQP 1.0 header.
+ */
 export function annotate(message: Stored, annotations: Entries, deliveryCount = 0): Properties | undefined {
   try {
     return (message.format === "amqp-1.0" ? withAnnotations : withHeaders)(message, annotations, deliveryCount);

@@ -350,7 +350,7 @@ export interface Annotated {
   withHeaders(isKept: (name: string) => boolean, added: FieldTable): Uint8Array;
 }
 
-/** Throws a CodecError where the message is malformed. */
+/** Opens a stored message with its header and annotations. Throws a CodecError where the message is malformed. */
 export function toAnnotated(stored: StoredMessage): Annotated | undefined {
   const opened = openStored(stored);
   if (opened === undefined) return undefined;

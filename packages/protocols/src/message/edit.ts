@@ -117,7 +117,7 @@ function bodyLike(original: Message, bytes: Uint8Array): Message {
   return encode({ body: value instanceof Uint8Array ? { type: "amqp-value", value: bytes } : bytes });
 }
 
-/** Undefined unless the bytes are an encoded body, with at most a footer. */
+/** Decodes the body sections of an AMQP 1.0 message. Undefined unless the bytes are an encoded body, with at most a footer. */
 function readBody(bytes: Uint8Array): Message | undefined {
   try {
     const message = new Message(bytes);

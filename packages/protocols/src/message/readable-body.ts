@@ -11,7 +11,10 @@ export interface ReadableBody {
   readonly from: "gzip" | "deflate" | "amqp-string" | "amqp-value";
 }
 
-/** Undefined for any other body, and for one above `maxBytes`. The first bytes decide, since publishers often name no encoding. */
+/**
+ * Decodes a compressed or binary body of a known format for display.
+ * Undefined for any other body, and for one above `maxBytes`. The first bytes decide, since publishers often name no encoding.
+ */
 export function toReadable(body: Uint8Array, maxBytes: number): ReadableBody | undefined {
   const [first] = body;
   if (body.length > maxBytes) return undefined;

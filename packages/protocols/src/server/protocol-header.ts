@@ -53,7 +53,7 @@ class UndecidedConnection implements ProtocolConnection {
     if (protocol !== undefined) this.#decide(protocol).receive(this.#octets);
   }
 
-  /** Undefined: more octets are needed. */
+  /** Recognises the protocol by its first bytes. Undefined if more are needed. */
   #recognize(): Protocol | undefined {
     const octets = this.#octets;
     const { amqp091, amqp10, others = [] } = this.#protocols;
@@ -79,7 +79,7 @@ class UndecidedConnection implements ProtocolConnection {
     await this.#decided?.settled?.();
   }
 
-  /** Nothing can be said to a client whose protocol is not known, as when the gateway stops just then. */
+  /** Ends the connection with a refusal. Nothing can be said to a client whose protocol is not known, as when the gateway stops just then. */
   fail(refusal: Refusal): void {
     if (this.#decided === undefined) this.drop(refusal.text);
     else this.#decided.fail(refusal);

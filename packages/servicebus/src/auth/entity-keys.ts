@@ -10,7 +10,7 @@ export class EntityKeys {
   /** Called after the keys of an entity have changed. */
   readonly listeners: Set<() => void> = new Set();
 
-  /** Must be called when a record has changed. */
+  /** Takes an entity's keys from its record. Must be called when a record has changed. */
   update(path: string, record: EntityRecord | undefined): void {
     const namespace = namespaceOf(path);
     const entity = withoutNamespace(path);

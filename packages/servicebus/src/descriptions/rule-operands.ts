@@ -104,7 +104,7 @@ function withStandardExponent(octets: Uint8Array): Uint8Array {
   return octets.length === 16 && (first & 0x7f) === 0x0c ? octets.with(0, (first & 0x80) | 0x30) : octets;
 }
 
-/** Undefined for an infinity, a NaN, or an exponent beyond .NET's decimals. */
+/** Decodes an AMQP decimal. Undefined for an infinity, a NaN, or an exponent beyond .NET's decimals. */
 function readDecimal(octets: Uint8Array, [exponentBits, bias]: readonly [number, number]): bigint | undefined {
   const width = octets.length * 8;
   const bits = BigInt(`0x${Buffer.from(octets).toString("hex")}`);

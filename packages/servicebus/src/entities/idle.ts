@@ -68,7 +68,7 @@ export class IdleEntities {
     this.#storedAt = start;
   }
 
-  /** Also deletes if the uses cannot be stored, because that makes room on a full disk. */
+  /** Stores the last uses, and deletes the idle entities. Also deletes if the uses cannot be stored, because that makes room on a full disk. */
   async sweep(): Promise<void> {
     try {
       await this.storeUses();

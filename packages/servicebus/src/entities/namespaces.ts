@@ -69,7 +69,7 @@ export class Namespaces {
     else for (const change of changes) log.info({}, `since the last start ${change}`);
   }
 
-  /** Must be called before the namespace is used. */
+  /** Creates a namespace's configured entities if it is new. Must be called before the namespace is used. */
   async open(namespace: string): Promise<void> {
     if (namespace === "" || this.#file === undefined) return;
     if (!this.#filling.has(namespace) && !this.has(namespace)) {

@@ -279,7 +279,7 @@ export class EntityRecords implements Described {
     return `${this.#subject}.${tokenOf(path)}`;
   }
 
-  /** Undefined for a subject that no gateway writes. */
+  /** Returns the entity path in a record's subject. Undefined for a subject that no gateway writes. */
   #pathIn(subject: string): string | undefined {
     try {
       return pathFromToken(tokenIn(this.#subject, subject));
@@ -288,7 +288,7 @@ export class EntityRecords implements Described {
     }
   }
 
-  /** Undefined for a message of another NATS client that is not a record. */
+  /** Decodes an entity's record. Undefined for a message of another NATS client that is not a record. */
   #parse({ subject, sequence, payload }: StoredMessage): EntityRecord | undefined {
     try {
       const record = JSON.parse(payload.toString()) as EntityRecord;

@@ -34,7 +34,7 @@ export class SubscriptionRules {
     return this.list.find((rule) => isNamed(rule, name));
   }
 
-  /** False where there is one of that name. @throws SelectorError | DescriptionError */
+  /** Adds a rule. False where there is one of that name. @throws SelectorError | DescriptionError */
   async add(rule: RuleDescription): Promise<boolean> {
     return await this.#change((rules) => {
       this.#check(rule);
@@ -42,7 +42,7 @@ export class SubscriptionRules {
     });
   }
 
-  /** False where there is none of that name. @throws SelectorError | DescriptionError */
+  /** Replaces a rule. False where there is none of that name. @throws SelectorError | DescriptionError */
   async replace(rule: RuleDescription): Promise<boolean> {
     return await this.#change((rules) => {
       this.#check(rule);
@@ -52,7 +52,7 @@ export class SubscriptionRules {
     });
   }
 
-  /** False where there is none of that name. */
+  /** Removes a rule. False where there is none of that name. */
   async remove(name: string): Promise<boolean> {
     return await this.#change((rules) => {
       const left = rules.filter((rule) => !isNamed(rule, name));

@@ -27,7 +27,7 @@ export class Subscriptions {
     return this.#byPath.keys();
   }
 
-  /** Must be called again after the subscription's rules have changed. */
+  /** Adds or replaces a subscription. Must be called again after the subscription's rules have changed. */
   set(path: string, subscription: Subscription): void {
     this.#byPath.set(path, subscription);
     this.#groups = undefined;

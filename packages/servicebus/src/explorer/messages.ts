@@ -204,7 +204,7 @@ export class EntityExplorer implements QueueExplorer {
     await store(steps);
   }
 
-  /** False if the steps do not fit into one batch, or a record has changed. */
+  /** Stores the steps of a move atomically. False if the steps do not fit into one batch, or a record has changed. */
   async #commit(
     queue: Queue,
     steps: readonly (Entry & { readonly copies: readonly NewMessage[] })[],

@@ -75,7 +75,7 @@ export class Browser implements OutgoingLink {
     }
   }
 
-  /** Undefined for a message that no consumer would get. */
+  /** Converts a stored message for the browser. Undefined for a message that no consumer would get. */
   async #show(stored: StoredMessage): Promise<Message | undefined> {
     const queue = this.#queue;
     const isExpired =

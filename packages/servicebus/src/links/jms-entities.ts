@@ -252,7 +252,7 @@ export class JmsEntities {
     });
   }
 
-  /** Also true if a silent replica may keep the entity. */
+  /** Checks whether a link on any replica keeps the entity. Also true if a silent replica may keep the entity. */
   async #mayBeKept(path: string, except?: Link, terms: QuestionTerms = { graceMs: RETURN_GRACE_MS }): Promise<boolean> {
     const { entities, store } = this.#shared;
     return (

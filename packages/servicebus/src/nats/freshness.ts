@@ -30,7 +30,10 @@ export class Freshness {
     return this.#readUnder !== undefined && this.#readUnder === this.#gateways.lease;
   }
 
-  /** Undefined if the records are up to date; otherwise resolves when they are. Concurrent calls share the work. */
+  /**
+   * Reads the records that this replica has missed.
+   * Undefined if the records are up to date; otherwise resolves when they are. Concurrent calls share the work.
+   */
   catchUp(): Promise<void> | undefined {
     if (this.#catchingUp !== undefined || this.#isFresh) return this.#catchingUp;
     this.#catchingUp = this.#readAll().finally(() => {

@@ -52,7 +52,7 @@ export class Holders {
     return holds === undefined ? [] : sequences.filter((sequence, index) => holds(sequence, deliveries[index] ?? 0));
   }
 
-  /** Undefined if a silent replica may hold any of them. */
+  /** Asks which of these messages other replicas hold. Undefined if a silent replica may hold any of them. */
   async heldByOthers(
     queue: string,
     sequences: readonly number[],

@@ -393,7 +393,10 @@ export class Store {
     }
   }
 
-  /** Also syncs if nothing was written: the caller then relies on an earlier write, which may not be synced yet. */
+  /**
+   * Stores the messages and syncs the disk.
+   * Also syncs if nothing was written: the caller then relies on an earlier write, which may not be synced yet.
+   */
   async #append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const last = await this.#appendUnmarked(messages, terms);
     await this.#sync?.().catch((cause: unknown) => {
@@ -470,7 +473,7 @@ export class Store {
     return await this.#announcements?.relay(request);
   }
 
-  /** Must precede each decision by the cached records of entities. See {@link Freshness.catchUp}. */
+  /** Brings the cached records up to date. Must precede each decision by the cached records of entities. See {@link Freshness.catchUp}. */
   catchUp(): Promise<void> | undefined {
     return this.#freshness?.catchUp();
   }

@@ -50,7 +50,7 @@ export const peekMessage: Operation = {
   },
 };
 
-/** Undefined for a message that was moved and awaits deletion. */
+/** Encodes a stored message for a peek. Undefined for a message that was moved and awaits deletion. */
 export async function show(
   queue: Queue | undefined,
   { subject, sequence, time, payload }: StoredMessage,

@@ -215,7 +215,7 @@ export class Queue implements Target {
     await this.forwarding.recoverSkipped(this.#consumer);
   }
 
-  /** Must be called before this replica receives from the queue. */
+  /** Opens the queue once. Must be called before this replica receives from the queue. */
   async open(): Promise<void> {
     this.#opening ??= this.#open();
     try {

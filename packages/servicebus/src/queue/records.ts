@@ -190,7 +190,7 @@ export class Records {
     this.#known.delete(sequence);
   }
 
-  /** Must be called only after the message is deleted. */
+  /** Removes a message's record. Must be called only after the message is deleted. */
   async remove(sequence: number): Promise<void> {
     if (this.#known.has(sequence)) await this.#store.purge(`${this.#subject}.${sequence}`);
     this.#known.delete(sequence);

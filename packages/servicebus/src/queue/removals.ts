@@ -66,7 +66,7 @@ export class Removals {
     this.#subject = subject;
   }
 
-  /** Must be called for each delivery, in order. A gap is a delivery to another replica, or one that the server took back. */
+  /** Records a delivery. Must be called for each delivery, in order. A gap is a delivery to another replica, or one that the server took back. */
   delivered({ sequence, deliverySequence, attempts }: Delivery): void {
     const { restarts } = this.#store;
     const gap = deliverySequence - this.#delivery - 1;
@@ -103,6 +103,7 @@ export class Removals {
   }
 
   /**
+   * Deletes a message.
    * False if somebody else has certainly deleted the message. Rejects if the server does not answer in time.
    * @param heldMs the time since its delivery
    */

@@ -168,7 +168,7 @@ export class Settlement implements Settler {
     return true;
   }
 
-  /** Undefined unless the message is locked or being settled here. */
+  /** Finds the holder of a message. Undefined unless the message is locked or being settled here. */
   holderOf(sequence: number): HeldMessage | undefined {
     const holder = this.#holders.get(sequence);
     return holder && (this.#locks.find(holder.token) === holder || this.#isExclusive(holder)) ? holder : undefined;

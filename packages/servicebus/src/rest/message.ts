@@ -115,7 +115,7 @@ function bodyOf(message: Message): Uint8Array {
   return message.slice("body");
 }
 
-/** Undefined for a type that REST lacks. */
+/** Converts an AMQP value for the REST API. Undefined for a type that REST lacks. */
 function toRestValue(value: Value | undefined): RestValue | undefined {
   const plain = value === undefined ? undefined : comparableOf(toOperand(value));
   return typeof plain !== "object" || plain instanceof Date ? (plain as RestValue | undefined) : undefined;

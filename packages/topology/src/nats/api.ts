@@ -23,7 +23,10 @@ export function streamApi(connection: NatsConnection, domain: string | undefined
   return clientRequests(connection, { domain, timeout, repeat: withBucketErrors }).toStreamApi();
 }
 
-/** Rejects with {@link ApiError} for a refusal by JetStream, and with {@link BucketSilent} if JetStream did not answer. */
+/**
+ * Sends a request and translates its errors.
+ * Rejects with {@link ApiError} for a refusal by JetStream, and with {@link BucketSilent} if JetStream did not answer.
+ */
 export function withBucketErrors<T>(send: () => Promise<T>): Promise<T> {
   return send().catch((error: unknown) => {
     if (!(error instanceof JetStreamError)) throw error;

@@ -100,7 +100,7 @@ function readProvider(conf: Conf): Partial<ResourceServer> {
   };
 }
 
-/** Only those that are set. */
+/** Reads the configured rules for tokens. */
 function readRules(conf: Conf): Partial<OAuthOptions> {
   const [audience, prefix, claims] = ["verify_aud", "scope_prefix", "additional_scopes_key"].map((key) =>
     take(conf, key),

@@ -46,7 +46,7 @@ export interface DevelopmentTls {
 /** IANA's port of amqps. */
 const AMQPS_PORT = 5671;
 
-/** Undefined where no certificate is named. @throws BadSetting */
+/** Reads the settings of the TLS port. Undefined where no certificate is named. @throws BadSetting */
 export function readTls(given: Gathered, machine: Machine): TlsConfig | undefined {
   const development = readDevelopmentTls(given, machine);
   const { tlsCert: cert = development?.given, tlsKey: key = development?.given, tlsCa: ca, tlsPort: port } = given;

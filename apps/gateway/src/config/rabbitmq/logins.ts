@@ -147,7 +147,7 @@ function checkDefaultUser(user: Given | undefined, password: Given | undefined):
     throw bad(password, "is encrypted, which is not supported", { instead: "write $(<FILE) to read it from a file" });
 }
 
-/** Undefined if the default user is an administrator with every right. */
+/** Takes the default user's tags and permissions from the configuration. Undefined if the default user is an administrator with every right. */
 function takeRights(conf: Conf): Rights | undefined {
   const named = takeAll(conf, "default_user_tags.");
   const tags = named.length === 0 ? ["administrator"] : named.flatMap(([tag, value]) => (toggle(value) ? tag : []));

@@ -120,7 +120,7 @@ function interpolate(value: Given, env: Env): Given {
   return { ...value, text };
 }
 
-/** Only the trust store restricts access by being enabled. A plugin for logins also needs its key. */
+/** Applies RabbitMQ's list of enabled plugins. Only the trust store restricts access by being enabled. A plugin for logins also needs its key. */
 function addPlugins(conf: Conf, list: string, place: string, warnings: string[]): void {
   for (const plugin of new Set(list.match(/\w+/g))) {
     const from = `the plugin ${plugin} in ${place}`;

@@ -60,7 +60,7 @@ export async function readServiceBus(config: ServiceBusConfig): Promise<ServiceB
   };
 }
 
-/** Only the key `*` leads to a namespace other than the first. @throws BootError */
+/** Checks that a key can reach each namespace. Only the key `*` leads to a namespace other than the first. @throws BootError */
 function checkNamespaceKeys({ otherNamespaces = [] }: EntityFile, entries: readonly Entry[]): void {
   const keyNames = entries.flatMap((entry) => ("key" in entry ? entry.name : []));
   const unreachable = otherNamespaces.find(({ name }) => keyNames.includes(name) || !keyNames.includes("*"));

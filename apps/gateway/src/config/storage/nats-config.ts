@@ -93,7 +93,7 @@ function decoded(given: Given, part: string): string {
   }
 }
 
-/** Only one login may be set: two would hide which one NATS sees. */
+/** Reads the gateway's login for NATS. Only one login may be set: two would hide which one NATS sees. */
 function readLogin(given: Gathered, fromUrl: readonly Login[]): Login {
   const { natsCreds: creds, natsUser: user, natsPassword: password, natsToken: token, natsNkey: nkey } = given;
   const ways: (readonly [string, Login])[] = [];

@@ -61,6 +61,7 @@ export class OpsListener {
   }
 
   /**
+   * Opens the operations port.
    * Undefined if the default port is taken: a second gateway on a machine must still start.
    * @param warn is called in that case
    * @throws BootError

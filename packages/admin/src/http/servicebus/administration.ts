@@ -324,7 +324,10 @@ export class AdministrationApi {
   }
 }
 
-/** Unless the key or the entity file gives it a name of its own, a namespace is named after its host, as in Azure. */
+/**
+ * Returns the name that a namespace reports.
+ * Unless the key or the entity file gives it a name of its own, a namespace is named after its host, as in Azure.
+ */
 function namespaceName({ entities: { name = NAMESPACE }, host }: Request): string {
   return name === NAMESPACE ? (/^[a-z][\w-]*(?=\.)/i.exec(host)?.[0] ?? name) : name;
 }

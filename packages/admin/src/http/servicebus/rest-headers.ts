@@ -87,7 +87,7 @@ function writeValue(value: unknown): string {
   return json.replace(NOT_PRINTABLE, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** Undefined for invalid JSON. */
+/** Parses JSON. Undefined for invalid JSON. */
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -22,7 +22,7 @@ const ACTIONS: Readonly<Record<string, LockAction>> = { DELETE: "complete", PUT:
 const DEFAULT_WAIT_SECONDS = 60;
 const MAX_WAIT_SECONDS = 900;
 
-/** Undefined for a request to the administration API. */
+/** Finds the messaging route of a request. Undefined for a request to the administration API. */
 export function toRestRoute(request: IncomingMessage): RestRoute | undefined {
   const { method = "" } = request;
   const url = targetOf(request);

@@ -230,7 +230,7 @@ export class TrimCalls {
       this.#connection.client.publish(this.#missing, JSON.stringify(names.slice(at, at + MAX_NAMES_PER_MESSAGE)));
   }
 
-  /** Undefined if nobody answers. */
+  /** Asks which messages of a consumer are held. Undefined if nobody answers. */
   async held(consumer: string): Promise<Held | undefined> {
     try {
       const answer = await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT_MS });

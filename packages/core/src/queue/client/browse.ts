@@ -109,7 +109,7 @@ export class QueueBrowser implements Browser {
     if (reading !== undefined) void reading.fetch.close().finally(() => reading.cursor.close());
   }
 
-  /** Undefined if the queue is deleted, or this browser closed. */
+  /** Opens the browser's cursor, or returns the open one. Undefined if the queue is deleted, or this browser closed. */
   async #open(): Promise<Reading | undefined> {
     if (this.#source.isDeleted() || this.#isClosed) return undefined;
     if (this.#reading !== undefined) return this.#reading;

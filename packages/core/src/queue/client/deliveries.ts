@@ -71,7 +71,10 @@ export class Deliveries implements Settler {
     return true;
   }
 
-  /** Undefined if the message is not accepted, or its subject is no AMQP address. Then it is removed. */
+  /**
+   * Turns the owner's event into an unacknowledged delivery.
+   * Undefined if the message is not accepted, or its subject is no AMQP address. Then it is removed.
+   */
   accept(
     event: DeliverEvent,
     { staysPending }: { staysPending: boolean },

@@ -320,7 +320,7 @@ export class LocalQueue implements OwnerListener {
     if (type === "quorum" && policy?.isSingleActive === true) subscription.subscriber.activated?.(isActive);
   }
 
-  /** False if the delivery is ignored. */
+  /** Passes a delivery to its subscription. False if the delivery is ignored. */
   deliver(event: DeliverEvent): boolean {
     const subscription = this.#subscriptions.get(event.consumer);
     if (subscription?.generation !== event.generation) return false;

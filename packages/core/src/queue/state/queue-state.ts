@@ -432,7 +432,7 @@ export class QueueState {
     return found;
   }
 
-  /** False if the lower levels have to wait. */
+  /** Delivers a level's ready messages to the consumers. False if the lower levels have to wait. */
   #dispatch(level: Level, now: number): boolean {
     const { consumers } = this;
     const isSelective = consumers.areSelective;

@@ -108,7 +108,7 @@ function convert({ properties, body, exchange, routingKey }: Delivery): OpenedMe
   return { front, rest: [dataSectionHead(body.length), body] };
 }
 
-/** Undefined if the header is missing or malformed; it is rewritten anyway. */
+/** Decodes a message's header. Undefined if the header is missing or malformed; it is rewritten anyway. */
 function headerOf(front: Message): Header | undefined {
   try {
     return front.header;

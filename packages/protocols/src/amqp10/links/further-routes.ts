@@ -26,7 +26,7 @@ export function furtherRoutes(
   return gate.furtherRoutes(first, keys);
 }
 
-/** Undefined if the annotation is invalid. */
+/** Reads the further routing keys from a message's annotations. Undefined if the annotation is invalid. */
 function keysOf(message: Message): readonly string[] | undefined {
   const section = message.slice("message-annotations");
   // Searching the bytes avoids decoding the annotations of nearly every message.

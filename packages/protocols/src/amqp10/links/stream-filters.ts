@@ -116,7 +116,7 @@ function toOffset(value: Value): StreamOffset | undefined {
   return typeof operand === "bigint" ? offsetAt(Number(operand)) : undefined;
 }
 
-/** Undefined if it is no filter expression. */
+/** Compiles a link's filter. Undefined if it is no filter expression. */
 function toTest(filter: Described): Test | ErrorInput | undefined {
   if (is(filter, SQL_FILTER)) return toSqlTest(filter.value);
   const kind = [PROPERTIES_FILTER, APPLICATION_PROPERTIES_FILTER].find((each) => is(filter, each));

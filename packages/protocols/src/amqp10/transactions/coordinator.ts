@@ -110,7 +110,7 @@ export class Coordinator implements IncomingLink {
   }
 }
 
-/** Undefined for anything else. */
+/** Decodes a request to declare or discharge a transaction. Undefined for anything else. */
 function readRequest(octets: Uint8Array): Request | undefined {
   try {
     const { body } = new Message(octets);

@@ -75,7 +75,10 @@ class Transaction<M, D> {
     this.coordinator = coordinator;
   }
 
-  /** False if the transaction would exceed a limit; it can then only be rolled back. `held`: the bytes of all open ones. */
+  /**
+   * Checks whether a further step fits.
+   * False if the transaction would exceed a limit; it can then only be rolled back. `held`: the bytes of all open ones.
+   */
   hasRoom(octets: number, held: number, maxSteps: number): boolean {
     if (this.messages.length + this.steps.length >= maxSteps || held + octets > MAX_OPEN_TRANSACTION_BYTES) {
       const most = `${maxSteps} messages and settlements, and all that are open ${MAX_OPEN_TRANSACTION_BYTES} octets`;

@@ -58,7 +58,10 @@ export class Matcher {
     this.#isSimple = isSimple;
   }
 
-  /** Undefined if the pattern is invalid, or uses PCRE syntax that JavaScript cannot express. The empty pattern is `^$`. */
+  /**
+   * Compiles a permission's pattern.
+   * Undefined if the pattern is invalid, or uses PCRE syntax that JavaScript cannot express. The empty pattern is `^$`.
+   */
   static of(pattern: string): Matcher | undefined {
     if (pattern.length > MAX_PATTERN_CHARS || /(?<!\\)(?:\\\\)*\\x\{/.test(pattern)) return undefined;
     const tokens = toBytes(pattern || "^$").match(TOKEN) ?? [];
@@ -67,7 +70,7 @@ export class Matcher {
     return expression && new Matcher(expression, isSimple(tokens));
   }
 
-  /** False also if the match takes too long, as in RabbitMQ. */
+  /** Tests a name against the pattern. False also if the match takes too long, as in RabbitMQ. */
   matches(name: string): boolean {
     const known = this.#answers.get(name);
     if (known !== undefined) return known;

@@ -73,7 +73,7 @@ export function discoveryUrlOf({
   return discoveryUrl ?? (issuer && `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
 }
 
-/** Rejects if a file cannot be read, but waits for no issuer. */
+/** Returns the function that verifies tokens. Rejects if a file cannot be read, but waits for no issuer. */
 export async function openTokens(options: OAuthOptions, common: KeysOptions): Promise<ReadToken> {
   const servers = await Promise.all(
     [options, ...(options.others ?? [])].map(async (server) => {

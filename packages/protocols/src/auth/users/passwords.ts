@@ -8,7 +8,7 @@ export function hashPassword(password: string): string {
   return salted("sha256", randomBytes(SALT_BYTES), password).toString("base64");
 }
 
-/** Undefined if the text is not a hash. */
+/** Recognises the algorithm of a password hash. Undefined if the text is not a hash. */
 export function algorithmOf(hash: string): string | undefined {
   if (!/^[A-Za-z0-9+/]+=*$/.test(hash)) return undefined;
   return ALGORITHM_BY_DIGEST_BYTES[Buffer.from(hash, "base64").length - SALT_BYTES];

@@ -30,7 +30,7 @@ export class Rights {
         this.#topics.set(topic.exchange, { write: expanded(topic.write), read: expanded(topic.read) });
   }
 
-  /** Undefined if the user has no access to the virtual host. */
+  /** Returns a user's compiled rights in a virtual host. Undefined if the user has no access to the virtual host. */
   static of(user: User, vhost: string): Rights | undefined {
     const permission = permissionIn(user, vhost);
     if (permission === undefined) return undefined;

@@ -41,7 +41,7 @@ export const ROUTE_NAMES: readonly string[] = ROUTES.map(
   ({ method, parts }) => `${method} ${parts.join("/").replace(/:\w+/g, "*")}`,
 );
 
-/** False for a request that has no route. */
+/** Checks whether a request is a health check. False for a request that has no route. */
 export function isHealthRoute(method: string, path: string): boolean {
   try {
     return findRoute(method, path).route.access.isHealth === true;

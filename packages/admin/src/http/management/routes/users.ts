@@ -159,7 +159,7 @@ async function vhostsOf(session: Session, api: Api): Promise<readonly string[]> 
   return [...new Set([...(await session.virtualHosts()), ...granted.map(({ vhost }) => vhost)])];
 }
 
-/** Empty where users come from elsewhere, as in RabbitMQ. */
+/** Lists the stored users. Empty where users come from elsewhere, as in RabbitMQ. */
 async function all({ broker }: Api): Promise<readonly User[]> {
   return (await broker.users?.list()) ?? [];
 }

@@ -155,7 +155,7 @@ export class ConsumerStorage implements LevelStorage {
     return this.#count.announced();
   }
 
-  /** Only a level without a consumer has one. */
+  /** Reports nothing, because only a level without a consumer has a report. */
   report(): undefined {
     return undefined;
   }
