@@ -200,7 +200,8 @@ const ADMIN_LAYERS = [
   ["http"],
   ["migrate", "backup", "health"],
   ["definitions"],
-  ["shovels", "vhosts", "storage"],
+  ["shovels", "storage"],
+  ["vhosts"],
   ["input"],
   ["util"],
 ];
