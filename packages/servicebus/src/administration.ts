@@ -382,7 +382,7 @@ export class Administration implements ServiceBusAdministration {
   async probe(): Promise<void> {
     const headers = { "Nats-Rollup": "sub" };
     const message = { subject: `${this.#shared.store.root}.$probe`, headers, payload: new Uint8Array(0) };
-    if ((await within(PROBE_TIMEOUT_MS, this.#shared.store.append([message]))) === undefined)
+    if ((await within(PROBE_TIMEOUT_MS, this.#shared.store.append([message], { kind: "record" }))) === undefined)
       throw new Error(`JetStream has stored nothing for ${PROBE_TIMEOUT_MS} ms`);
   }
 

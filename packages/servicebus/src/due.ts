@@ -6,7 +6,9 @@ import type { Log, Pull } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { TaskStatus, untilDone } from "@amqp/jetstream/util";
 import { type Backoff, backoffMs } from "@amqp/util";
+import { DueBacklog, type DueMessage } from "./due-backlog.ts";
 import { readMessage, withId } from "./message.ts";
+import { StorageFullError, storedBytes } from "./nats/admission.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
 import { Records } from "./queue/records.ts";
@@ -22,13 +24,17 @@ const MAX_WAITING_MESSAGES = 50_000;
 /** The messages of one turn share their round trips to NATS. */
 const TURN_MESSAGES = 100;
 const TURN_BYTES: number = 1024 * 1024;
+/** A copy is stored before its message is deleted, so a turn takes at most this part of the reserve. */
+const TURN_RESERVE_RATIO: number = 1 / 8;
 const REOPEN_DELAY_MS = 500;
 const REDELIVERY_BACKOFF: Backoff = { delayMs: 1_000, maxDelayMs: 600_000 };
 
-interface Waiting extends Pick<Delivery, "sequence" | "attempts" | "subject" | "ackSubject"> {
-  readonly bytes: number;
-  /** The server's restart count at the delivery. */
-  readonly restarts: number;
+/** The entities, as far as due messages need them. */
+export interface DueTargets {
+  /** The entity whose messages are published on that subject. */
+  find(subject: string): Target | undefined;
+  /** Changes with any entity. */
+  version(): number;
 }
 
 export class DueMessages implements DeliverySink {
@@ -36,18 +42,18 @@ export class DueMessages implements DeliverySink {
   readonly #log: Log;
   readonly #status: TaskStatus;
   readonly #records: Records;
-  /** The entity whose messages are published on that subject. */
-  readonly #find: (subject: string) => Target | undefined;
+  readonly #targets: DueTargets;
+  readonly #backlog: DueBacklog;
   #pull: Pull | undefined;
   #isClosed: boolean = false;
   /** By subject, in the order of their turns; then by sequence. */
-  readonly #waiting: Map<string, Map<number, Waiting>> = new Map();
+  readonly #waiting: Map<string, Map<number, DueMessage>> = new Map();
   #waitingCount = 0;
   #requested = 0;
   /** Undefined while no message waits. */
   #sending: Promise<void> | undefined;
 
-  constructor(store: Store, log: Log, find: (subject: string) => Target | undefined) {
+  constructor(store: Store, log: Log, targets: DueTargets) {
     this.#store = store;
     this.#log = log;
     this.#status = new TaskStatus({
@@ -55,7 +61,11 @@ export class DueMessages implements DeliverySink {
       failure: "scheduled messages could not be enqueued",
       log,
     });
-    this.#find = find;
+    this.#targets = targets;
+    this.#backlog = new DueBacklog(store, {
+      resume: (message) => this.#enqueue(message),
+      routingVersion: targets.version,
+    });
     this.#records = new Records(store, `${store.root}.${CONSUMER}.r`);
   }
 
@@ -71,18 +81,23 @@ export class DueMessages implements DeliverySink {
     this.#isClosed = true;
     await this.#pull?.drain();
     await this.#sending;
+    for (const { ackSubject } of this.#backlog.takeAll()) this.#store.consumers.nak(ackSubject);
     for (const lane of this.#waiting.values())
       for (const { ackSubject } of lane.values()) this.#store.consumers.nak(ackSubject);
   }
 
   /** DeliverySink. */
   message({ sequence, attempts, subject, ackSubject, body }: Delivery): void {
-    const lane = this.#waiting.get(subject) ?? new Map<number, Waiting>();
-    if (!lane.has(sequence)) this.#waitingCount++;
-    lane.set(sequence, { sequence, attempts, subject, ackSubject, bytes: body.length, restarts: this.#store.restarts });
-    this.#waiting.set(subject, lane);
+    this.#backlog.delete(sequence);
+    this.#enqueue({ sequence, attempts, subject, ackSubject, bytes: body.length, restarts: this.#store.restarts });
     this.#requested = Math.max(0, this.#requested - 1);
     this.#refill();
+  }
+
+  #enqueue(message: DueMessage): void {
+    const lane = this.#waiting.get(message.subject) ?? new Map<number, DueMessage>();
+    if (!lane.has(message.sequence)) this.#waitingCount++;
+    this.#waiting.set(message.subject, lane.set(message.sequence, message));
     this.#sending ??= Promise.resolve().then(() => this.#sendAll());
   }
 
@@ -136,13 +151,14 @@ export class DueMessages implements DeliverySink {
   }
 
   /** Takes an equal share of the first messages of each entity. */
-  #nextTurn(): readonly Waiting[] {
-    const turn: Waiting[] = [];
+  #nextTurn(): readonly DueMessage[] {
+    const turn: DueMessage[] = [];
+    const maxBytes = Math.min(TURN_BYTES, this.#store.admission.reserveBytes * TURN_RESERVE_RATIO);
     let bytes = 0;
     // An entity that has more messages is appended again, so the loop returns to it.
     for (const [subject, lane] of this.#waiting) {
       const [message] = lane.values();
-      if (message === undefined || turn.length === TURN_MESSAGES || bytes >= TURN_BYTES) break;
+      if (message === undefined || turn.length === TURN_MESSAGES || bytes > maxBytes) break;
       turn.push(message);
       bytes += message.bytes;
       lane.delete(message.sequence);
@@ -153,13 +169,15 @@ export class DueMessages implements DeliverySink {
     return turn;
   }
 
-  /** The copies and the record to store. Undefined if the entity is not in the file any more: the message then comes again. */
-  async #plan({ sequence, attempts, subject }: Waiting): Promise<readonly NewMessage[] | undefined> {
-    const record = attempts > 1 ? await this.#records.read(sequence) : undefined;
+  /** The copies and the record to store. Undefined if the message waits for room, or its entity is not in the file any more: it then comes again. */
+  async #plan(due: DueMessage): Promise<readonly NewMessage[] | undefined> {
+    const { sequence, attempts, subject } = due;
+    const record = await (attempts > 1 ? this.#records.read(sequence) : this.#records.readIfKnown(sequence));
     await this.#store.catchUp();
-    const target = this.#find(subject);
+    const target = this.#targets.find(subject);
     if (target === undefined) return undefined;
     if (record?.state === "moved") return [];
+    if (this.#backlog.isInUse && (await this.#joinsBacklog(due, target))) return undefined;
     // The intent fences the batch of a replica that received the message earlier: see records.ts.
     const intent = await this.#records.writeIntent(sequence, 0, record, {});
     if (intent === undefined) throw new Error(CONTESTED_TEXT);
@@ -171,14 +189,29 @@ export class DueMessages implements DeliverySink {
     return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent)];
   }
 
-  async #send({ sequence }: Waiting, messages: readonly NewMessage[]): Promise<void> {
-    if ((await this.#store.append(messages, { isOrdered: true })) === undefined) throw new Error(CONTESTED_TEXT);
+  /** Puts a message with several copies behind those that wait for room. It gets no intent yet, because those would fill the reserve. */
+  async #joinsBacklog(due: DueMessage, target: Target): Promise<boolean> {
+    const stored = due.neededBytes === undefined ? await this.#store.get({ seq: due.sequence }) : undefined;
+    const copies = stored === undefined ? [] : target.copies(readMessage(stored.payload));
+    if (copies.length > 1) this.#backlog.add({ ...due, neededBytes: storedBytes(copies) });
+    return copies.length > 1;
+  }
+
+  async #send(due: DueMessage, messages: readonly NewMessage[]): Promise<void> {
+    const { sequence } = due;
+    try {
+      if ((await this.#store.append(messages, { kind: "forward" })) === undefined) throw new Error(CONTESTED_TEXT);
+    } catch (error) {
+      if (!(error instanceof StorageFullError)) throw error;
+      this.#backlog.add({ ...due, neededBytes: storedBytes(messages) });
+      return;
+    }
     await this.#store.remove(sequence);
     await this.#records.remove(sequence);
     this.#status.succeeded();
   }
 
-  #failed({ subject, ackSubject, attempts }: Waiting, error: unknown): undefined {
+  #failed({ subject, ackSubject, attempts }: DueMessage, error: unknown): undefined {
     this.#log.warn({ err: error, subject }, "a due message could not be enqueued, and will be retried");
     this.#status.failed(error);
     this.#store.consumers.nak(ackSubject, backoffMs(REDELIVERY_BACKOFF, attempts));

@@ -92,11 +92,14 @@ export class EntityStream {
     this.idle = new IdleEntities({ entities, records, store, verdicts, log, now: () => performance.now() });
     this.namespaces = new Namespaces(records, store, options.entities);
     this.isTenant = options.tenant !== undefined;
-    this.#due = new DueMessages(store, log, (subject) => {
-      // The entity was in use for as long as the message was scheduled.
-      const node = entities.findByToken(tokenIn(store.root, subject));
-      if (node?.target !== undefined) node.links.touch();
-      return entities.findDue(subject);
+    this.#due = new DueMessages(store, log, {
+      version: () => entities.version,
+      find: (subject) => {
+        // The entity was in use for as long as the message was scheduled.
+        const node = entities.findByToken(tokenIn(store.root, subject));
+        if (node?.target !== undefined) node.links.touch();
+        return entities.findDue(subject);
+      },
     });
     this.#expiry = new Expiry(store, entities, log, this.#lifetime);
     store.admission.makeRoom = () => this.#expiry.sweep();

@@ -185,7 +185,7 @@ export class TopicExchanges implements Subscriber {
       if (batch.length > 0 && size > store.maxBatchMessages) break;
       batch.push(copies);
     }
-    if (batch.some(({ length }) => length > 0)) await store.append(batch.flat(), { isSend: true });
+    if (batch.some(({ length }) => length > 0)) await store.append(batch.flat(), { kind: "commit" });
     return this.#waiting.slice(0, batch.length);
   }
 

@@ -73,5 +73,5 @@ export function routeSent(
 
 /** Stores a client's message or batch, or none of it if there is no room. @throws QuotaError */
 export function storeSent(store: Store, copies: readonly NewMessage[], signal?: AbortSignal): Promise<unknown> {
-  return store.append(copies, { mayWait: true, isSend: true, signal });
+  return store.append(copies, { kind: "send", signal });
 }

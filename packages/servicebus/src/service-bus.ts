@@ -23,13 +23,14 @@
 //     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
 //     duplicates.ts     duplicate detection
 //     schedule.ts       scheduled messages
-//   due.ts            routes due messages that were scheduled for a topic or a forwarding queue
+//   due.ts            routes due messages that were scheduled for a topic or a forwarding queue; due-backlog.ts holds those without room
 //   discards.ts       reports the messages that end without a receiver
 //   expiry.ts         expires messages that no receiver reaches
 //   exchanges.ts      copies messages from exchanges to the topics of the same name
 //   maintenance.ts    periodic background work
 //   message.ts        the stored and the delivered form of a message
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
+//   nats/write-kinds.ts the storage that each kind of write may use
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
 

@@ -40,7 +40,7 @@ async function close(): Promise<void> {
 
 /** Stores a message for each of these subjects, as clients send them. */
 function append(...names: readonly string[]): Promise<number | undefined> {
-  return store.append(names.map(toMessage), { mayWait: true });
+  return store.append(names.map(toMessage), { kind: "upkeep" });
 }
 
 function toMessage(name: string): NewMessage {
@@ -62,7 +62,7 @@ it("answers every caller if the server is killed, and later stores the sends tha
   const sent = append("a", "b");
   await new Promise((resolve) => setTimeout(resolve, 50));
   const waiting = [append("c", "d"), append("e"), append("f", "g")];
-  const underLock = store.append([toMessage("never"), toMessage("never")]);
+  const underLock = store.append([toMessage("never"), toMessage("never")], { kind: "record" });
   const told = Promise.all([
     expect(sent).rejects.toSatisfy(isUnanswered),
     // Somebody else may have the lock when the server is there again.
@@ -86,13 +86,13 @@ it("stores nothing that was decided under a lock until it knows whether the serv
   };
   await server.kill();
   await server.restart();
-  await slow.append([toMessage("sent")], { mayWait: true });
+  await slow.append([toMessage("sent")], { kind: "upkeep" });
   expect(wasTold).toBe(false);
   for (const messages of [[toMessage("never")], [toMessage("never"), toMessage("never")]]) {
-    await expect(slow.append(messages)).rejects.toMatchObject({ timeout: false });
+    await expect(slow.append(messages, { kind: "record" })).rejects.toMatchObject({ timeout: false });
   }
   await until(() => wasTold);
-  await slow.append([toMessage("decided")]);
+  await slow.append([toMessage("decided")], { kind: "record" });
   expect(await stored()).toBe("sent decided");
   await slow.close();
   await delivering.close();
@@ -112,7 +112,10 @@ it("stores nothing whose lock has ended while it waited for others", async () =>
   server.freeze();
   const first = append("a", "b");
   await new Promise((resolve) => setTimeout(resolve, 50));
-  const late = store.append([toMessage("never"), toMessage("never")], { before: performance.now() + 200 });
+  const late = store.append([toMessage("never"), toMessage("never")], {
+    kind: "record",
+    before: performance.now() + 200,
+  });
   const told = expect(late).rejects.toMatchObject({ timeout: false });
   await new Promise((resolve) => setTimeout(resolve, 300));
   server.thaw();
@@ -136,7 +139,7 @@ it("answers each where the store is closed", async () => {
 it("keeps the order in which single messages and several at once are stored", async () => {
   const outcomes = new Outcomes();
   const publish = (name: string, tag: number) => store.publish(`${ROOT}.${name}`, bytes(name), outcomes, tag);
-  const send = (...names: string[]) => store.append(names.map(toMessage), { mayWait: true, isSend: true });
+  const send = (...names: string[]) => store.append(names.map(toMessage), { kind: "send" });
   publish("a", 1);
   await Promise.all([send("b", "c"), send("d"), send("e", "f")]);
   publish("g", 2);
@@ -146,16 +149,16 @@ it("keeps the order in which single messages and several at once are stored", as
 });
 
 it("stores valid writes beside invalid ones", async () => {
-  await store.append([once("taken")]);
+  await store.append([once("taken")], { kind: "record" });
   const large = { subject: `${ROOT}.large`, payload: new Uint8Array(store.maxPayload) };
   const all = [
     append("a", "b"),
-    store.append([toMessage("never"), once("taken")]),
+    store.append([toMessage("never"), once("taken")], { kind: "record" }),
     append("c"),
-    store.append([toMessage("never"), large]),
+    store.append([toMessage("never"), large], { kind: "record" }),
     append("d", "e"),
-    store.append([once("f"), toMessage("g")]),
-    store.append([once("f"), toMessage("never")]),
+    store.append([once("f"), toMessage("g")], { kind: "record" }),
+    store.append([once("f"), toMessage("never")], { kind: "record" }),
     append("h"),
   ];
   const outcomes = await Promise.allSettled(all);
@@ -178,7 +181,7 @@ it("the outcome is unknown if the server stopped while it wrote the batch", asyn
   connections[0]?.subscribe("stopping", { callback: (_, request) => void request.respond(JSON.stringify({ error })) });
   await connections[0]?.flush();
   const message = { subject: "stopping", payload: bytes("") };
-  await expect(store.append([message, message])).rejects.toSatisfy(isUnanswered);
+  await expect(store.append([message, message], { kind: "record" })).rejects.toSatisfy(isUnanswered);
 });
 
 it("an answer without a body is refused without a barrier", () => {

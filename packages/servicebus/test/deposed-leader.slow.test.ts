@@ -45,7 +45,9 @@ async function deposeLeader(limits: object) {
   const members = [leader, ...replicas.map(({ name }) => name)];
   const outsider = cluster.server(cluster.servers.find(({ name }) => !members.includes(name))?.name ?? "");
   const store = await openStore(outsider.url);
-  const last = (await store.append(Array(SESSION_MESSAGES).fill({ subject: SESSION, payload: bytes("") }))) ?? 0;
+  const last =
+    (await store.append(Array(SESSION_MESSAGES).fill({ subject: SESSION, payload: bytes("") }), { kind: "record" })) ??
+    0;
   const probe = await connect({ servers: outsider.url });
   onTestFinished(() => probe.close());
   cluster.isolate(cluster.server(leader), "routes", outsider);
@@ -63,16 +65,19 @@ it.for([
   const hasSeen = (outcome: string) => [...outcomes.values()].some((each) => each === outcome);
   for (let round = 0; round < ROUNDS || !hasSeen("stored") || !hasSeen("refused"); round++) {
     const record = { subject: `${ROOT}.record.${round}`, payload: bytes("") };
-    const version = await store.append([record]).catch(() => undefined);
+    const version = await store.append([record], { kind: "record" }).catch(() => undefined);
     if (version === undefined) continue;
     // Only the successor knows the record. Every third batch really conflicts.
     const headers = { "Nats-Expected-Last-Subject-Sequence": `${round % 3 === 2 ? version - 1 : version}` };
     const subject = `${ROOT}.message.${round}`;
     const outcome = await store
-      .append([
-        { ...record, headers },
-        { subject, payload: bytes("") },
-      ])
+      .append(
+        [
+          { ...record, headers },
+          { subject, payload: bytes("") },
+        ],
+        { kind: "record" },
+      )
       .then(
         (last) => (last === undefined ? "refused" : "stored"),
         (error) => (isUnanswered(error) ? "unknown" : "refused"),
@@ -94,7 +99,7 @@ it("a session's next holder gets no message that only the deposed leader still h
   const { cluster, store, last } = await deposeLeader({});
   await store.removeUpTo(SESSION, last - 1, 30_000);
   // The follower applies the deletion later than the leader does, but before this write.
-  const next = (await store.append([{ subject: `${ROOT}.probe`, payload: bytes("") }], { mayWait: true })) ?? 0;
+  const next = (await store.append([{ subject: `${ROOT}.probe`, payload: bytes("") }], { kind: "upkeep" })) ?? 0;
   await until(async () => {
     const copies = await Promise.all(cluster.servers.map((server) => server.copy("SB")));
     return copies.filter(({ lastSequence }) => lastSequence >= next).length >= 2;
@@ -126,7 +131,9 @@ it("a batch whose answer is lost is stored once, and reports its sequence", asyn
   for (const count of [1, 3]) {
     const message = { subject: `${ROOT}.${count}`, payload: bytes("") };
     proxy.stall(["to-client"]);
-    const storing = store.append([{ ...message, headers: replacing(0) }, ...Array(count - 1).fill(message)]);
+    const storing = store.append([{ ...message, headers: replacing(0) }, ...Array(count - 1).fill(message)], {
+      kind: "record",
+    });
     await until(async () => (await store.subjects(message.subject)).size > 0);
     proxy.cut();
     proxy.stall([]);

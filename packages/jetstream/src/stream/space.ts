@@ -122,6 +122,12 @@ export class StreamSpace {
     return this.#quotaBytes;
   }
 
+  /** The room at the last reading, less the writes admitted since. */
+  get room(): Pick<Room, "clientBytes" | "brokerBytes" | "reserveBytes"> {
+    const { clientBytes, brokerBytes, reserveBytes } = this.#room;
+    return { clientBytes: clientBytes - this.#unreadBytes, brokerBytes: brokerBytes - this.#unreadBytes, reserveBytes };
+  }
+
   /** Names the nearest limit. */
   get limit(): string {
     return this.#room.clientBytes === UNLIMITED ? "max_file_store of NATS" : this.#room.limit;

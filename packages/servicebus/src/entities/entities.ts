@@ -70,6 +70,8 @@ export class Entities {
   readonly #subscriptions: Map<string, Subscriptions> = new Map<string, Subscriptions>();
   /** Entities by their subject tokens, without their dead-letter queues. */
   readonly #byToken: Map<string, Node | undefined> = new Map();
+  /** Rises with each change of an entity. */
+  version: number = 0;
   /** Rises when stored messages may expire earlier than before. */
   expiryVersion: number = 0;
   /** False while the records are loaded at the start. */
@@ -145,6 +147,7 @@ export class Entities {
 
   /** Applies the current record of this path. */
   update(path: string): void {
+    this.version++;
     const record = this.#records.get(path);
     const present = this.#entities.get(path);
     const roomBefore = this.#findEnabled(path)?.options.maxBytes ?? 0;

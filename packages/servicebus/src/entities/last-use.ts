@@ -20,7 +20,7 @@ export async function storeUse(
     headers: { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(Math.min(limitMs, MAX_TTL_MS)) },
     payload: Buffer.from(`${time}`),
   }));
-  while (messages.length > 0) await store.append(messages.splice(0, store.maxBatchMessages));
+  while (messages.length > 0) await store.append(messages.splice(0, store.maxBatchMessages), { kind: "record" });
 }
 
 /** In milliseconds since the epoch; 0 if no use is stored. */

@@ -177,7 +177,7 @@ export class Namespaces {
   async #mark(namespace: string): Promise<void> {
     const headers = { "Nats-Rollup": "sub" };
     await this.#store.append([{ subject: this.#markerOf(namespace), headers, payload: new Uint8Array(0) }], {
-      mayWait: true,
+      kind: "upkeep",
     });
   }
 

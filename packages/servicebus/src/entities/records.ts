@@ -316,7 +316,7 @@ export class EntityRecords implements Described {
     const replaced = records.flatMap(({ path }) => this.#byPath.get(pathOf(path)) ?? []);
     // The write is conditional and relies on no lock, so it may wait for NATS.
     const append = (): Promise<number | undefined> =>
-      this.#store.append(messages, { mayWait: true, signal }).catch(async (error: unknown) => {
+      this.#store.append(messages, { kind: "upkeep", signal }).catch(async (error: unknown) => {
         if (error instanceof JetStreamError && error.timeout) await atMost(FENCE_TIMEOUT_MS, this.#fence(replaced));
         if (isUnanswered(error)) this.#failures++;
         throw error;
@@ -330,7 +330,7 @@ export class EntityRecords implements Described {
   /** Stores one of the records again, so that NATS refuses an unanswered batch that replaces them, should it still arrive. */
   async #fence([kept]: readonly CachedRecord[]): Promise<void> {
     if (kept === undefined) return;
-    await this.#store.append([toMessage(this.#subject, kept.record, kept.sequence)], { mayWait: true });
+    await this.#store.append([toMessage(this.#subject, kept.record, kept.sequence)], { kind: "upkeep" });
   }
 
   #keep(kept: CachedRecord): void {

@@ -22,6 +22,7 @@ import { inNamespace, namespaceOf, pathOf } from "../descriptions/addresses.ts";
 import { allows, disabled, type Entities, missing, type Node } from "../entities/entities.ts";
 import { fromDeadLetter, readMessage, wasScheduled, withProperties, withState } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
+import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import { type MessageRecord, MOVED_RECORD_TTL_MS } from "../queue/records.ts";
@@ -204,7 +205,7 @@ export class EntityExplorer implements QueueExplorer {
     await store(steps);
   }
 
-  /** Stores the steps of a move atomically. False if the steps do not fit into one batch, or a record has changed. */
+  /** Stores the steps of a move atomically. False if they do not fit into one batch or into the storage together, or a record has changed. */
   async #commit(
     queue: Queue,
     steps: readonly (Entry & { readonly copies: readonly NewMessage[] })[],
@@ -215,11 +216,13 @@ export class EntityExplorer implements QueueExplorer {
       queue.records.toMoved(stored.sequence, record),
       ...copies,
     ]);
-    if (
-      messages.length > this.#store.maxBatchMessages ||
-      (await this.#store.append(messages, { before })) === undefined
-    )
-      return false;
+    if (messages.length > this.#store.maxBatchMessages) return false;
+    try {
+      if ((await this.#store.append(messages, { kind: "move", before })) === undefined) return false;
+    } catch (error) {
+      if (error instanceof QuotaError && steps.length > 1) return false;
+      throw error;
+    }
     tally.moved += steps.length;
     for (const { stored, copies } of steps)
       if (copies.length === 0)
@@ -233,7 +236,8 @@ export class EntityExplorer implements QueueExplorer {
     await Promise.all(entries.map(({ stored }) => this.#store.remove(stored.sequence)));
     const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
     const expiring = entries.map(({ stored }) => ({ ...queue.records.toMoved(stored.sequence, undefined), headers }));
-    while (expiring.length > 0) await this.#store.append(expiring.splice(0, this.#store.maxBatchMessages));
+    while (expiring.length > 0)
+      await this.#store.append(expiring.splice(0, this.#store.maxBatchMessages), { kind: "record" });
     for (const { stored } of entries) queue.records.forget(stored.sequence);
   }
 

@@ -12,6 +12,7 @@ import type { NewMessage, Terms } from "../nats/batches.ts";
 import { BatchOverflowError } from "../nats/journal.ts";
 import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
+import { isMessageSubject, type WriteKind } from "../nats/write-kinds.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
 import type { StateWrite, Write } from "../sending.ts";
 import { routeSent } from "../sending.ts";
@@ -79,6 +80,12 @@ function appendFenced(store: Store, messages: readonly StateWrite[], terms: Term
   return append(states);
 }
 
+/** A transaction that only settles and cancels messages also works in full storage. */
+function kindOf({ root }: Store, writes: readonly StateWrite[]): WriteKind {
+  if (writes.some(({ subject }) => isMessageSubject(root, subject))) return "commit";
+  return writes.some(({ session }) => session !== undefined) ? "state" : "move";
+}
+
 export function committer(
   store: Store,
   entities: Entities,
@@ -126,7 +133,7 @@ async function commit(
       ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
       ...sessions.map(({ until }) => until),
     );
-    const terms = { before, signal, isSend: messages.length > sessions.length };
+    const terms = { kind: kindOf(store, messages), before, signal };
     if (!isWhole || (all.length > 0 && (await appendFenced(store, all, terms)) === undefined)) {
       resumeLocks();
       if (settlements.length === 0 && sessions.some(({ isLocked }) => !isLocked)) return SESSION_ENDED;

@@ -1,4 +1,4 @@
-// Admits clients' sends in their order, while the stream has room and their entities are below MaxSizeInMegabytes.
+// Admits writes in their order, while the stream has room for their kind (write-kinds.ts) and their entities are below MaxSizeInMegabytes.
 // A forwarded copy for a full entity is routed anew instead of refused, so that it becomes a dead letter of its source.
 // Sizes are measured in the background, from the start on, once the whole stream nears an entity's limit.
 // Only a send that may exceed the limit waits, because a refusal must not rest on messages that were received since.
@@ -8,6 +8,7 @@ import { atMost, sleep, within } from "@amqp/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 import type { Sizes } from "./sizes.ts";
+import { storageShareOf, WRITE_RULES, type WriteKind } from "./write-kinds.ts";
 
 /** An entity is measured again when this gateway has added that part of its limit, or after this time. */
 const REMEASURE_RATIO: number = 1 / 32;
@@ -27,6 +28,11 @@ const MAKE_ROOM_TIMEOUT_MS = 500;
 /** The part of a subject after the root. */
 const MESSAGE_SUBJECT = /^\.([^.$]+)[^.]*\.m\./;
 
+/** A write does not fit into its share of the storage. */
+export class StorageFullError extends QuotaError {}
+
+type Shortage = "full" | "full-when-due";
+
 /** A queue or topic. */
 export interface SizedEntity {
   readonly name: string;
@@ -38,7 +44,7 @@ export function storedBytes(messages: readonly NewMessage[]): number {
   return messages.reduce((sum, { subject, payload }) => sum + RECORD_BYTES + subject.length + payload.length, 0);
 }
 
-export class SendAdmission {
+export class WriteAdmission {
   /** By their subject tokens. */
   readonly entities: Map<string, SizedEntity> = new Map();
   /** Removes expired messages, before a send is refused. */
@@ -70,26 +76,44 @@ export class SendAdmission {
     this.#pendingBytes = pendingBytes;
   }
 
-  /**
-   * Calls `store`, usually at once, or `refuse`. If `store` returns a promise, later writes wait for it.
-   *
-   * @param isSend false for the broker's own write, which is never refused
-   */
+  /** The bytes that fan-out of the kind `forward` may still use, as of the last reading. */
+  get forwardBytes(): number {
+    const { clientBytes, brokerBytes } = this.#space.room;
+    return (clientBytes + brokerBytes) / 2;
+  }
+
+  /** The size of the storage's reserve. */
+  get reserveBytes(): number {
+    return this.#space.room.reserveBytes;
+  }
+
+  /** Reads the storage's usage again. Never rejects. */
+  readRoom(): Promise<void> {
+    return this.#space.read();
+  }
+
+  /** Whether a write may skip {@link admit}, because nothing can refuse it and it follows no other write. */
+  isExempt(messages: readonly NewMessage[], kind: WriteKind): boolean {
+    if (WRITE_RULES[kind].isOrdered || messages.some(({ reroute }) => reroute)) return false;
+    return storageShareOf(this.#root, kind, messages) === "reserve";
+  }
+
+  /** Calls `store`, usually at once, or `refuse`. If `store` returns a promise, later writes wait for it. */
   admit(
     messages: readonly NewMessage[],
-    isSend: boolean,
+    kind: WriteKind,
     store: (admitted: readonly NewMessage[]) => Promise<unknown> | undefined,
     refuse: (error: unknown) => void,
   ): void {
     let work: Promise<unknown> | undefined;
     const arrivedAt = performance.now();
-    const isCounted = isSend || messages.some(({ reroute }) => reroute);
+    const isCounted = WRITE_RULES[kind].isNew || messages.some(({ reroute }) => reroute);
     const wasIdle = isCounted && arrivedAt - this.#sentAt > IDLE_MS;
     if (isCounted) this.#sentAt = arrivedAt;
-    if (this.#waiting === 0 && !wasIdle && this.#tryAdmit(messages, isSend)) work = store(messages);
+    if (this.#waiting === 0 && !wasIdle && this.#tryAdmit(messages, kind)) work = store(messages);
     else {
       const ready = wasIdle ? this.#last.then(() => this.#refresh()) : this.#last;
-      work = ready.then(() => this.#admitSlowly(messages, isSend, arrivedAt)).then(store);
+      work = ready.then(() => this.#admitSlowly(messages, kind, arrivedAt)).then(store);
     }
     if (work === undefined) return;
     this.#waiting++;
@@ -99,7 +123,7 @@ export class SendAdmission {
   /** The bytes that these copies add to the entity that has the subject. */
   shareOf(subject: string, copies: readonly NewMessage[]): number {
     const entity = this.#entityOf(subject);
-    return (entity && this.#sharesOf(copies, true).get(entity)) ?? 0;
+    return (entity && this.#sharesOf(copies, "send").get(entity)) ?? 0;
   }
 
   /** For a send that is stored later. Reserves nothing. Undefined if the bytes are known to fit. @throws QuotaError */
@@ -184,38 +208,60 @@ export class SendAdmission {
     await this.#space.read();
   }
 
-  #tryAdmit(messages: readonly NewMessage[], isSend: boolean): boolean {
-    const shares = this.#sharesOf(messages, isSend);
+  #tryAdmit(messages: readonly NewMessage[], kind: WriteKind): boolean {
+    const shares = this.#sharesOf(messages, kind);
     for (const [entity, bytes] of shares) if (this.#isNew(entity) || !this.#isAllowed(entity, bytes)) return false;
-    if (this.#space.admit(storedBytes(messages), !isSend) !== "admitted" && isSend) return false;
+    if (this.#claimStorage(messages, kind) !== "admitted") return false;
     this.#count(shares);
     return true;
   }
 
   async #admitSlowly(
     wanted: readonly NewMessage[],
-    isSend: boolean,
+    kind: WriteKind,
     arrivedAt: number,
   ): Promise<readonly NewMessage[]> {
-    const messages = await this.#fit(wanted, isSend, arrivedAt);
+    const messages = await this.#fit(wanted, kind, arrivedAt);
     for (;;) {
-      const admission = this.#space.admit(storedBytes(messages), !isSend);
-      if (admission === "admitted" || !isSend) break;
+      const admission = this.#claimStorage(messages, kind);
+      if (admission === "admitted") break;
       // The client may have just made room, and does not retry this error.
-      if (admission === "full" && this.#space.readAt > arrivedAt) throw streamFull(this.#space);
+      if (admission !== "wait" && this.#space.readAt > arrivedAt) throw storageFull(admission, this.#space);
       await this.#space.read();
     }
-    this.#count(this.#sharesOf(messages, isSend));
+    this.#count(this.#sharesOf(messages, kind));
     return messages;
   }
 
+  /** Counts a write against its share of the storage, if it fits there. */
+  #claimStorage(messages: readonly NewMessage[], kind: WriteKind): "admitted" | "wait" | Shortage {
+    const bytes = storedBytes(messages);
+    const share = storageShareOf(this.#root, kind, messages);
+    if (share === "half-reserve") return this.#space.admitOverflow(bytes);
+    if (share === "limit")
+      return this.#lacksRoomWhenDue(messages, bytes) ? "full-when-due" : this.#space.admit(bytes, false);
+    this.#space.admit(bytes, true);
+    return "admitted";
+  }
+
+  /** Whether the messages fit, but the copies of a scheduled one would not fit beside them. Otherwise schedules could block each other for good. */
+  #lacksRoomWhenDue(messages: readonly NewMessage[], bytes: number): boolean {
+    for (const { dueCopies } of messages) {
+      if (dueCopies === undefined) continue;
+      const left = this.#space.room.clientBytes - bytes;
+      if (left < 0 || left === Number.POSITIVE_INFINITY) return false;
+      if (storedBytes(dueCopies()) > left) return true;
+    }
+    return false;
+  }
+
   /** Routes forwarded messages anew until no further entity turns out to be full. @throws QuotaError */
-  async #fit(wanted: readonly NewMessage[], isSend: boolean, arrivedAt: number): Promise<readonly NewMessage[]> {
+  async #fit(wanted: readonly NewMessage[], kind: WriteKind, arrivedAt: number): Promise<readonly NewMessage[]> {
     /** The free bytes of the entities that were too small for their shares. */
     const free = new Map<SizedEntity, number>();
     for (let messages = wanted; ; messages = rerouted(wanted, this.#claimFrom(new Map(free)))) {
       const { size } = free;
-      const shares = this.#sharesOf(messages, isSend);
+      const shares = this.#sharesOf(messages, kind);
       if ([...shares.keys()].some((entity) => this.#isNew(entity))) await this.#space.read();
       for (const [entity, bytes] of shares) {
         const left =
@@ -224,7 +270,7 @@ export class SendAdmission {
       }
       if (free.size > size) continue;
       for (const [entity, left] of free)
-        if (isSend && (shares.get(entity) ?? 0) > Math.max(0, left)) throw entityFull(entity, left);
+        if (WRITE_RULES[kind].isNew && (shares.get(entity) ?? 0) > Math.max(0, left)) throw entityFull(entity, left);
       return messages;
     }
   }
@@ -232,7 +278,7 @@ export class SendAdmission {
   #claimFrom(free: Map<SizedEntity, number>): ClaimRoom {
     return (subject, copies) => {
       const entity = this.#entityOf(subject);
-      const [left, bytes] = entity === undefined ? [] : [free.get(entity), this.#sharesOf(copies, true).get(entity)];
+      const [left, bytes] = entity === undefined ? [] : [free.get(entity), this.#sharesOf(copies, "send").get(entity)];
       if (entity === undefined || left === undefined || bytes === undefined) return true;
       if (bytes <= left) free.set(entity, left - bytes);
       return bytes <= left;
@@ -305,10 +351,10 @@ export class SendAdmission {
   }
 
   /** The payload bytes for each entity. Of the broker's own writes, only forwarded messages count. */
-  #sharesOf(messages: readonly NewMessage[], isSend: boolean): ReadonlyMap<SizedEntity, number> {
+  #sharesOf(messages: readonly NewMessage[], kind: WriteKind): ReadonlyMap<SizedEntity, number> {
     const shares = new Map<SizedEntity, number>();
     for (const { subject, payload, reroute } of messages) {
-      const entity = isSend || reroute !== undefined ? this.#entityOf(subject) : undefined;
+      const entity = WRITE_RULES[kind].isNew || reroute !== undefined ? this.#entityOf(subject) : undefined;
       if (entity !== undefined) shares.set(entity, (shares.get(entity) ?? 0) + payload.length);
     }
     return shares;
@@ -318,6 +364,11 @@ export class SendAdmission {
   #entityOf(subject: string): SizedEntity | undefined {
     return this.entities.get(MESSAGE_SUBJECT.exec(subject.slice(this.#root.length))?.[1] ?? "");
   }
+}
+
+/** Returns the messages of a settlement with each dead letter in its own dead-letter queue, from where maintenance forwards it. */
+export function withoutForwarding(messages: readonly NewMessage[]): readonly NewMessage[] {
+  return rerouted(messages, () => false).map(({ reroute: _, ...message }) => message);
 }
 
 function rerouted(messages: readonly NewMessage[], claimRoom: ClaimRoom): readonly NewMessage[] {
@@ -335,6 +386,7 @@ function entityFull(entity: SizedEntity, freeBytes: number): QuotaError {
   );
 }
 
-function streamFull({ limit }: StreamSpace): QuotaError {
-  return new QuotaError(`the storage is full (limit: ${limit}): receive messages, or raise the limit`);
+function storageFull(shortage: Shortage, { limit }: StreamSpace): QuotaError {
+  const state = shortage === "full" ? "is full" : "is too full for the copies of a scheduled message";
+  return new StorageFullError(`the storage ${state} (limit: ${limit}): receive messages, or raise the limit`);
 }

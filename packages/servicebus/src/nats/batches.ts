@@ -16,6 +16,7 @@ import {
   toOutgoing,
 } from "@amqp/jetstream/internal";
 import { atMost, sleep } from "@amqp/util";
+import { WRITE_RULES, type WriteKind } from "./write-kinds.ts";
 
 /** A message to be stored. */
 export interface NewMessage {
@@ -28,6 +29,8 @@ export interface NewMessage {
   readonly markOf?: Message;
   /** Shared by all copies of a message that is forwarded. Makes them anew if a target is full: see admission.ts. */
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
+  /** Of a scheduled message: returns the copies that it would become now. They must fit beside it. */
+  readonly dueCopies?: () => readonly NewMessage[];
   /** Receives its sequence. Not called for a duplicate, nor if another replica or an unanswered attempt has stored it. */
   readonly onStored?: (sequence: number) => void;
 }
@@ -55,14 +58,9 @@ export function replacing(last: number): Readonly<Record<string, string>> {
 
 /** When messages may be stored. */
 export interface Terms {
-  /** They wait until NATS is there. */
-  readonly mayWait?: boolean;
+  readonly kind: WriteKind;
   /** The deadline, by the monotonic clock. After it, another client may hold the locks that the write relies on. */
   readonly before?: number;
-  /** They are new messages, which must leave room in a limited stream: see quota.ts. */
-  readonly isSend?: boolean;
-  /** They are stored after earlier sends, and after earlier writes with this flag. */
-  readonly isOrdered?: boolean;
   /** They are discarded if it aborts before they are written. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -80,7 +78,7 @@ export interface BatchesOptions {
   /** Further headers to store with a message. */
   headersFor(subject: string, payload: Uint8Array): NewMessage["headers"];
   /** Resolves to the stream's last sequence if the messages fit behind it: see quota.ts. @throws JetStreamError */
-  admit(messages: readonly NewMessage[], isSend: boolean): Promise<number>;
+  admit(writes: readonly Write[]): Promise<number>;
 }
 
 /** Messages that are stored all or none. */
@@ -90,7 +88,7 @@ interface Unit {
   readonly deadline: number;
   /** {@link Terms.before} */
   readonly before: number;
-  readonly isSend: boolean;
+  readonly kind: WriteKind;
   readonly signal: AbortSignal | undefined;
   /** Reads the unit's marks, and resolves to the messages that remain to be stored. */
   readonly withoutDuplicates: (() => Promise<readonly NewMessage[]>) | undefined;
@@ -99,7 +97,7 @@ interface Unit {
   readonly reject: (error: unknown) => void;
 }
 
-type Write = Pick<Unit, "messages" | "before" | "isSend">;
+export type Write = Pick<Unit, "messages" | "before" | "kind">;
 
 /** A message expected another last sequence; `found` is the actual one, or 0 if NATS does not name it. */
 interface Conflict {
@@ -160,15 +158,16 @@ export class Batches {
   /** See {@link Store.append}. */
   append(
     messages: readonly NewMessage[],
-    { mayWait = false, isSend = false, before = Number.POSITIVE_INFINITY, signal }: Terms,
+    { kind, before = Number.POSITIVE_INFINITY, signal }: Terms,
     withoutDuplicates?: Unit["withoutDuplicates"],
   ): Promise<number | undefined> {
     if (messages.length > MAX_BATCH_MESSAGES) throw new RangeError(`a batch of ${messages.length} messages`);
     if (messages.length === 0) throw new RangeError("a batch of no messages");
     return new Promise((resolve, reject) => {
-      const deadline = mayWait || this.isRepeated ? performance.now() + this.#options.timeout : 0;
-      const unit = { messages, deadline, before, isSend, signal, withoutDuplicates, resolve, reject };
-      if (messages.length === 1 && !mayWait && !this.#options.stream.mayDrop) {
+      const { waitsForNats = false } = WRITE_RULES[kind];
+      const deadline = waitsForNats || this.isRepeated ? performance.now() + this.#options.timeout : 0;
+      const unit = { messages, deadline, before, kind, signal, withoutDuplicates, resolve, reject };
+      if (messages.length === 1 && !waitsForNats && !this.#options.stream.mayDrop) {
         void this.#store([unit]);
         return;
       }
@@ -278,7 +277,7 @@ export class Batches {
       headers: { "Nats-TTL": "1s" },
       payload: new Uint8Array(0),
     };
-    const write = { messages: [message], before: Number.POSITIVE_INFINITY, isSend: false };
+    const write: Write = { messages: [message], before: Number.POSITIVE_INFINITY, kind: "record" };
     return typeof (await this.#write([write], undefined)) === "number";
   };
 
@@ -286,11 +285,10 @@ export class Batches {
   async #commitAdmitted(units: readonly Write[], barrier: Barrier | undefined): Promise<number | Conflict> {
     const messages = units.flatMap((unit) => unit.messages);
     const [first, ...others] = messages as [NewMessage, ...NewMessage[]];
-    const isSend = units.some((unit) => unit.isSend);
     const { serverId } = this.#options.connection;
     const end = performance.now() + this.#options.timeout;
     while (performance.now() < end) {
-      const sequence = await this.#options.admit(messages, isSend);
+      const sequence = await this.#options.admit(units);
       if (units.some(({ before }) => before <= performance.now())) throw late();
       if (serverId !== this.#options.connection.serverId) throw disconnected();
       // Barriers would multiply the conflicts between gateways, so they follow these only after an election.

@@ -37,6 +37,7 @@ const MIN_SETTLEMENT_MARGIN_MS = 500;
 /** Before more deletions than this, the consumers are listed, because most queues have none. */
 const CONCURRENT_DELETIONS = 16;
 const NAK = Buffer.from("-NAK");
+const PROGRESS = Buffer.from(IN_PROGRESS);
 const TERM = Buffer.from("+TERM");
 
 /** The sequences between which a consumer's unsettled messages lie. */
@@ -233,6 +234,11 @@ export class EntityConsumers {
   /** Stops the redelivery of a message, which stays in the stream. */
   terminate(ackSubject: string, exclusiveUntil?: number): void {
     this.#settle(ackSubject, TERM, exclusiveUntil);
+  }
+
+  /** Restarts the ack wait, without waiting for an answer. */
+  keep(ackSubject: string): void {
+    if (this.#connection.isUp) this.#connection.wire.publish(ackSubject, "", PROGRESS);
   }
 
   /** Restarts the ack wait; false if JetStream did not confirm in time. */

@@ -125,7 +125,8 @@ export class Journal {
           .slice(from, end)
           .filter(({ subject, headers }) => this.isServed(headers?.["Nats-Scheduler"] ?? subject));
         const batch = [...(await this.#withoutOwnMarks(served, copies[from - 1])), toMessage(subject, next)];
-        const version = await this.#appendBatch(batch, { mayWait: true });
+        // The copies were admitted with the journal.
+        const version = await this.#appendBatch(batch, { kind: "upkeep" });
         return version === undefined ? await this.#readCursor(subject, first.parts) : { ...next, version };
       };
       cursor = await retry(step, {
@@ -143,7 +144,7 @@ export class Journal {
     const stored = await this.#store.get({ last_by_subj: subject });
     if (stored !== undefined) return toCursor(stored);
     const finished = { parts, stored: null, version: 0 };
-    const version = await this.#appendBatch([toMessage(subject, finished)], { mayWait: true });
+    const version = await this.#appendBatch([toMessage(subject, finished)], { kind: "upkeep" });
     if (version !== undefined) return { ...finished, version };
     throw new JetStreamError("the stream's leader does not know a journal", { code: 0, timeout: true });
   }

@@ -24,12 +24,12 @@ export class QuotaError extends JetStreamError {
   }
 }
 
-/** @param isSend the messages are new, as opposed to the broker's own writes for stored ones @throws QuotaError */
+/** Checks that the messages fit into the stream. @throws QuotaError */
 export function requireRoom(
   spec: StreamSpec,
   present: StreamSnapshot,
   messages: readonly NewMessage[],
-  isSend: boolean,
+  { usesReserve }: { readonly usesReserve: boolean },
 ): void {
   const {
     hazards: [hazard],
@@ -38,7 +38,7 @@ export function requireRoom(
   const { config, state } = present;
   if (hazard !== undefined) throw new QuotaError(hazard);
   if (quota === undefined) return;
-  const limit = isSend ? quota : { bytes: orUnlimited(config.max_bytes), messages: orUnlimited(config.max_msgs) };
+  const limit = usesReserve ? { bytes: orUnlimited(config.max_bytes), messages: orUnlimited(config.max_msgs) } : quota;
   let bytes = state.bytes;
   for (const { subject, headers = {}, payload } of messages) {
     bytes += Buffer.byteLength(subject) + encodeHeaders(headers).length + payload.length + RECORD_OVERHEAD_BYTES;

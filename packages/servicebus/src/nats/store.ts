@@ -47,10 +47,10 @@ import {
 import { isLiteralSubject, reportRefusedPurge } from "@amqp/jetstream/util";
 import { BootError, Count, Lifetime, Limiter } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { SendAdmission, storedBytes } from "./admission.ts";
+import { storedBytes, WriteAdmission, withoutForwarding } from "./admission.ts";
 import { Announcements, type Follower, type LockRequest, type QuestionTerms } from "./announcements.ts";
 import { SessionArrivals } from "./arrivals.ts";
-import { Batches, isConditional, type NewMessage, type Terms } from "./batches.ts";
+import { Batches, isConditional, type NewMessage, type Terms, type Write } from "./batches.ts";
 import { EntityConsumers, REQUEST_TIMEOUT_MS } from "./consumers.ts";
 import { Freshness } from "./freshness.ts";
 import { Holders } from "./holders.ts";
@@ -58,9 +58,10 @@ import { Journal } from "./journal.ts";
 import { type Listed, type ListedRange, listPages, TTL_HEADER_BYTES, ttlHeaderOf, WITHOUT_TTL } from "./listing.ts";
 import { duplicatesAmong, marksOf, withoutMarked, withoutRepeated } from "./marks.ts";
 import { Pings } from "./pings.ts";
-import { requireRoom } from "./quota.ts";
+import { QuotaError, requireRoom } from "./quota.ts";
 import { Replication } from "./replication.ts";
 import { Sizes } from "./sizes.ts";
+import { isMessageSubject, storageShareOf, WRITE_RULES } from "./write-kinds.ts";
 
 /** A message that ends without a receiver. */
 export type EntityDiscard = Omit<Discard, "kind" | "name" | "message"> & { readonly message?: Message | undefined };
@@ -105,6 +106,7 @@ const DELIVERY_TURN_BYTES: number = 256 * 1024;
 const MAX_CONCURRENT_BROWSES = 4;
 /** The subjects on which messages wait for a receiver. The gateway publishes no rollups there. */
 const QUEUED_SUBJECT = /\.m\.(?:active|due|session\.[^.]+|[*>])$/;
+const STATE_SUBJECT = /^\.[^.]+\.state\./;
 const NO_TTL_HEADER_BLOCK = encodeHeaders(WITHOUT_TTL);
 
 export class Store {
@@ -114,7 +116,7 @@ export class Store {
   readonly consumers: EntityConsumers;
   readonly arrivals: SessionArrivals;
   readonly replication: Replication;
-  readonly admission: SendAdmission;
+  readonly admission: WriteAdmission;
   readonly journal: Journal = new Journal(this, (messages, terms) => this.#append(messages, terms));
   readonly holders: Holders = new Holders({
     ask: async (query, terms) => (await this.#announcements?.held(query, terms)) ?? { held: [], isComplete: true },
@@ -184,7 +186,7 @@ export class Store {
     });
     this.#writer = writer;
     stream.space.writers.add({ pendingBytes: () => this.#pendingBytes.value });
-    this.admission = new SendAdmission(
+    this.admission = new WriteAdmission(
       stream.space,
       this.#sizes,
       () => this.#pendingBytes.value + writer.publisher.pendingBytes,
@@ -199,7 +201,7 @@ export class Store {
       knowsLocks: () => this.#connections.isUp,
       barrierSubject: `${this.root}.$barrier`,
       headersFor: (subject, payload) => this.#headersFor(subject, payload),
-      admit: (messages, isSend) => this.#admit(messages, isSend),
+      admit: (writes) => this.#admit(writes),
     });
     this.#deletions = new Deletions(connection, stream, log);
     this.#browser = new Browser(stream);
@@ -315,14 +317,14 @@ export class Store {
   publish(subject: string, payload: Uint8Array, sink: PublishSink, tag: number): void {
     this.admission.admit(
       [{ subject, payload }],
-      true,
+      "send",
       () => void this.#publish(subject, payload, sink, tag),
       (error) => sink.published(tag, toOutcome(error), subject),
     );
   }
 
   #headersFor(subject: string, payload: Uint8Array): NewMessage["headers"] {
-    const isMessage = subject.startsWith(".m.", subject.indexOf(".", this.root.length + 1));
+    const isMessage = isMessageSubject(this.root, subject);
     return isMessage && payload.length + TTL_HEADER_BYTES <= this.largest ? ttlHeaderOf(payload) : undefined;
   }
 
@@ -345,7 +347,7 @@ export class Store {
       sink.published(tag, outcome, subject);
     };
     this.#batchedPublishes++;
-    this.#appendAdmitted([{ subject, payload }], { mayWait: true, isSend: true }).then(
+    this.#appendAdmitted([{ subject, payload }], { kind: "send" }).then(
       () => answer("stored"),
       (error: unknown) => {
         const outcome = toOutcome(error);
@@ -357,19 +359,39 @@ export class Store {
 
   /**
    * Stores messages atomically, through the journal if they exceed one batch. Resolves to the last sequence, or to undefined if an expected subject
-   * sequence did not match. Clients' sends are stored in call order. Without `mayWait`, a write was decided under a
-   * lock, so it is stored now or never. Messages whose mark already exists are omitted; the result is 0 if none remain.
+   * sequence did not match. Messages whose mark already exists are omitted; the result is 0 if none remain.
+   * @throws QuotaError if there is no room for this kind of write
    */
-  async append(messages: readonly NewMessage[], terms: Terms = {}): Promise<number | undefined> {
+  async append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
+    try {
+      return await this.#admitAndAppend(messages, terms);
+    } catch (error) {
+      if (!(error instanceof QuotaError)) throw error;
+      const mayUseReserve = terms.kind === "move" || (terms.kind === "state" && !(await this.#growsState(messages)));
+      if (!mayUseReserve) throw error;
+      return await this.#admitAndAppend(withoutForwarding(messages), { ...terms, kind: "move" });
+    }
+  }
+
+  /** Whether a session's state among the messages is larger than the one that it replaces. */
+  async #growsState(messages: readonly NewMessage[]): Promise<boolean> {
+    for (const { subject, payload } of messages) {
+      if (!STATE_SUBJECT.test(subject.slice(this.root.length))) continue;
+      const stored = await this.get({ last_by_subj: subject });
+      if (payload.length > (stored?.payload.length ?? 0)) return true;
+    }
+    return false;
+  }
+
+  async #admitAndAppend(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const { restarts } = this;
     const store = async (admitted: readonly NewMessage[]): Promise<number | undefined> => {
       if (admitted.length === 0) return 0;
-      if (terms.mayWait !== true && restarts !== this.restarts)
+      if (!WRITE_RULES[terms.kind].waitsForNats && restarts !== this.restarts)
         throw new JetStreamError("NATS was restarted", { code: Code.noResponders, timeout: false });
       return await this.#appendAdmitted(admitted, terms);
     };
-    const { isSend = false, isOrdered = isSend } = terms;
-    if (!(isOrdered || messages.some(({ reroute }) => reroute) || this.journal.isNeededFor(messages)))
+    if (this.admission.isExempt(messages, terms.kind) && !this.journal.isNeededFor(messages))
       return await this.#append(messages, terms);
     return await new Promise((resolve, reject) => {
       const start = (admitted: readonly NewMessage[]): Promise<unknown> | undefined => {
@@ -377,7 +399,7 @@ export class Store {
         resolve(storing);
         return this.journal.isNeededFor(admitted) ? storing : undefined;
       };
-      this.admission.admit(messages, isSend, start, reject);
+      this.admission.admit(messages, terms.kind, start, reject);
     });
   }
 
@@ -598,7 +620,7 @@ export class Store {
   }
 
   /** See {@link BatchesOptions.admit}. */
-  async #admit(messages: readonly NewMessage[], isSend: boolean): Promise<number> {
+  async #admit(writes: readonly Write[]): Promise<number> {
     const present = await this.#stream.info(REQUEST_TIMEOUT_MS).catch((cause: unknown) => {
       // Nothing was written, so the write may be repeated.
       throw new JetStreamError("the size of the stream could not be read", {
@@ -607,7 +629,9 @@ export class Store {
         cause,
       });
     });
-    requireRoom(this.#spec, present, messages, isSend);
+    const usesReserve = writes.every(({ kind, messages }) => storageShareOf(this.root, kind, messages) !== "limit");
+    const messages = writes.flatMap((write) => write.messages);
+    requireRoom(this.#spec, present, messages, { usesReserve });
     return present.state.last_seq;
   }
 

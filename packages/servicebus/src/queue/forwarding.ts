@@ -207,7 +207,8 @@ export class Forwarding {
       const message = readMessage(stored.payload);
       const changed = withProperties(message, record?.changed ?? []);
       const copies = this.#copiesOf(changed.octets.length > this.#store.largest ? message : changed);
-      if ((await this.#store.append([{ ...moved, headers }, ...copies])) === undefined) return false;
+      if ((await this.#store.append([{ ...moved, headers }, ...copies], { kind: "forward" })) === undefined)
+        return false;
       if (copies.length === 0) this.#store.discarded(this.#queue.active, { reason: "unroutable", message });
     }
     await this.#store.remove(sequence);

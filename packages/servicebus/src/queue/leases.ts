@@ -158,7 +158,7 @@ export class Leases {
     const { sequence, payload } = lease;
     const headers = { ...replacing(sequence), "Nats-TTL": ttlHeader(this.#durationMs() + LEASE_MARGIN_MS) };
     const written = await this.#store
-      .append([{ subject: `${this.#subject}.${key}`, headers, payload }])
+      .append([{ subject: `${this.#subject}.${key}`, headers, payload }], { kind: "record" })
       .catch((error: unknown) => {
         if (isUnanswered(error)) lease.isInDoubt = true;
         throw error;

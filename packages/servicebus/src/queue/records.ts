@@ -117,7 +117,7 @@ export class Records {
       const record = await this.read(sequence);
       if (record?.isIntent !== true) return record;
       try {
-        const fenced = await this.#write(sequence, { ...record, isIntent: false }, record, { mayWait: true });
+        const fenced = await this.#write(sequence, { ...record, isIntent: false }, record, { kind: "upkeep" });
         if (fenced !== undefined) return fenced;
       } catch (error) {
         if (!isUnanswered(error)) throw error;
@@ -131,14 +131,12 @@ export class Records {
     sequence: number,
     deliveries: number,
     before: MessageRecord | undefined,
-    terms: Terms,
+    terms: Pick<Terms, "before">,
   ): Promise<MessageRecord | undefined> {
-    return this.#write(
-      sequence,
-      { state: "active", changed: [], deliveries, ...before, isIntent: true },
-      before,
-      terms,
-    );
+    return this.#write(sequence, { state: "active", changed: [], deliveries, ...before, isIntent: true }, before, {
+      ...terms,
+      kind: "record",
+    });
   }
 
   /** Counts a failed delivery of an earlier holder. Resolves to the current record. */
@@ -154,7 +152,7 @@ export class Records {
       attempts,
     } as const;
     // A full store must still deliver.
-    const written = await this.#write(sequence, record, before, {}).catch(() => undefined);
+    const written = await this.#write(sequence, record, before, { kind: "record" }).catch(() => undefined);
     return written ?? (await this.readAndFence(sequence));
   }
 

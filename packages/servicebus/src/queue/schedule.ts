@@ -24,7 +24,8 @@ export function toScheduled(
   const { scheduled, due, duplicates } = target;
   const headers = { "Nats-Schedule": `@at ${new Date(at).toISOString()}`, "Nats-Schedule-Target": due };
   const stored = { subject: `${scheduled}.${id}`, headers, payload: withState(message, MessageState.SCHEDULED).octets };
-  return marked([stored], duplicates?.idOf(message));
+  const dueCopies = (): readonly NewMessage[] => target.copies(message);
+  return marked([{ ...stored, dueCopies }], duplicates?.idOf(message));
 }
 
 /**
@@ -34,7 +35,7 @@ export function toScheduled(
 export async function reserveSequence(store: Store): Promise<number> {
   const sequence = await store.append(
     [{ subject: `${store.root}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY }],
-    { mayWait: true },
+    { kind: "upkeep" },
   );
   if (sequence === undefined) throw new Error("JetStream refused an unconditional write");
   return sequence;
@@ -65,7 +66,7 @@ export async function cancelAll(
       .map((each) => toCancellation(store, each))
       .map((each) => (fits ? each : withoutCondition(each)));
     // After a failure the deletions below finish the work. They need no room in the stream.
-    const last = await store.append(writes, { mayWait: true, signal }).catch(() => undefined);
+    const last = await store.append(writes, { kind: "upkeep", signal }).catch(() => undefined);
     if (last !== undefined) return fits ? undefined : schedules.find(isDue);
   }
   signal?.throwIfAborted();

@@ -208,7 +208,10 @@ export class Sessions implements Target {
     const { store } = this.#context;
     const message = this.toState(session.stateId, state);
     const sequence = await session.fence((condition) =>
-      store.append([{ ...message, headers: { ...message.headers, ...condition } }], { before: session.until }),
+      store.append([{ ...message, headers: { ...message.headers, ...condition } }], {
+        kind: "state",
+        before: session.until,
+      }),
     );
     if (sequence === undefined) return false;
     // Until the empty state expires, the session would still be listed.

@@ -328,7 +328,8 @@ export class Settlement implements Settler {
   /** Carries out a settlement. False if another client has had the message meanwhile; that client's settlement stands. */
   async #apply(held: HeldMessage, { messages, finish }: Step, after?: Promise<void>): Promise<boolean> {
     const before = this.exclusiveUntil(held);
-    if (messages.length > 0 && (await this.#store.append(messages, { before })) === undefined) return false;
+    if (messages.length > 0 && (await this.#store.append(messages, { kind: "move", before })) === undefined)
+      return false;
     if (after !== undefined) await after;
     await finish();
     return true;

@@ -67,7 +67,7 @@ const idsIn = async (entity: string): Promise<number[]> =>
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
 it("repeats a shared batch once, however many duplicates it has", async () => {
-  const send = (ids: number[]) => Promise.all(ids.map((id) => store.append(withId("shared", id), { mayWait: true })));
+  const send = (ids: number[]) => Promise.all(ids.map((id) => store.append(withId("shared", id), { kind: "upkeep" })));
   await send([5, 15, 25]);
   const batches = await watchBatches();
   await send(range(32));
@@ -79,7 +79,7 @@ it("keeps the order of sends of which one has a duplicate", async () => {
   const send = (ids: number[]) =>
     store.append(
       ids.flatMap((id) => withId("ordered", id)),
-      { mayWait: true },
+      { kind: "upkeep" },
     );
   await send([0]);
   await Promise.all([[0, 1], [2], [2, 3], [4]].map(send));
@@ -90,7 +90,7 @@ it("stores the copies of a message in the step that has its mark, so that a repe
   const batches = await watchBatches();
   await store.append(
     range(120).flatMap((id) => withId("wide", id, 12)),
-    { mayWait: true },
+    { kind: "upkeep" },
   );
   const copies = (await batches()).map((subjects) => subjects.filter((each) => each.endsWith(".m.active")).length);
   expect(copies).toEqual([0, 76 * 12, 44 * 12]);
@@ -117,7 +117,7 @@ it("takes no message again that comes with another id, or after its id was forgo
     const copies = [{ subject: `${ROOT}.topic.m.active`, payload: message.octets }];
     return marked(marked(copies, duplicates.idOf(message)), toMark(`${ROOT}.$exchange.1`, 60_000));
   };
-  expect(await store.append(sent("a"))).toBeGreaterThan(0);
-  expect(await store.append(sent("b"))).toBe(0);
+  expect(await store.append(sent("a"), { kind: "record" })).toBeGreaterThan(0);
+  expect(await store.append(sent("b"), { kind: "record" })).toBe(0);
   expect((await store.subjects(`${ROOT}.topic.m.active`)).get(`${ROOT}.topic.m.active`)).toBe(1);
 });

@@ -20,6 +20,7 @@ const send = (...ids: readonly string[]): Promise<number | undefined> =>
     ids.flatMap((groupId) =>
       sessions.copies(new Message(encodeMessage({ properties: { groupId }, body: Buffer.alloc(1) }))),
     ),
+    { kind: "record" },
   );
 const acceptNext = (timeoutMs: number): ReturnType<Sessions["acceptNext"]> =>
   sessions.acceptNext(timeoutMs, () => true, {});
@@ -39,6 +40,7 @@ beforeAll(async () => {
     const last = (await send(...ids)) ?? 0;
     await store.append(
       ids.map((_, index) => queue.records.toMessage(last - index, { state: "deferred", changed: [] }, undefined)),
+      { kind: "record" },
     );
   }
   close = async () => {
@@ -85,6 +87,6 @@ it("counts and finds records without listing their subjects again", async () => 
 });
 
 it("lists a session that has state and no message", async () => {
-  await store.append([sessions.toState("stateful", Buffer.from("x"))]);
+  await store.append([sessions.toState("stateful", Buffer.from("x"))], { kind: "record" });
   expect(await sessions.list(undefined)).toEqual(expect.arrayContaining(["stateful", "waiting-0"]));
 });

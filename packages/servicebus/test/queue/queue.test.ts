@@ -54,7 +54,7 @@ class Replica {
   async send(messageId: string): Promise<void> {
     await this.store.append(
       this.queue.copies(new Message(encodeMessage({ properties: { messageId }, body: Buffer.alloc(0) }))),
-      { mayWait: true },
+      { kind: "upkeep" },
     );
   }
 
@@ -99,7 +99,7 @@ it("is gone after its transaction was committed, though nobody was told and its 
   const { held } = await replica.receive();
   queue.settlement.suspend(held);
   const step = await queue.settlement.prepare(held, { type: "accepted" });
-  await store.append(step?.messages ?? []);
+  await store.append(step?.messages ?? [], { kind: "record" });
   queue.settlement.resume(held);
   await queue.settlement.abandon(held);
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
@@ -188,7 +188,7 @@ it("is forwarded by the next recovery after a forwarding pass has failed", async
     find: () => target,
   });
   const payload = encodeMessage({ properties: { messageId: "stranded" }, body: Buffer.alloc(0) });
-  await store.append([{ subject: source.active, payload }]);
+  await store.append([{ subject: source.active, payload }], { kind: "record" });
   vi.spyOn(store, "browse").mockRejectedValueOnce(new Error("timeout"));
   await expect(source.forwarding.forwardAll()).rejects.toThrow("timeout");
   await source.recover();
@@ -231,7 +231,7 @@ it("tells which of the messages that are completed together were removed", async
     all.push((await replica.receive()).held);
   }
   const [reset = 0, , , discarded = 0] = all.map(({ sequence }) => sequence);
-  await operator.store.append([operator.queue.records.toMoved(discarded, undefined)]);
+  await operator.store.append([operator.queue.records.toMoved(discarded, undefined)], { kind: "record" });
   for (const sequence of [reset, discarded]) await operator.store.remove(sequence);
   const purge = vi.spyOn(replica.store, "removeUpTo");
   const results = await Promise.all(all.map((held) => replica.queue.settlement.settle(held, { type: "accepted" })));

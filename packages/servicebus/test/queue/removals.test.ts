@@ -107,7 +107,7 @@ async function publish(store: Store, subject: string, count: number): Promise<vo
   if (count > 0)
     await store.append(
       Array.from({ length: count }, () => message),
-      { mayWait: true },
+      { kind: "upkeep" },
     );
 }
 

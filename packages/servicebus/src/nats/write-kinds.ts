@@ -1,0 +1,62 @@
+// The kinds of write to the Service Bus stream. Every write names one, which decides how much of the storage it may use,
+// whether it keeps its order, and whether it waits for NATS. admission.ts applies the first two, and batches.ts the third.
+
+/**
+ * The storage that a write may use. `limit`: up to the reserve. `half-reserve`: also the first half of the reserve.
+ * `reserve`: all of it, so the write must be small, or free as much as it adds.
+ */
+export type StorageShare = "limit" | "half-reserve" | "reserve";
+
+export type WriteKind = "send" | "commit" | "state" | "forward" | "move" | "record" | "upkeep";
+
+interface WriteRules {
+  readonly share: StorageShare;
+  /** Replaces `share` if a stored message becomes several copies. */
+  readonly fanOutShare?: StorageShare;
+  /** Its messages are new, and are refused at their entity's MaxSizeInMegabytes. */
+  readonly isNew?: true;
+  /** It is stored after the earlier writes of ordered kinds. */
+  readonly isOrdered?: true;
+  /** It relies on no lock, so it may wait for NATS to return. Other writes are stored now or never. */
+  readonly waitsForNats?: true;
+}
+
+export const WRITE_RULES: Readonly<Record<WriteKind, WriteRules>> = {
+  /** A client's messages, scheduled or not. */
+  send: { share: "limit", isNew: true, isOrdered: true, waitsForNats: true },
+  /** New messages that rely on locks: those of a transaction, or from an exchange. */
+  commit: { share: "limit", isNew: true, isOrdered: true },
+  /** Session states, with the settlements of their transaction. If no state grows, full storage takes them as a `move`. */
+  state: { share: "limit" },
+  /** The copies of a due or forwarded message. Nobody can receive it where it is, so it must be able to leave full storage. */
+  forward: { share: "reserve", fanOutShare: "half-reserve", isOrdered: true },
+  /** A settlement or an operator's move. In full storage, a dead letter stays in its queue instead of fanning out. */
+  move: { share: "reserve", fanOutShare: "limit" },
+  /** A lease, or a record that is written under a lock. */
+  record: { share: "reserve" },
+  /** Any other record, such as an entity's definition. */
+  upkeep: { share: "reserve", waitsForNats: true },
+};
+
+type Subjects = readonly { readonly subject: string }[];
+
+/** Whether the subject holds messages, as opposed to records. */
+export function isMessageSubject(root: string, subject: string): boolean {
+  return subject.startsWith(".m.", subject.indexOf(".", root.length + 1));
+}
+
+/** Returns the storage that these messages may use as a write of this kind. */
+export function storageShareOf(root: string, kind: WriteKind, messages: Subjects): StorageShare {
+  const { share, fanOutShare } = WRITE_RULES[kind];
+  return fanOutShare !== undefined && fansOut(root, messages) ? fanOutShare : share;
+}
+
+/** Whether a message has several copies. In a write, the record of each move separates its copies from those of the next message. */
+function fansOut(root: string, messages: Subjects): boolean {
+  let copies = 0;
+  for (const { subject } of messages) {
+    copies = isMessageSubject(root, subject) ? copies + 1 : 0;
+    if (copies > 1) return true;
+  }
+  return false;
+}
