@@ -137,3 +137,15 @@ it("many idle receivers renew their pulls less often, and still receive", async 
   await client.createSender("e0").sendMessages(links.map((_, body) => ({ body })));
   for (const link of links) await receivers.take(link);
 });
+
+it("a renewal does not read its message", async () => {
+  const { client, sent } = await open([{ Name: "jobs" }]);
+  await client.createSender("jobs").sendMessages({ body: Buffer.alloc(250_000) });
+  const receiver = client.createReceiver("jobs");
+  const message = await receiveOne(receiver);
+  for (let count = 0; count < 20; count++) await receiver.renewMessageLock(message);
+  expect(sent.filter((command) => command.includes("+WPI"))).toHaveLength(20);
+  expect(
+    sent.filter((command) => command.includes(`"seq":${message.sequenceNumber},"next_by_subj":"amqp-sb.>"`)),
+  ).toEqual([]);
+});

@@ -9,7 +9,7 @@ import {
   logWait,
   Stalls,
 } from "@amqp/core/ports";
-import { BootError, Lifetime, within } from "@amqp/util";
+import { atMost, BootError, Lifetime, nextTurn, within } from "@amqp/util";
 import type { EntityKeys } from "./auth/entity-keys.ts";
 import { pathFromToken, pathOf, tokenIn } from "./descriptions/addresses.ts";
 import { TooManyEntities } from "./descriptions/description-error.ts";
@@ -25,13 +25,14 @@ import { EntityRecords } from "./entities/records.ts";
 import { Expiry } from "./expiry.ts";
 import { settleHere } from "./lock-requests.ts";
 import { followRecords, startMaintenance } from "./maintenance.ts";
+import type { LockRequest } from "./nats/announcements.ts";
 import { Store, type StoreOptions } from "./nats/store.ts";
 import type { EntityUse } from "./queue/use.ts";
 
 /** With more stored messages, the port opens before the work on them. */
 const MAX_AWAITED_BACKLOG = 200;
-/** How long a stop waits for the last uses of entities to be stored. */
-const STORE_USE_TIMEOUT_MS = 2_000;
+/** How long a stop waits for the locks and the last uses of entities to be stored. */
+const STOP_WRITE_TIMEOUT_MS = 2_000;
 
 export interface EntityStreamOptions extends StoreOptions {
   /** Applied to each namespace at the start, or at its first use. */
@@ -51,6 +52,8 @@ export class EntityStream {
   readonly #due: DueMessages;
   readonly #expiry: Expiry;
   readonly #alarms: readonly AlarmWatch[];
+  /** The requests of other gateways that are in progress. */
+  readonly #relayed: Set<Promise<boolean>> = new Set();
   readonly #lifetime: Lifetime = new Lifetime();
 
   /** @throws BootError */
@@ -136,6 +139,27 @@ export class EntityStream {
     return this.records.all.flatMap(({ path }) => this.entities.find(pathOf(path))?.queue?.use.report(path) ?? []);
   }
 
+  /** Carries out another gateway's request for a lock that is held here. */
+  settleForOther(request: LockRequest): Promise<boolean> {
+    const settling = settleHere(this.entities, request).finally(() => this.#relayed.delete(settling));
+    this.#relayed.add(settling);
+    return settling;
+  }
+
+  /** Leaves the locks to the other gateways. The last gateway returns its messages instead, when its queues close. */
+  async #leaveLocks(): Promise<void> {
+    if (this.store.isAlone) return;
+    const results = await Promise.allSettled(this.entities.queues.map(({ settlement }) => settlement.leaseLocks()));
+    const failure = results.find((result) => result.status === "rejected");
+    if (failure !== undefined)
+      this.store.log.warn({ err: failure.reason }, "message locks could not be stored, and may end early");
+    while (this.#relayed.size > 0) {
+      await Promise.allSettled(this.#relayed);
+      // Lets their answers leave.
+      await nextTurn();
+    }
+  }
+
   async close(): Promise<void> {
     this.#lifetime.end();
     for (const alarm of this.#alarms) alarm.close();
@@ -144,7 +168,10 @@ export class EntityStream {
       () => true,
       () => false,
     );
-    const isStored = await within(STORE_USE_TIMEOUT_MS, storing);
+    const [isStored] = await Promise.all([
+      within(STOP_WRITE_TIMEOUT_MS, storing),
+      atMost(STOP_WRITE_TIMEOUT_MS, this.#leaveLocks()),
+    ]);
     this.entities.close();
     await this.store.close(isStored);
   }
@@ -160,18 +187,15 @@ async function findLate(store: Store): Promise<readonly AlarmLabels[]> {
 }
 
 /** Reads the records and applies the file to them; from then on the entities follow them. */
-async function openRecords(
-  { records, entities, idle, namespaces }: EntityStream,
-  store: Store,
-  options: EntityStreamOptions,
-): Promise<void> {
+async function openRecords(stream: EntityStream, store: Store, options: EntityStreamOptions): Promise<void> {
+  const { records, entities, idle, namespaces } = stream;
   const { log } = options;
   store.follow(options.gateways, {
     changed: (path) => records.follow(path),
     idle: (path) => idle.idle(path),
     accessedAt: (path) => entities.accessedAt(path),
     isKept: (path) => entities.keepers.has(path),
-    settle: (request) => settleHere(entities, request),
+    settle: (request) => stream.settleForOther(request),
   });
   await store.catchUp();
   // Before any send, which must not overtake a write that a crash has interrupted. Maintenance repeats it after a failure.

@@ -17,7 +17,7 @@
 //   lock-requests.ts  a lock that another replica holds, or held
 //   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier refuses
 //   queue/            a queue, subscription or dead-letter queue on this replica
-//     queue.ts          delivers messages under locks (held-message.ts, locks.ts)
+//     queue.ts          delivers messages under locks (held-message.ts, locks.ts, lock-leases.ts)
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages
 //     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
@@ -32,7 +32,7 @@
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/write-kinds.ts the storage that each kind of write may use
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
-//                     records; `l.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
+//                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
 
 import type { Gateways, StreamState, VirtualHost } from "@amqp/core/ports";
 import type { ConnectionNodes, NodeConnection, Nodes } from "@amqp/protocols/shared";

@@ -5,6 +5,7 @@
 import { REQUESTED, type Verdict } from "@amqp/core/ports";
 import { forEachConcurrently } from "@amqp/util";
 import { pathOf, TRANSFER_SUFFIX, tokenIn, tokenOf } from "../descriptions/addresses.ts";
+import { noteRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
 import { USED } from "./last-use.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
@@ -114,6 +115,7 @@ export async function empty(isWanted: (token: string) => boolean, store: Store, 
     for (const some of [messages, others])
       await forEachConcurrently(some, CONCURRENT_PURGES, (filter) => store.purge(filter, below));
     countPurged(subjects, store);
+    await noteRemoval(store);
   }
 }
 

@@ -23,6 +23,7 @@ import { allows, disabled, type Entities, missing, type Node } from "../entities
 import { fromDeadLetter, readMessage, wasScheduled, withProperties, withState } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import { QuotaError } from "../nats/quota.ts";
+import { noteRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
 import type { Queue } from "../queue/queue.ts";
 import { type MessageRecord, MOVED_RECORD_TTL_MS } from "../queue/records.ts";
@@ -234,6 +235,7 @@ export class EntityExplorer implements QueueExplorer {
   /** Deletes moved messages, and lets their records expire. */
   async #delete(queue: Queue, entries: readonly Entry[]): Promise<void> {
     await Promise.all(entries.map(({ stored }) => this.#store.remove(stored.sequence)));
+    if (entries.length > 0) await noteRemoval(this.#store);
     const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
     const expiring = entries.map(({ stored }) => ({ ...queue.records.toMoved(stored.sequence, undefined), headers }));
     while (expiring.length > 0)

@@ -24,6 +24,11 @@ export function silentHolder(): JetStreamError {
   return new JetStreamError("the gateway that may hold the lock did not answer", { code: 0, timeout: true });
 }
 
+/** The error of a request that could not extend a lock, which still lasts. Clients retry it. */
+export function unconfirmedRenewal(): JetStreamError {
+  return new JetStreamError("JetStream did not confirm the renewal of a lock", { code: 0, timeout: true });
+}
+
 export class Holders {
   /** A replica has looked for lost deliveries, and may have requeued one that was only late. */
   sawRecovery: boolean = false;

@@ -49,6 +49,12 @@ export class HeldMessage implements Lock {
   /** The start of the lock, by the monotonic clock. */
   readonly since: number;
   until: number;
+  /** The version of the message's record when the lock began; 0 if it had none. */
+  recordVersion: number = 0;
+  /** Set once the lock has a lease: the version that this gateway has last stored, or 0. See lock-leases.ts. */
+  leaseVersion: number | undefined;
+  /** The latest removal notice after which the message was still stored. */
+  checkedRemoval: number = 0;
   /** Its partition key, if the entity is partitioned. */
   partition: string | undefined;
   /** For monitoring: the address of the receiver, and when it got the message, by the monotonic clock. */

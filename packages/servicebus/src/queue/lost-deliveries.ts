@@ -1,6 +1,7 @@
 // After a reconnect, requests the redelivery of a queue's messages that were lost with the connection: deliveries on their way
 // here, and NAKs on their way back. JetStream alone would redeliver them only after its ack wait, which is longer than a lock.
 import type { Store } from "../nats/store.ts";
+import type { LockLeases } from "./lock-leases.ts";
 import type { Removals } from "./removals.ts";
 
 const PAGE_MESSAGES = 100;
@@ -13,6 +14,7 @@ export interface LosingQueue {
   /** No lock of a silent replica lasts longer. */
   readonly ackWaitMs: number;
   readonly removals: Removals;
+  readonly lockLeases: LockLeases;
   /** Whether this replica holds the message, or is checking a delivery of it. */
   hasHere(sequence: number): boolean;
 }
@@ -27,10 +29,11 @@ export async function requeueLostDeliveries(store: Store, queue: LosingQueue): P
     next = (page.at(-1) ?? pending.last) + 1;
     const missing = page.filter((sequence) => sequence <= pending.last && !queue.hasHere(sequence));
     const elsewhere = await store.holders.heldByOthers(queue.subject, missing, { graceMs: queue.ackWaitMs });
+    const leased = await queue.lockLeases.lockedAmong(missing);
     // A silent replica may hold any of them.
     if (elsewhere === undefined || restarts !== store.restarts) return;
     for (const sequence of missing) {
-      if (elsewhere.has(sequence) || queue.hasHere(sequence)) continue;
+      if (elsewhere.has(sequence) || leased.includes(sequence) || queue.hasHere(sequence)) continue;
       queue.removals.requeue(sequence, () => store.consumers.nak(pending.ackSubjectOf(sequence)));
     }
   }

@@ -1,6 +1,7 @@
 // Delivers the messages of a queue, subscription, dead-letter queue or session under locks. All replicas share one JetStream
 // consumer, which delivers a message to one of them at a time; only that replica knows the lock's holder, so on a cluster
-// the others ask before they pass on a redelivery. A session has a reader instead of a consumer.
+// the others ask before they pass on a redelivery. A lock that has left its replica is stored (lock-leases.ts).
+// A session has a reader instead of a consumer.
 
 import type { Message } from "@amqp/codec10";
 import type { Log, Receiver } from "@amqp/core/ports";
@@ -12,7 +13,7 @@ import type { QueueOptions } from "../descriptions/description.ts";
 import { MAX_EXPIRY_MS, partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
 import { UNTIL_LEASE_ENDS } from "../nats/announcements.ts";
 import type { NewMessage } from "../nats/batches.ts";
-import { silentHolder } from "../nats/holders.ts";
+import { silentHolder, unconfirmedRenewal } from "../nats/holders.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
 import { Deferrals } from "./deferrals.ts";
@@ -20,6 +21,7 @@ import { Duplicates } from "./duplicates.ts";
 import { Forwarding } from "./forwarding.ts";
 import { HeldMessage, type Taken } from "./held-message.ts";
 import { Leases } from "./leases.ts";
+import { type LeasedLock, LockLeases } from "./lock-leases.ts";
 import { hasStamp, Locks, newToken, sequenceOf } from "./locks.ts";
 import { requeueLostDeliveries } from "./lost-deliveries.ts";
 import { OrphanedLocks } from "./orphaned-locks.ts";
@@ -72,6 +74,7 @@ export class Queue implements Target {
   readonly deferrals: Deferrals;
   readonly orphans: OrphanedLocks;
   readonly leases: Leases;
+  readonly lockLeases: LockLeases;
   readonly use: Use;
   readonly settlement: Settlement;
   readonly forwarding: Forwarding;
@@ -129,6 +132,7 @@ export class Queue implements Target {
     this.orphans = new OrphanedLocks(store, this.subject);
     this.#removals = new Removals(store, this.active, this.subjects.length === 1, this.records);
     this.leases = session?.queue.leases ?? new Leases(store, `${this.subject}.l`, () => this.options.lockDuration);
+    this.lockLeases = new LockLeases(store, `${this.subject}.k`, this.records);
     const { duplicateWindow, lockDuration } = settings.options;
     const detects = duplicateWindow !== undefined && deadLetters !== undefined;
     this.duplicates = detects ? new Duplicates(`${this.subject}.d`, settings) : undefined;
@@ -268,6 +272,7 @@ export class Queue implements Target {
       consumer: this.#consumer,
       ackWaitMs: this.#ackWaitMs,
       removals: this.#removals,
+      lockLeases: this.lockLeases,
       hasHere,
     };
     this.runInBackground(requeueLostDeliveries(this.#store, queue));
@@ -285,7 +290,8 @@ export class Queue implements Target {
   async mayBeHeld(sequences: readonly number[]): Promise<ReadonlySet<number>> {
     const { holders, consumers } = this.#store;
     const { held, isComplete } = await holders.heldAnywhere(this.subject, sequences, { graceMs: this.#ackWaitMs });
-    return new Set(isComplete ? held : [...held, ...(await consumers.mayBePending(this.#consumer, sequences))]);
+    const doubtful = isComplete ? [] : await consumers.mayBePending(this.#consumer, sequences);
+    return new Set([...held, ...doubtful, ...(await this.lockLeases.lockedAmong(sequences))]);
   }
 
   /**
@@ -343,7 +349,7 @@ export class Queue implements Target {
     if (messages.length > 0 && !this.isSession) await this.#store.consumers.flush(this.#consumer);
   }
 
-  /** Requeues all held messages: their clients are disconnected, and no other replica knows the locks. */
+  /** Requeues the held messages that have no lease: their clients are disconnected, and no other replica knows the locks. */
   close(): void {
     for (const unregister of this.#unregister ?? []) unregister();
     this.#store.consumers.reconnectListeners.delete(this.#reconnected);
@@ -401,7 +407,9 @@ export class Queue implements Target {
     const { run } = this;
     // First, because the reads must follow a holder's settlement, and must not fence one that is in progress.
     if (await this.#isHeldElsewhere(message)) return undefined;
-    const record = await this.#readForHolder(message, since);
+    const leased = this.isSession ? undefined : await this.lockLeases.find(sequence);
+    if (leased?.hasExpired === false) return undefined;
+    const record = await this.#readForHolder(message, since, leased);
     if (record?.state === "moved") {
       await this.settlement.remove(sequence);
       return undefined;
@@ -419,11 +427,16 @@ export class Queue implements Target {
   }
 
   /** The message's record, which includes a delivery whose lock ended with its gateway. As in Azure, those of dead letters do not count. */
-  async #readForHolder(message: Delivery, since: number): Promise<MessageRecord | undefined> {
+  async #readForHolder(
+    message: Delivery,
+    since: number,
+    expired: LeasedLock | undefined,
+  ): Promise<MessageRecord | undefined> {
     const { sequence, attempts } = message;
     const record = await this.records.readAndFence(sequence);
     if (this.isSession || this.deadLetters === undefined || (record?.state ?? "active") !== "active") return record;
-    if (!(await this.orphans.isOrphaned(message, record, this.options.lockDuration))) return record;
+    if (expired === undefined && !(await this.orphans.isOrphaned(message, record, this.options.lockDuration)))
+      return record;
     // A record must not outlive its message, nor change under another holder.
     const isStored = (await this.#store.get({ seq: sequence })) !== undefined;
     if (!isStored || this.#checking.get(sequence) !== message || this.#isStale(since)) return record;
@@ -451,6 +464,7 @@ export class Queue implements Target {
       since,
       newToken(sequence, stampOf(time, record)),
     );
+    held.recordVersion = record?.version ?? 0;
     this.#holders.set(sequence, held);
     if (this.deadLetters !== undefined && (isExpired || deliveryCount >= maxDeliveryCount)) {
       const catchingUp = this.#store.catchUp();
@@ -550,6 +564,7 @@ export class Queue implements Target {
       since,
       token,
     );
+    held.recordVersion = record?.version ?? 0;
     let isAdopted = false;
     try {
       isAdopted =
@@ -576,7 +591,12 @@ export class Queue implements Target {
     this.#holders.set(sequence, held);
     const elsewhere = await holders.heldByOthers(this.subject, [sequence], UNTIL_LEASE_ENDS);
     if (elsewhere === undefined) throw silentHolder();
-    return elsewhere.size === 0 && (await consumers.renew(held.ackSubject));
+    if (elsewhere.size > 0) return false;
+    const leased = await this.lockLeases.find(sequence);
+    if (leased?.hasExpired === false && leased.token !== held.token.toString("hex")) return false;
+    if (!(await consumers.renew(held.ackSubject))) throw unconfirmedRenewal();
+    await this.lockLeases.write(held, held.until);
+    return true;
   }
 
   /** Locks a deferred message; `since` is the time of the lease request. */

@@ -8,10 +8,12 @@ import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
 import { atMost, sleep, within } from "@amqp/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
+import { latestRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
 import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
 import type { HeldMessage, Settler, Step } from "./held-message.ts";
 import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
+import { isSettledSince, type LockLeases } from "./lock-leases.ts";
 import type { Locks } from "./locks.ts";
 import type { OrphanedLocks } from "./orphaned-locks.ts";
 import type { MessageRecord, Records } from "./records.ts";
@@ -49,6 +51,7 @@ interface SettledQueue {
   readonly records: Records;
   readonly orphans: OrphanedLocks;
   readonly leases: Leases;
+  readonly lockLeases: LockLeases;
   readonly use: Use;
   readonly isSession: boolean;
   readonly reader: SessionReader | undefined;
@@ -196,13 +199,25 @@ export class Settlement implements Settler {
     });
   }
 
+  /** Stores the locks before a stop, so that their clients can continue them through another gateway. */
+  async leaseLocks(): Promise<void> {
+    const { lockLeases } = this.#queue;
+    const locks = this.#locks.all.filter(({ ackSubject }) => ackSubject !== undefined);
+    // The messages stay hidden, as after a crash, even if NATS stores no lease.
+    for (const held of locks) held.leaseVersion ??= 0;
+    // A lock that has moved may have been renewed for longer.
+    const leased = new Set(await lockLeases.lockedAmong(locks.map(({ sequence }) => sequence)));
+    await lockLeases.writeAll(locks.filter(({ sequence }) => !leased.has(sequence)));
+  }
+
   /**
-   * Returns all locked messages. A standalone server may stop next, and would forget plain NAKs until the ack wait ends. It stores
+   * Returns the locked messages that have no lease. A standalone server may stop next, and would forget plain NAKs until the ack wait ends. It stores
    * a NAK with a delay, so earlier returns are repeated in that form too.
    */
   close(): void {
     const { consumers, isAlone, isClustered } = this.#store;
-    const locked = this.#locks.close().flatMap(({ ackSubject }) => ackSubject ?? []);
+    const unleased = this.#locks.close().filter(({ leaseVersion }) => leaseVersion === undefined);
+    const locked = unleased.flatMap(({ ackSubject }) => ackSubject ?? []);
     const earlier = isAlone && !isClustered ? this.#returned.values() : [];
     for (const ackSubject of [...earlier, ...locked]) consumers.nak(ackSubject, isClustered ? 0 : 1);
     this.#returned.clear();
@@ -264,8 +279,28 @@ export class Settlement implements Settler {
   }
 
   /** Whether it is certain that an operator or a reset, on any gateway, has deleted the message. */
-  async #isRemoved(held: HeldMessage): Promise<boolean> {
+  #isRemoved(held: HeldMessage): Promise<boolean> {
     const reading = this.#store.getOrProveGone(held.sequence).then((stored) => stored === undefined);
+    return this.#isCertain(held, reading);
+  }
+
+  /** Whether the message was removed, or settled through another gateway. Reads no body unless something was removed. */
+  async #hasEnded(held: HeldMessage): Promise<boolean> {
+    const [record, removal] = await Promise.all([this.#queue.records.read(held.sequence), latestRemoval(this.#store)]);
+    if (record?.state === "moved" || (this.#mayMove(held) && isSettledSince(record, held))) return true;
+    if (removal <= Math.max(held.sequence, held.checkedRemoval)) return false;
+    if ((await this.#store.getOrProveGone(held.sequence)) === undefined) return true;
+    held.checkedRemoval = removal;
+    return false;
+  }
+
+  /** Whether another gateway can adopt the lock without this one's knowledge. Sessions and deferred messages have leases.ts. */
+  #mayMove({ ackSubject }: HeldMessage): boolean {
+    return ackSubject !== undefined && !this.#queue.isSession;
+  }
+
+  /** The result of a check on a locked message; false if NATS does not answer soon. */
+  async #isCertain(held: HeldMessage, reading: Promise<boolean>): Promise<boolean> {
     const timeoutMs = this.#store.isClustered
       ? CLUSTER_REMOVAL_CHECK_TIMEOUT_MS
       : Math.min(REMOVAL_CHECK_TIMEOUT_MS, Math.max(1, (this.exclusiveUntil(held) - performance.now()) / 4));
@@ -301,13 +336,17 @@ export class Settlement implements Settler {
     const until = since + this.#queue.options.lockDuration;
     if (!this.isLocked(held)) return undefined;
     const { ackSubject, sequence } = held;
-    const checking = this.#isRemoved(held);
+    const { lockLeases } = this.#queue;
+    const checking = this.#isCertain(held, this.#hasEnded(held));
+    const moving = this.#mayMove(held) && this.#isCertain(held, lockLeases.isTakenOver(held));
     const renewed = await (ackSubject === undefined
       ? this.#queue.leases.renew(sequence)
       : this.#queue.isSession || this.#restartAckWait(held, ackSubject));
     if (!renewed || !this.#locks.renew(held, since)) return undefined;
     held.until = until;
-    return (await checking) ? undefined : until;
+    if (await checking) return undefined;
+    if ((await moving) || held.leaseVersion !== undefined) await lockLeases.write(held, until);
+    return until;
   }
 
   /** A consumer without a leader does not answer, which does not end the lock. */
@@ -322,7 +361,13 @@ export class Settlement implements Settler {
 
   lockExpired(held: HeldMessage, lateMs: number): void {
     // Any later, JetStream may have redelivered the message, and it must not be taken from its new holder.
-    if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.fail(held, "lock_expired"));
+    if (lateMs < ACK_WAIT_MARGIN_MS / 2) this.#queue.runInBackground(this.#expireLock(held));
+  }
+
+  async #expireLock(held: HeldMessage): Promise<void> {
+    if (!this.#mayMove(held) || !(await this.#queue.lockLeases.isTakenOver(held)))
+      await this.fail(held, "lock_expired");
+    else if (this.#holders.get(held.sequence) === held) this.#holders.delete(held.sequence);
   }
 
   /** Carries out a settlement. False if another client has had the message meanwhile; that client's settlement stands. */
