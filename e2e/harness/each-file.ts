@@ -12,6 +12,8 @@ import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 import { beginTest } from "./platform.ts";
 
+// Many tests stop a gateway whose clients will never settle their messages.
+process.env.AMQP_SHUTDOWN_TIMEOUT ??= "0";
 const environment = { ...process.env };
 const cpuAtStart = cpuSeconds();
 

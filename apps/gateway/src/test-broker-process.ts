@@ -55,6 +55,7 @@ function readArguments(): Config {
     AMQP_SERVICEBUS_ADMIN_PORT: "none",
     AMQP_DATA_DIR: dataDir,
     AMQP_SYNC: "interval",
+    AMQP_SHUTDOWN_TIMEOUT: "0",
     LOG_LEVEL: "warn",
   };
   const machine = thisMachine(env);

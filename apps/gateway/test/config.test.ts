@@ -38,6 +38,7 @@ describe("defaults", () => {
         messageSize: 134_217_728,
         ackTimeout: 0,
         transactionTimeout: 1_800_000,
+        stopping: 5_000,
         unsent: 33_554_432,
         waitingOctets: 16_777_216,
         handshakeOctets: 16_384,
@@ -220,6 +221,7 @@ describe("limits", () => {
       AMQP_LOGIN_DELAY: "0",
       AMQP_CONSUMER_TIMEOUT: "21",
       AMQP_TRANSACTION_TIMEOUT: "22",
+      AMQP_SHUTDOWN_TIMEOUT: "1m",
     });
     expect({ workers, natsTimeout }).toEqual({ workers: 3, natsTimeout: 5000 });
     expect(unconfirmed).toBe(20);
@@ -240,6 +242,7 @@ describe("limits", () => {
       messageSize: 17,
       ackTimeout: 21_000,
       transactionTimeout: 22_000,
+      stopping: 60_000,
       unsent: 18,
       waitingOctets: 19,
       handshakeOctets: 4097,

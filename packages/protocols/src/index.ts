@@ -118,7 +118,7 @@ export type { CertificateLogin } from "./server/certificate-name.ts";
 export type { ConnectionStatistics, ProtocolName } from "./server/connection-registry.ts";
 export { ANONYMOUS_LOGIN, RABBITMQ_VERSION } from "./server/identity.ts";
 export { DEFAULT_LIMITS, type Limits } from "./server/limits.ts";
-export type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
+export type { AwaitJobs, Protocol, ProtocolConnection, Services, SharedProtocol } from "./server/protocol.ts";
 export { byProtocolHeader } from "./server/protocol-header.ts";
 export { type Network, parseNetwork } from "./server/proxy-protocol.ts";
 export { findFreePort, type Listening, type ListenOptions, Server } from "./server/server.ts";

@@ -170,6 +170,7 @@ async function openAndListen(
   const broker = await steps.takeLong(
     () => open().catch(explained(config)),
     (opened) => opened.close(),
+    config.limits.stopping,
   );
   const hasUsers = broker.users !== undefined;
   for (const { publishing } of accounts.values())

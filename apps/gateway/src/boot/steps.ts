@@ -41,8 +41,8 @@ export class Steps {
     return value;
   }
 
-  /** Like {@link take}, for a slow step: an abort does not wait for it, and it is undone when it completes. */
-  async takeLong<T>(start: () => Promise<T>, undo: (value: T) => Promise<unknown>): Promise<T> {
+  /** Like {@link take}, for a slow step: an abort does not wait for it, and it is undone when it completes. `undo` may wait for `waitMs` more. */
+  async takeLong<T>(start: () => Promise<T>, undo: (value: T) => Promise<unknown>, waitMs: number = 0): Promise<T> {
     this.#signal?.throwIfAborted();
     const starting = start();
     let abort = (): void => undefined;
@@ -52,7 +52,7 @@ export class Steps {
     this.#signal?.addEventListener("abort", abort);
     try {
       const value = await Promise.race([starting, aborted]);
-      this.#undos.push({ undo: () => undo(value), timeoutMs: UNDO_TIMEOUT_MS });
+      this.#undos.push({ undo: () => undo(value), timeoutMs: UNDO_TIMEOUT_MS + waitMs });
       return value;
     } catch (error) {
       if (this.#signal?.aborted === true) starting.then(undo).catch(() => undefined);

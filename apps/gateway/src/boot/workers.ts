@@ -48,8 +48,8 @@ const MIN_RESTART_DELAY_MS = 100;
 const MAX_RESTART_DELAY_MS = 10_000;
 /** A run of this length resets the restart backoff. */
 const STABLE_RUN_MS = 30_000;
-/** Covers a worker's own stop steps, with a margin. */
-const STOP_TIMEOUT_MS = 20_000;
+/** Covers a worker's own stop steps without the wait for jobs, with a margin. */
+const STOP_TIMEOUT_MS = 18_000;
 
 /** Covers JetStream's timeout of two seconds, with a margin. */
 const REPORT_TIMEOUT_MS = 3_000;
@@ -76,7 +76,7 @@ export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Step
   const started = await steps.take(
     async () => first?.start(),
     () => Promise.all(workers.map((worker) => worker.stop())),
-    STOP_TIMEOUT_MS + 1000,
+    STOP_TIMEOUT_MS + (config.limits.stopping ?? 0) + 1000,
   );
   if (started !== undefined) throw started;
   const refused = (await steps.take(() => Promise.all(others.map((worker) => worker.start())))).find(Boolean);
@@ -165,10 +165,13 @@ class WorkerSupervisor {
     if (worker !== undefined && !worker.isDead()) {
       const exited = once(worker, "exit");
       if (worker.isConnected()) worker.send({ kind: "stop" } satisfies ToWorker);
-      const late = setTimeout(() => {
-        this.#log.error({ worker: this.name }, "a worker did not stop in time: killing it");
-        worker.process.kill("SIGKILL");
-      }, STOP_TIMEOUT_MS);
+      const late = setTimeout(
+        () => {
+          this.#log.error({ worker: this.name }, "a worker did not stop in time: killing it");
+          worker.process.kill("SIGKILL");
+        },
+        STOP_TIMEOUT_MS + (this.#config.limits.stopping ?? 0),
+      );
       await exited;
       clearTimeout(late);
     }

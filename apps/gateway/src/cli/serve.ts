@@ -12,8 +12,8 @@ import type { Config } from "../config/config.ts";
 import { DEV } from "../config/sources/presets.ts";
 import { createLog, type Logger } from "../telemetry/log.ts";
 
-/** A longer stop is abandoned, because orchestrators kill the process at 30 s. */
-const STOP_TIMEOUT_MS = 25_000;
+/** A stop that takes longer, without its wait for jobs, is abandoned, because orchestrators kill the process at 30 s. */
+const STOP_TIMEOUT_MS = 20_000;
 
 /** Serves until a signal comes or it can serve no more; resolves to the exit code. */
 export async function serve(config: Config, onReady?: (gateway: Gateway) => void): Promise<number> {
@@ -66,12 +66,13 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
     return 1;
   });
   const code = await Promise.race([asked, lost]);
+  const timeoutMs = STOP_TIMEOUT_MS + (config.limits.stopping ?? 0);
   const giveUp = (): void => {
-    log.fatal(`the shutdown took longer than ${STOP_TIMEOUT_MS} ms: exiting now`);
+    log.fatal(`the shutdown took longer than ${timeoutMs} ms: exiting now`);
     process.exit(1);
   };
   // The embedded server takes longer with many queues. Each step of the stop still has its own timeout.
-  const late = gateway.embedded ? undefined : setTimeout(giveUp, STOP_TIMEOUT_MS);
+  const late = gateway.embedded ? undefined : setTimeout(giveUp, timeoutMs);
   await gateway.stop();
   clearTimeout(late);
   const counts = openCounts();

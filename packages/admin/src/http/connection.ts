@@ -10,7 +10,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Refusal } from "@amqp/core/ports";
-import type { Protocol, ProtocolConnection, Services, SharedProtocol, Transport } from "@amqp/protocols";
+import type { AwaitJobs, Protocol, ProtocolConnection, Services, SharedProtocol, Transport } from "@amqp/protocols";
 import { clientAddress } from "./client-address.ts";
 import { createServer } from "./node-http.ts";
 import { TransportStream } from "./transport-stream.ts";
@@ -224,8 +224,8 @@ export class HttpConnection implements ProtocolConnection {
     this.#upgraded?.closed(error);
   }
 
-  async settled(): Promise<void> {
-    await this.#upgraded?.settled?.();
+  async settled(awaitJobs?: AwaitJobs): Promise<void> {
+    await this.#upgraded?.settled?.(awaitJobs);
   }
 
   fail(refusal: Refusal): void {

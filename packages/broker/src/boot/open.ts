@@ -345,6 +345,9 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     profile: opened.profile,
     storedClusterName: () => monitored.clusterName,
   });
+  void lost.then(() => {
+    server.isHurried = true;
+  });
   const monitor = new Monitor(server, monitored, serviceBus);
   const clock = watchClock(log, () => monitor.streams());
   return {

@@ -39,9 +39,10 @@ import { atMost, atMostUntil } from "@amqp/util";
 import { Admission } from "../server/admission.ts";
 import type { DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { ReadPauses } from "../server/flow-control.ts";
+import { JobWait } from "../server/job-wait.ts";
 import type { Limits } from "../server/limits.ts";
 import { certificateUser, Login, type LoginOwner, offersExternal } from "../server/login.ts";
-import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
+import type { AwaitJobs, Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
 import { AckTimeout } from "./channel/ack-timeout.ts";
@@ -459,9 +460,12 @@ export class Connection
    * Waits for the client to settle its deliveries and then to receive its confirms, so that nothing is repeated after it connects
    * to another gateway. amqplib drops the acknowledgements that it has written in the turn in which a close arrives.
    */
-  async settled(): Promise<void> {
+  async settled(awaitJobs: AwaitJobs = new JobWait().within(this.limits.settling)): Promise<void> {
     this.outbox.credit.end();
-    await atMostUntil(this.limits.settling, () => this.openChannels.every(({ unacked }) => unacked.size === 0));
+    await awaitJobs({
+      hasConsumers: this.traffic.consumers > 0,
+      areFinished: () => this.openChannels.every(({ unacked }) => unacked.size === 0),
+    });
     this.#pauses.pause("stopping");
     await atMost(this.limits.settling, Promise.all(this.openChannels.map((channel) => channel.published())));
   }

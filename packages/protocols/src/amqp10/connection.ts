@@ -25,8 +25,9 @@ import type { Credentials } from "../auth/authenticator.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
+import { JobWait } from "../server/job-wait.ts";
 import { allowedMechanisms, certificateUser, Login, type LoginOwner, NO_CERTIFICATE } from "../server/login.ts";
-import type { Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
+import type { AwaitJobs, Protocol, ProtocolConnection, Services } from "../server/protocol.ts";
 import { Quota } from "../server/quota.ts";
 import type { Transport } from "../server/transport.ts";
 import { describing } from "./description.ts";
@@ -86,7 +87,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   #ticker: NodeJS.Timeout | undefined;
   /** Set once the connection is open, and kept while its resources are released. */
   #opened: { readonly virtualHost: VirtualHost; readonly client: Client } | undefined;
-  /** Pending cleanup of detached links. */
+  /** The requests in progress, and the cleanup of detached links. */
   readonly #finishing: Set<Promise<unknown>> = new Set<Promise<unknown>>();
   readonly #cleanUps: Map<Link, () => Promise<void>> = new Map<Link, () => Promise<void>>();
   #releaseContainer: (() => void) | undefined;
@@ -212,21 +213,19 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   /**
    * Waits first for the client to settle its deliveries, which would otherwise be redelivered. Then the outcomes of its messages
-   * are sent together with the close, so that it sends nothing after them: Microsoft's clients wait a minute for an outcome that
+   * and the answers to its requests are sent together with the close, so that it sends nothing after them: Microsoft's clients wait a minute for an outcome that
    * was lost with the connection, and then resend the message.
    */
-  async settled(): Promise<void> {
+  async settled(awaitJobs: AwaitJobs = new JobWait().within(this.#services.limits.settling)): Promise<void> {
+    const engine = this.#engine;
+    const hasConsumers = this.traffic.consumers > 0 || this.#nodes?.hasReceivers === true;
     this.#output.credit.end();
-    this.#engine.stopReserving();
-    await atMostUntil(
-      this.#services.limits.settling,
-      () => this.#engine.outstanding === 0 && !this.#engine.owesReserved,
-    );
+    engine.stopReserving();
+    this.#nodes?.stop?.();
+    await awaitJobs({ hasConsumers, areFinished: () => engine.outstanding === 0 && !engine.owesReserved });
     this.#isSettling = true;
-    await atMostUntil(
-      SHUTDOWN_STORE_TIMEOUT_MS,
-      () => (this.#engine.unsettled === 0 && !this.#engine.owesReserved) || this.#engine.closed,
-    );
+    const isAnswered = (): boolean => engine.unsettled === 0 && !engine.owesReserved && this.#finishing.size === 0;
+    await atMostUntil(SHUTDOWN_STORE_TIMEOUT_MS, () => isAnswered() || engine.closed);
   }
 
   fail(refusal: Refusal): void {

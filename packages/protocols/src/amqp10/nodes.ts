@@ -30,6 +30,10 @@ export interface ConnectionNodes {
   attach(link: Receiver | Sender): boolean;
   /** See {@link LinkConnection.failTransaction}; for nodes that have their own transactions. */
   failTransaction?(txnId: Uint8Array, reason: string): void;
+  /** Whether the client has asked to receive from one of these nodes. */
+  readonly hasReceivers?: boolean;
+  /** The gateway is stopping: no further message is delivered. */
+  stop?(): void;
   /** The connection is over; its links have been told. */
   closed(): void;
 }

@@ -14,7 +14,7 @@ import {
 } from "./connection-registry.ts";
 import type { Limits } from "./limits.ts";
 import type { LoginRateLimiter } from "./login-rate-limiter.ts";
-import type { Protocol, ProtocolConnection, Services } from "./protocol.ts";
+import type { AwaitJobs, Protocol, ProtocolConnection, Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
 /** What the connections of a port share. */
@@ -70,9 +70,15 @@ export class Connections {
     return connection;
   }
 
-  /** Resolves when what clients have sent and received is settled. */
-  async settled(): Promise<void> {
-    await Promise.all([...this.#connections].map(({ connection }) => connection?.settled?.()));
+  /** Closes each connection as soon as everything that its client has sent and received is settled. */
+  async stopAll(reason: string, awaitJobs: AwaitJobs): Promise<void> {
+    const stopping = [...this.#connections].map(async (accepted) => {
+      await accepted.connection?.settled?.(awaitJobs);
+      if (this.#connections.has(accepted)) accepted.connection?.fail(refuse("forced", { text: reason }));
+    });
+    await Promise.all(stopping);
+    // A TLS handshake may have ended meanwhile.
+    this.closeAll(reason);
   }
 
   /** Closes every connection with that reason. */

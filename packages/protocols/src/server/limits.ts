@@ -53,13 +53,15 @@ export interface Limits {
   readonly closing: number;
   /** Milliseconds that a client which is disconnected by no fault of its own has to settle what it has received. */
   readonly settling: number;
+  /** Milliseconds that an orderly stop waits for clients to settle their deliveries, if that is longer than {@link settling}. */
+  readonly stopping?: number;
 }
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The limits that a port has where {@link ListenOptions.limits} changes nothing. */
-export const DEFAULT_LIMITS: Limits & { readonly serviceBusChannelMax: number } = {
+export const DEFAULT_LIMITS: Limits & { readonly serviceBusChannelMax: number; readonly stopping: number } = {
   handshake: 10_000,
   handshakeOctets: 16 * KIB,
   frameMax: 131_072,
@@ -89,4 +91,5 @@ export const DEFAULT_LIMITS: Limits & { readonly serviceBusChannelMax: number } 
   refusal: 3_000,
   closing: 5_000,
   settling: 500,
+  stopping: 0,
 };

@@ -8,7 +8,7 @@
 
 import type { Refusal } from "@amqp/core/ports";
 import { Deadline } from "@amqp/util";
-import type { Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
+import type { AwaitJobs, Protocol, ProtocolConnection, Services, SharedProtocol } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
 const PROTOCOL_NAME = Buffer.from("AMQP");
@@ -75,8 +75,8 @@ class UndecidedConnection implements ProtocolConnection {
     this.#connection.closed(error);
   }
 
-  async settled(): Promise<void> {
-    await this.#decided?.settled?.();
+  async settled(awaitJobs?: AwaitJobs): Promise<void> {
+    await this.#decided?.settled?.(awaitJobs);
   }
 
   /** Ends the connection with a refusal. Nothing can be said to a client whose protocol is not known, as when the gateway stops just then. */

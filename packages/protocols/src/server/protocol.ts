@@ -41,7 +41,9 @@ export interface ProtocolConnection {
    * client.
    * Missing where clients do not wait for that.
    */
-  settled?(): Promise<void>;
+  settled?(
+    awaitJobs?: (jobs: { readonly hasConsumers: boolean; areFinished(): boolean }) => Promise<void>,
+  ): Promise<void>;
   /** Closes the connection with an error that its client can read. */
   fail(refusal: Refusal): void;
   /** Ends the socket without an answer; `reason` is for the log. */
@@ -87,3 +89,6 @@ export interface Services {
   /** For the statistics: a refusal closed a channel or a connection. */
   refused(name: RefusalName, text?: string): void;
 }
+
+/** Resolves when a stopping connection need not wait for jobs any longer. A job is a delivery that its client has not settled. */
+export type AwaitJobs = NonNullable<Parameters<Required<ProtocolConnection>["settled"]>[0]>;

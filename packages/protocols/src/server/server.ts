@@ -25,10 +25,11 @@ import {
   StatisticsLog,
 } from "./connection-registry.ts";
 import { Connections } from "./connections.ts";
+import { JobWait } from "./job-wait.ts";
 import { DEFAULT_LIMITS, type Limits } from "./limits.ts";
 import { TOO_MANY_FAILED } from "./login.ts";
 import { isGuessable, LoginRateLimiter } from "./login-rate-limiter.ts";
-import type { ProtocolConnection, SharedProtocol } from "./protocol.ts";
+import type { AwaitJobs, ProtocolConnection, SharedProtocol } from "./protocol.ts";
 import { byProtocolHeader, type Protocols } from "./protocol-header.ts";
 import { readProxyHeader, TrustedProxies } from "./proxy-protocol.ts";
 import { HandshakeError, Tls, type TlsOptions } from "./tls.ts";
@@ -95,6 +96,9 @@ export class Server {
   readonly #registry: ConnectionRegistry = new ConnectionRegistry();
   readonly #statisticsLog: StatisticsLog;
   readonly #unwatchCounts: () => void;
+  readonly #jobs: JobWait = new JobWait();
+  /** Clients cannot finish their jobs any more, so a stop waits only for `limits.settling`. */
+  isHurried: boolean = false;
   #rateLimiter: LoginRateLimiter | undefined;
 
   constructor(options: ServerOptions) {
@@ -124,7 +128,10 @@ export class Server {
       product: options.product ?? "RabbitMQ",
       clusterName: () => this.#options.storedClusterName?.() ?? options.clusterName ?? "amqp",
     });
-    const port = new Port(options, connections, this.#options, () => this.#ports.delete(port));
+    const port: Port = new Port(options, connections, this.#options, {
+      forget: () => this.#ports.delete(port),
+      awaitJobs: () => this.#jobs.within(Math.max(limits.settling, this.isHurried ? 0 : limits.stopping)),
+    });
     await port.open();
     this.#ports.add(port);
     return port;
@@ -186,6 +193,7 @@ class Port implements Listening, FrontEnd {
   readonly #authenticator: Authenticator;
   readonly #log: Log;
   readonly #forget: () => void;
+  readonly #awaitJobs: () => AwaitJobs;
   readonly #server: NetServer;
   /** Accepted sockets, each as it is written to. */
   readonly #sockets: Set<Socket> = new Set<Socket>();
@@ -198,7 +206,7 @@ class Port implements Listening, FrontEnd {
     { host, port, tls, tlsOptional = false, limits, trustedProxies = [] }: ListenOptions,
     connections: Connections,
     { authenticator, log }: ServerOptions,
-    forget: () => void,
+    { forget, awaitJobs }: { forget(): void; awaitJobs(): AwaitJobs },
   ) {
     this.#host = host;
     this.port = port;
@@ -210,6 +218,7 @@ class Port implements Listening, FrontEnd {
     this.#authenticator = authenticator;
     this.#log = log;
     this.#forget = forget;
+    this.#awaitJobs = awaitJobs;
     this.#server = createServer({ noDelay: true, keepAlive: true }, (socket) => {
       if (this.#proxies.include(socket)) void this.#acceptFromProxy(socket);
       else this.#accept(socket);
@@ -239,8 +248,7 @@ class Port implements Listening, FrontEnd {
     this.#forget();
     this.#isClosed = true;
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    await this.#connections.settled();
-    this.#connections.closeAll(reason);
+    await this.#connections.stopAll(reason, this.#awaitJobs());
     await this.#connections.released();
     this.#authenticator.leave(this);
     for (const socket of this.#sockets) socket.destroySoon();

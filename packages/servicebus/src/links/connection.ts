@@ -117,6 +117,9 @@ export class ServiceBusConnection implements ConnectionNodes {
   /** Set if the client's password is a key. */
   #logOut: (() => void) | undefined;
   #isClosed: boolean = false;
+  #isStopping: boolean = false;
+  readonly #consumers: Set<Consumer> = new Set();
+  hasReceivers: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
     this.#default = shared;
@@ -318,6 +321,11 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#enlisted.add(done);
   }
 
+  stop(): void {
+    this.#isStopping = true;
+    for (const consumer of this.#consumers) consumer.stop();
+  }
+
   closed(): void {
     this.#isClosed = true;
     this.#logOut?.();
@@ -409,6 +417,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     // A browser's link is pre-settled, so it would delete what it shows.
     else if (isBrowser(link)) refuse(link, `'${path}' cannot be browsed over a link: peek with a Service Bus SDK`);
     else {
+      this.hasReceivers = true;
       const filter = sessionFilter(link.peer?.source);
       if (filter === undefined && sessions === undefined)
         this.#connection.finish(this.#attachConsumer(link, queue, links));
@@ -458,13 +467,15 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#startConsumer(link, queue, undefined, links);
   }
 
-  /** Attaches a link to a session. `wanted`: null for any session. */
+  /** Attaches a link to a session. `wanted`: null for any session. During a stop the close answers it, because a client would repeat a refused accept at once. */
   async #attachSession(link: Sender, sessions: Sessions, wanted: string | null, links: EntityLinks): Promise<void> {
+    if (this.#isStopping) return;
     try {
       const session = await (wanted === null
-        ? sessions.acceptNext(timeoutOf(link), () => !link.detached, this.#connection)
+        ? sessions.acceptNext(timeoutOf(link), () => !link.detached && !this.#isStopping, this.#connection)
         : sessions.accept(wanted, this.#connection));
-      if (session !== undefined) this.#startConsumer(link, session.queue, session, links);
+      if (this.#isStopping) await session?.end();
+      else if (session !== undefined) this.#startConsumer(link, session.queue, session, links);
       else if (wanted === null) link.refuse(errorOf(TIMEOUT, "no unlocked session has messages"));
       else link.refuse(errorOf(CANNOT_BE_LOCKED, `another client has the session '${wanted}'`));
     } catch (error) {
@@ -484,6 +495,9 @@ export class ServiceBusConnection implements ConnectionNodes {
     const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session, select);
     link.context = consumer;
     consumer.onUsed = () => links.touch();
+    consumer.onEnded = () => this.#consumers.delete(consumer);
+    this.#consumers.add(consumer);
+    if (this.#isStopping) consumer.stop();
     const { address } = link.peer?.source ?? {};
     const source = { address, expiryPolicy: TerminusExpiryPolicy.LINK_DETACH, filter: filters?.taken };
     // No max-message-size: with its annotations, a delivery can exceed the limit for sends.

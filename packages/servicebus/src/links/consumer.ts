@@ -45,6 +45,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   progress = 0;
   /** Called at each delivery, and when the link has ended. */
   onUsed: () => void = () => undefined;
+  onEnded: () => void = () => undefined;
   readonly #unwatch: () => void;
   readonly #leave: () => void;
   readonly #link: Sender;
@@ -78,6 +79,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
   /** Called when the no-wait pull of a drain has ended. */
   #fetched: ((isEmpty: boolean) => void) | undefined;
   #isDetached: boolean = false;
+  /** The gateway is stopping, so the client only settles the messages that it has. */
+  #isStopping: boolean = false;
   /** Resolves when the link's messages and session have been returned. */
   #ended: Promise<void> | undefined;
   /** The session ends with the link. */
@@ -120,8 +123,27 @@ export class Consumer implements OutgoingLink, DeliverySink {
     else this.#ended ??= this.#end("host", []);
   }
 
+  /** Ends the deliveries for an orderly stop, and returns the pulled messages to the other gateways. */
+  stop(): void {
+    this.#isStopping = true;
+    this.#unwatch();
+    this.#fetched?.(/* isEmpty */ true);
+    this.#connection.finish(this.#stopPull().then(() => this.#queue.requeueAll(this.#strays.splice(0))));
+    this.#freeIdleSession();
+  }
+
+  /** Frees the session of a stopping link once its client only waits for the next message. The close tells the client. */
+  #freeIdleSession(): void {
+    if (this.#session === undefined || this.#link.credit === 0 || this.#queue.hasUnsettled) return;
+    this.#ended ??= this.#end("host", []);
+  }
+
   get isDetached(): boolean {
     return this.#isDetached;
+  }
+
+  get #delivers(): boolean {
+    return !this.#isDetached && !this.#isStopping;
   }
 
   get hasCredit(): boolean {
@@ -131,6 +153,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
   credited(): void {
     if (this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
     this.#hasNewFlow = this.#isDraining;
+    if (this.#isStopping) {
+      this.#freeIdleSession();
+      this.#link.drained();
+      return;
+    }
     if (this.#isDetached || this.#isDraining) return;
     if (this.#link.draining) this.#connection.finish(this.#drain());
     else this.#refill();
@@ -140,7 +167,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.progress++;
     if (this.#requested > 0) this.#requested--;
     if (this.#requested === 0) this.#fetched?.(/* isEmpty */ false);
-    if (this.#isDetached) {
+    if (!this.#delivers) {
       this.#strays.push(message);
       return;
     }
@@ -183,7 +210,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   outcome({ deliveries, state, settled }: OutcomeEvent): void {
     if (state.type === "transactional-state") this.#settleInTransaction(deliveries, state, settled);
-    else for (const delivery of deliveries) void this.#settle(delivery, this.#withoutDeferral(state), settled);
+    else
+      for (const delivery of deliveries) {
+        const settling = this.#settle(delivery, this.#withoutDeferral(state), settled);
+        if (this.#isStopping) this.#connection.finish(settling);
+      }
     // A settled outcome gets no answer that could report the loss.
     if (settled && this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
   }
@@ -200,7 +231,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** The messages that Microsoft's SDKs hold stay locked until they expire: they can still be settled through $management. */
   detached({ by, closed = true, unsettled = [] }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
-    this.#ended ??= this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : []);
+    const unsent = this.#isStopping ? unsettled.filter(({ id }) => id === undefined) : [];
+    this.#ended ??= this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : unsent);
     this.#connection.finish(this.#ended);
     // Once the client has the answer, any gateway can serve the session and the link's requeued messages.
     if (by === "peer") void atMost(DETACH_TIMEOUT_MS, this.#ended).then(() => this.#link.detach(undefined, closed));
@@ -210,9 +242,10 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#isDetached = true;
     this.#unwatch();
     this.#leave();
+    this.onEnded();
     this.onUsed();
     this.#fetched?.(/* isEmpty */ true);
-    const isLost = by !== "peer";
+    const cause = by === "peer" ? "closed" : by === "host" && this.#isStopping ? "stopped" : "lost";
     const drained = this.#stopPull().then(() => {
       // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
       for (const { context } of returned)
@@ -220,15 +253,15 @@ export class Consumer implements OutgoingLink, DeliverySink {
       for (const message of this.#strays.splice(0)) this.#queue.settlement.requeue(message);
     });
     // Start ending the session now, so that a client that asks for it before the pull has drained waits.
-    await Promise.all([drained, this.#session?.end(isLost, drained)]);
+    await Promise.all([drained, this.#session?.end(cause, drained)]);
   }
 
   #refill(): void {
-    if (this.#awaitsWritable || this.#isDetached) return;
+    if (this.#awaitsWritable || !this.#delivers) return;
     this.#awaitsWritable = true;
     void this.#connection.ready().then(() => {
       this.#awaitsWritable = false;
-      if (this.#isDetached || this.#isDraining) return;
+      if (!this.#delivers || this.#isDraining) return;
       const credit = Math.min(this.#link.credit, MAX_PULL_MESSAGES);
       const missing = credit - this.#deciding.size - this.#requested;
       if (credit > 0 && missing > 0) this.#request(missing, { wait: true });
@@ -260,7 +293,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
       return;
     }
     const { reader, settlement } = this.#queue;
-    if (this.#isDetached || this.#link.credit === 0 || reader?.wouldOvertake(taken.held.sequence) === true)
+    if (!this.#delivers || this.#link.credit === 0 || reader?.wouldOvertake(taken.held.sequence) === true)
       settlement.release(taken.held);
     else this.#deliver(taken);
   }
@@ -348,7 +381,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
     await Promise.all(this.#deciding);
     // A client that already has messages drains to end its batch, and waits only briefly: it gets one more pull at most.
     const isEndingBatch = this.#hasDeliveredSinceDrain;
-    while (!this.#hasDrainFailed && this.#link.credit > 0 && this.#strays.length === 0) {
+    while (this.#delivers && !this.#hasDrainFailed && this.#link.credit > 0 && this.#strays.length === 0) {
       const isEmpty = await new Promise<boolean>((resolve) => {
         this.#fetched = resolve;
         this.#request(Math.min(this.#link.credit, MAX_PULL_MESSAGES), { wait: false });

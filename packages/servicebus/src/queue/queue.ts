@@ -298,13 +298,18 @@ export class Queue implements Target {
    * Ends a session and frees its unsettled messages. `isCounted` raises their delivery counts; it is false when the client
    * closed the session itself, which is no processing failure.
    */
-  async end(isCounted: boolean): Promise<void> {
+  async end({ isCounted }: { readonly isCounted: boolean }): Promise<void> {
     this.reader?.close();
     const left = this.#locks.close();
     const cause = performance.now() + TIMER_SLACK_MS >= this.lockedUntil ? "session_lock_expired" : "closed";
     await Promise.allSettled(
       left.map((held) => (isCounted ? this.settlement.fail(held, cause) : this.leases.end(held.sequence))),
     );
+  }
+
+  /** Whether a message is locked or being settled here. */
+  get hasUnsettled(): boolean {
+    return this.#locks.size > 0 || this.#holders.size > 0;
   }
 
   get isReachable(): boolean {

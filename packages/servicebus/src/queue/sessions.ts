@@ -139,9 +139,11 @@ export class Sessions implements Target {
     const session = new Session(id, hasOlderState ? id : lower, queue, holder, until, {
       renew: async () => (await Promise.all(tokens.map((each) => this.#leases.renew(each)))).every(Boolean),
       fence: (write) => this.#leases.fence(token, write),
-      end: async (isCounted) => {
+      end: async (cause) => {
         try {
-          await queue.end(isCounted);
+          const staysLocked = cause === "stopped" && queue.hasUnsettled;
+          await queue.end({ isCounted: cause === "lost" });
+          if (staysLocked) return;
           await Promise.all(tokens.map((each) => this.#leases.end(each)));
           // Offers the session to waiting clients, or forgets it if it is empty. If that check fails, it stays a
           // candidate.
@@ -286,10 +288,16 @@ export class Sessions implements Target {
   }
 }
 
+/**
+ * Why a session ends. `lost` raises the delivery counts of its unsettled messages. `stopped` leaves a session with such messages locked,
+ * as after a crash, because its client may still be working on them.
+ */
+export type SessionEnd = "closed" | "lost" | "stopped";
+
 interface SessionOwner extends Pick<QueueContext, "log"> {
   renew(): Promise<boolean>;
   fence<T>(write: FencedWrite<T>): Promise<T | undefined>;
-  end(isCounted: boolean): Promise<void>;
+  end(cause: SessionEnd): Promise<void>;
 }
 
 /** A session that a client holds. */
@@ -352,11 +360,11 @@ export class Session {
     return this.#ending === undefined ? await this.#owner.fence(write) : undefined;
   }
 
-  /** Releases the session and its unsettled messages once `after` resolves. `isCounted` raises their delivery counts. */
-  end(isCounted = false, after: Promise<unknown> = Promise.resolve()): Promise<void> {
+  /** Releases the session and its unsettled messages once `after` resolves. */
+  end(cause: SessionEnd = "closed", after: Promise<unknown> = Promise.resolve()): Promise<void> {
     clearTimeout(this.#timer);
     this.#ending ??= after
-      .then(() => this.#owner.end(isCounted))
+      .then(() => this.#owner.end(cause))
       .catch((error: unknown) => {
         this.#owner.log.warn({ err: error, session: this.id }, "a session is released later");
       });
@@ -368,7 +376,7 @@ export class Session {
       () => {
         this.lost();
         // If the process was paused and the timer is late, another client may hold the session and its messages.
-        void this.end(performance.now() < this.until + LEASE_MARGIN_MS / 2);
+        void this.end(performance.now() < this.until + LEASE_MARGIN_MS / 2 ? "lost" : "closed");
       },
       Math.max(1, this.until - performance.now()),
     ).unref();

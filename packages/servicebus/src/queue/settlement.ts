@@ -8,6 +8,7 @@ import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
 import { atMost, sleep, within } from "@amqp/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
+import { unconfirmedRenewal } from "../nats/holders.ts";
 import { latestRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
 import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
@@ -354,7 +355,8 @@ export class Settlement implements Settler {
     const deadline = performance.now() + this.#store.timeout;
     while (!(await this.#store.consumers.renew(ackSubject))) {
       await sleep(RENEW_RETRY_DELAY_MS);
-      if (!this.#store.isClustered || !this.isLocked(held) || performance.now() > deadline) return false;
+      if (!this.isLocked(held)) return false;
+      if (!this.#store.isClustered || performance.now() > deadline) throw unconfirmedRenewal();
     }
     return true;
   }

@@ -19,6 +19,7 @@ export function readLimits(given: Gathered): Partial<Limits> {
     messageSize: read(given, "maxMessageSize"),
     ackTimeout: read(given, "consumerTimeout") * 1000,
     transactionTimeout: read(given, "transactionTimeout") * 1000,
+    stopping: read(given, "shutdownTimeout") * 1000,
     unsent: read(given, "maxUnsent"),
     waitingOctets: read(given, "maxWaiting"),
     frameMax: read(given, "frameMax"),

@@ -83,6 +83,16 @@ export const LIMIT_SETTINGS = group("Limit", {
     type: seconds(0, 1_000_000),
     about: "idle time after which an AMQP 1.0 transaction is rolled back; 0 disables the timeout",
   },
+  shutdownTimeout: {
+    env: "AMQP_SHUTDOWN_TIMEOUT",
+    flag: "--shutdown-timeout",
+    value: "SECONDS",
+    // Leaves half of a container's ten seconds for the rest of the stop.
+    fallback: "5",
+    type: seconds(0, 900),
+    about:
+      "the longest time that a stopping gateway waits for consumers to settle their messages; 0 leaves half a second",
+  },
   // AMQP 4.2.3: no peer may be offered less than frame-min-size.
   frameMax: {
     env: "AMQP_FRAME_MAX",
