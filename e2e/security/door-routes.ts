@@ -50,6 +50,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET overview  GET overview/history  GET cluster-name  GET whoami  GET capabilities  GET feature-flags  GET vhosts
     GET connections  GET connections/*  GET connections/*/channels  GET vhosts/*/connections
     GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*  GET discards  GET discards/*
+    GET discard-groups  GET discard-groups/*
     GET queues  GET queues/detailed  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
     GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route
     GET exchanges/*/*/bindings/source  GET exchanges/*/*/bindings/destination
@@ -71,10 +72,11 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "the tag policymaker": routes(`
     GET,PUT,DELETE policies/*/*  GET global-parameters  GET global-parameters/*
     GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
+    GET mutes  GET mutes/*  PUT,DELETE mutes/*/*/*/*
     GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart`),
   "the tag monitoring": routes(`
     GET nodes  GET nodes/*  GET nodes/*/memory  GET nodes/*/memory/relative
-    GET storage  GET status  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
+    GET storage  GET status  GET hints  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
   "the tag administrator": routes(`
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
@@ -87,4 +89,14 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     PUT,DELETE servicebus/*  PUT,DELETE servicebus/*/rules/*  POST servicebus/*/send
     GET servicebus/*/peek  GET servicebus/*/dead-letters  POST servicebus/*/move  POST servicebus/*/discard
     POST servicebus/*/repair`),
+};
+
+/** The routes that tell of other users' messages and connections, with the details that they may show. route-fields.test.ts tries each. */
+export const DIAGNOSTIC_ROUTES: Readonly<Record<string, readonly ("routing key" | "message id" | "client name")[]>> = {
+  "GET status": ["routing key", "client name"],
+  "GET hints": ["routing key", "client name"],
+  "GET discards": ["routing key", "message id", "client name"],
+  "GET discard-groups": ["routing key", "message id", "client name"],
+  "GET overview": ["client name"],
+  "GET queues/*/*": ["routing key", "client name"],
 };

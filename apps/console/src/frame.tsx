@@ -6,12 +6,15 @@ import { CapabilitiesContext, NO_CAPABILITIES, useCapabilities } from "./api/cap
 import { useLive } from "./api/live.ts";
 import { logOut } from "./api/session.ts";
 import { isOfAll } from "./components/columns.tsx";
-import { Health, HealthCount, TroublesContext, useHealth } from "./components/health.tsx";
+import { Health, HealthCount, Hints, TroublesContext, useHealth } from "./components/health.tsx";
 import { Icon } from "./components/icons.tsx";
 import { Trouble, Waiting } from "./components/table.tsx";
 import { Dialogs } from "./dialogs/action.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { GROUPS, type View, viewOf } from "./views/views.tsx";
+
+/** The views whose objects have hints, with the label that names such an object. */
+const HINT_LABELS: Readonly<Record<string, string>> = { queues: "queue", exchanges: "exchange", servicebus: "entity" };
 
 export function Frame(): JSX.Element {
   const route = useRoute();
@@ -38,6 +41,8 @@ export function Frame(): JSX.Element {
 
   const isItem = name !== undefined && Item !== undefined;
   const title = isItem ? `${noun} ${name}` : view.title;
+  const label = HINT_LABELS[view.path];
+  const hinted = isItem && label !== undefined && { ...(chosen !== undefined && { vhost: chosen }), [label]: name };
   const heading = useRef<HTMLHeadingElement>(null);
   // Without the tab, so that a change of tab keeps the focus and the loaded data.
   const place = linkTo(...route.parts.slice(0, hasVhost ? 3 : 2));
@@ -79,6 +84,7 @@ export function Frame(): JSX.Element {
           {hasVhost && vhosts !== undefined && <VhostMenu {...props} />}
         </div>
         {capabilities.status && <Health health={health} here={place} />}
+        {capabilities.status && hinted && <Hints key={place} of={hinted} />}
         <Trouble error={hasVhost ? error : undefined} />
         {vhost === undefined && hasVhost ? (
           <Waiting error={undefined} />

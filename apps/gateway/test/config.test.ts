@@ -1,10 +1,16 @@
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
+import { healthOptions } from "../src/boot/health.ts";
 import { parseConfig } from "../src/config/parse.ts";
 import { SETTINGS } from "../src/config/settings/settings.ts";
 import { config, type Env, error, machine } from "./parsed.ts";
 
 describe("defaults", () => {
+  it("leave the periods of the health warnings to the gateway, unless the operator sets one", () => {
+    const periodOf = (...args: string[]): unknown => healthOptions(config(args) as never).queueTroubleAfterMs;
+    expect([periodOf(), periodOf("--queue-trouble-after", "60")]).toEqual([undefined, 60_000]);
+  });
+
   it("serve localhost:5672 over an embedded server on 4222", () => {
     expect(config([])).toEqual({
       host: "localhost",

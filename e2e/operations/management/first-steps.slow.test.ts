@@ -103,6 +103,8 @@ describe.skipIf(withoutBrowser !== undefined)("the first steps on the page", () 
     await openTab(page, "Settings");
     await page.getByRole("definition").getByText("does not exist").waitFor();
     await page.getByRole("article").getByRole("link", { name: "Show discarded messages" }).click();
+    await expectRows("Discarded messages", /^2 messages/);
+    await page.getByRole("button", { name: "Show each message" }).click();
     await expectRows("Discarded messages", /^a-/, /^a-/);
   });
 

@@ -259,7 +259,10 @@ it("a nack loop in a quorum queue: the printed command finds the message, and di
     1,
   );
   for (const body of ["bad", "good"]) channel.sendToQueue("nacked", Buffer.from(body));
-  const { remedy } = await reported("redelivery-loop", /with nack.* no delivery limit counts.*without a requeue\.$/);
+  const { remedy } = await reported(
+    "redelivery-loop",
+    /with nack.* no delivery limit counts.*a dead-letter exchange and a retry delay\.$/,
+  );
   const peek = /`amqp-gateway (.*?)`/.exec(remedy)?.[1]?.split(" ") ?? [];
   const run = async (args: readonly string[]): Promise<string> =>
     (await start(args, { NATS_URL: gateway.natsUrl }).end).out;
@@ -270,12 +273,22 @@ it("a nack loop in a quorum queue: the printed command finds the message, and di
   expect(await run(["discards", "nacke", "--vhost", "shop"])).toMatch(/queue nacked +removed +dropped +1 /);
 });
 
-it("a reject loop in a quorum queue: a lower delivery limit ends it", async () => {
-  const channel = await declare({ rejected: { arguments: { ...QUORUM.arguments, "x-delivery-limit": 100_000 } } });
+it("a reject loop in a quorum queue: a dead-letter exchange, and then a lower delivery limit, end it without a loss", async () => {
+  const channel = await declare({
+    spent: {},
+    rejected: { arguments: { ...QUORUM.arguments, "x-delivery-limit": 100_000 } },
+  });
   await work("mailer", "rejected", async (channel, message) => channel.reject(await sleep(50, message)));
   await burst(channel, "rejected", 1, 10);
+  await reported("redelivery-loop", /rejects them.*give the queue a dead-letter exchange and a retry delay\.$/);
+  const definition = { "dead-letter-exchange": "", "dead-letter-routing-key": "spent" };
+  await http.ask("PUT", "policies/shop/limit", { pattern: "rejected", definition });
   const { labels } = await reported("redelivery-loop", /rejects them.*give the queue a lower delivery limit/);
-  await http.ask("PUT", "policies/shop/limit", { pattern: labels.queue, definition: { "delivery-limit": 3 } });
+  await http.ask("PUT", "policies/shop/limit", {
+    pattern: labels.queue,
+    definition: { ...definition, "delivery-limit": 3 },
+  });
+  await until(() => channel.get("spent", { noAck: true }));
   await ended();
 });
 

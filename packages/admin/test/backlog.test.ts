@@ -1,26 +1,30 @@
-// The judgement of a queue's consumers from its readings, one every ten seconds.
+// The judgement of a queue's consumers from its readings, one every ten seconds, with `AMQP_QUEUE_TROUBLE_AFTER=60`.
 import { expect, it } from "vitest";
-import { Backlog, type Reading } from "../src/health/backlog.ts";
+import { Backlog } from "../src/health/applications/backlog.ts";
+import { toPeriods } from "../src/health/applications/finding.ts";
+import type { Reading } from "../src/health/applications/reading.ts";
 
 const IDLE = { ready: 0, unacked: 0, consumers: 0, delivered: 0, redelivered: 0, acknowledged: 0, settled: 0 };
 const client = { name: "billing", user: "app", peer: "10.0.0.7:50412" };
 
+const warningOf = ({ findings }: Backlog): string | undefined => findings.find(({ isHarm }) => isHarm)?.kind;
+
 /** The kinds of trouble after each of so many steps. */
 function follow(read: (step: number) => Partial<Reading>, steps: number = 12): readonly (string | undefined)[] {
   const reading = (step: number): Reading => {
-    const given = { ...IDLE, isParking: false, ...read(step) };
+    const given = { ...IDLE, role: "work" as const, ...read(step) };
     return { ...given, at: 10_000 * step, clients: given.consumers > 0 ? [client] : [] };
   };
-  const backlog = new Backlog({ vhost: "/", queue: "orders" }, 60_000, reading(0));
+  const backlog = new Backlog({ vhost: "/", queue: "orders" }, toPeriods(60_000), reading(0));
   return Array.from({ length: steps }, (_, step) => {
     backlog.record(reading(step));
-    return backlog.trouble?.kind;
+    return warningOf(backlog);
   });
 }
 
 const working = (count: number): Partial<Reading> => ({ delivered: count, acknowledged: count, settled: count });
 const holding = (count: number, step: number, oldest: number = 0): Partial<Reading> => ({
-  holders: [{ key: `${oldest}`, client, count, heldMs: 10_000 * step }],
+  holders: [{ key: "", sequence: oldest, client, count, heldMs: 10_000 * step }],
 });
 const requeuing = (count: number): Partial<Reading> => ({ delivered: count, redelivered: count, settled: count });
 
@@ -68,8 +72,8 @@ it.each<[string, (step: number) => Partial<Reading>]>([
     "a long job behind which nothing waits",
     (step) => ({ unacked: 1, consumers: 1, delivered: 1, ...holding(1, step) }),
   ],
-  ["a retry or dead-letter queue", (step) => ({ ready: step, isParking: true })],
-  ["dead letters that a tool has read", (step) => ({ ready: step, isParking: true, consumers: step === 1 ? 1 : 0 })],
+  ["a retry or dead-letter queue", (step) => ({ ready: step, role: "parking" })],
+  ["dead letters that a tool has read", (step) => ({ ready: step, role: "parking", consumers: step === 1 ? 1 : 0 })],
   [
     "redeliveries that are acknowledged",
     (step) => ({ ready: 9, consumers: 1, ...working(9 * step), redelivered: 9 * step }),
@@ -84,7 +88,7 @@ it.each<[string, (step: number) => Partial<Reading>]>([
 });
 
 it("reports a work queue with a time to live whose consumer has died", () => {
-  expect(follow((step) => ({ ready: step < 8 ? 0 : 1, consumers: step < 8 ? 1 : 0, isParking: true }), 20).at(-1)).toBe(
+  expect(follow((step) => ({ ready: step < 8 ? 0 : 1, consumers: step < 8 ? 1 : 0, role: "parking" }), 20).at(-1)).toBe(
     "consumers-missing",
   );
 });
@@ -101,13 +105,13 @@ it("gives a consumer the whole period after an outage, and reports one that does
     ready: 5,
     consumers,
     clients: [],
-    isParking: false,
+    role: "work" as const,
   });
-  const backlog = new Backlog({ vhost: "/", queue: "orders" }, 60_000, reading(0, 1));
+  const backlog = new Backlog({ vhost: "/", queue: "orders" }, toPeriods(60_000), reading(0, 1));
   backlog.record(reading(0, 1));
   backlog.interrupt();
   backlog.record(reading(600_000, 0));
-  expect(backlog.trouble).toBeUndefined();
+  expect(warningOf(backlog)).toBeUndefined();
   backlog.record(reading(660_000, 0));
-  expect(backlog.trouble?.kind).toBe("consumers-missing");
+  expect(warningOf(backlog)).toBe("consumers-missing");
 });

@@ -3,8 +3,11 @@ import type { ReturnCause } from "@amqp/broker";
 import type { Inspector } from "@amqp/core/ports";
 import { expect, it } from "vitest";
 import { parseDefinitions } from "../src/definitions/format.ts";
-import { loopRemedy, mainCause } from "../src/health/loops.ts";
-import { Losses } from "../src/health/losses.ts";
+import { toPeriods } from "../src/health/applications/finding.ts";
+import { Judge } from "../src/health/applications/judge.ts";
+import { loopRemedy, mainCause } from "../src/health/applications/loops.ts";
+import { isMisspelling } from "../src/health/applications/misspelling.ts";
+import type { Snapshot } from "../src/health/applications/snapshot.ts";
 import { findingsIn } from "../src/migrate/report.ts";
 
 const MINUTE_MS = 60_000;
@@ -18,37 +21,67 @@ const USUAL = {
   alternate: undefined as string | undefined,
 };
 
+function snapshot(parts: object): Snapshot {
+  const lists = [
+    "entities",
+    "gateways",
+    "connections",
+    "channels",
+    "consumers",
+    "held",
+    "discards",
+    "publishes",
+    "keys",
+  ];
+  return { vhost: "/", at: 0, limits: {}, ...Object.fromEntries(lists.map((name) => [name, []])), ...parts } as never;
+}
+
+it.each([
+  ["order.craeted", "order.created", true],
+  ["Order_Created", "order.created", true],
+  ["orderCreated", "order.created", true],
+  ["order.eu.7", "orders.#", true],
+  ["order.eu-west", "orders.*", true],
+  ["eu.payed", "*.paid", false],
+  ["order.updated", "order.created", false],
+  ["user.unsubscribed", "user.subscribed", false],
+  ["shard12", "shard1", false],
+  ["order.us", "order.uk", false],
+  ["a.b", "*", false],
+])("%s is a misspelling of %s: %s", (key, bound, expected) => {
+  expect(isMisspelling(key, bound)).toBe(expected);
+});
+
 it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes: boolean]>([
   ["a misspelled key", { key: "parcels.created" }, true, true],
-  ["a key that nobody has bound", {}, true, false],
-  ["an exchange that has lost its last binding", { boundUntil: 5 }, true, true],
+  ["a key that nobody has bound", {}, false, false],
+  ["an exchange that has lost its last binding", { boundUntil: 5, key: "parcel.created" }, true, true],
   ["an exchange that never had a binding", { boundUntil: 0 }, false, false],
-  ["an exchange with only exclusive subscribers", { exclusive: true }, false, false],
-  ["an exchange with an alternate exchange", { alternate: "unwanted" }, false, false],
-  ["an exchange whose alternate exchange is missing", { alternate: "missing" }, true, false],
-  ["drops that have stopped", { dropsUntil: 4 }, false, false],
-  ["a single stray message", { perMinute: 0 }, false, false],
+  ["an exchange with only exclusive subscribers", { exclusive: true, key: "parcels.created" }, false, false],
+  ["an exchange with an alternate exchange", { alternate: "unwanted", key: "parcels.created" }, false, false],
+  ["an exchange whose alternate exchange is missing", { alternate: "missing", key: "parcels.created" }, true, true],
+  ["drops that have stopped", { dropsUntil: 4, key: "parcels.created" }, false, false],
+  ["a single stray message", { perMinute: 0, key: "parcels.created" }, false, false],
   ["replies to callers that have left", { name: "", key: "amq.gen-1" }, false, false],
   ["a misspelled queue name", { name: "", key: "parcel" }, true, true],
 ])("%s", async (_, given, ...expected) => {
   const { name, key, boundUntil, dropsUntil, perMinute, exclusive, alternate } = { ...USUAL, ...given };
-  const losses = new Losses("/", MINUTE_MS);
+  const judge = new Judge(toPeriods());
   const warned: boolean[] = [];
   for (let minute = 0; minute <= 70; minute++) {
-    const last = Math.min(minute, dropsUntil);
-    const count = { kind: "exchange", name, routingKey: key, time: last * MINUTE_MS, count: 1 + last * perMinute };
+    const keys = minute > dropsUntil ? [] : [{ exchange: name, key, unroutable: minute === 0 ? 1 : perMinute }];
     const inspector = {
-      discardCounts: async () => ({ items: [count] }),
-      exchanges: () => [{ name: "events", alternate }, { name: "unwanted" }],
+      exchanges: () => [{ name: "events", kind: "topic", alternate }, { name: "unwanted" }],
       bindings: () => (minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created" }] : []),
       queuesFor: async () => [],
     } as unknown as Inspector;
-    await losses.read(
-      inspector,
-      [{ name: "parcels", exclusive, autoDelete: false, policy: undefined }],
-      minute * MINUTE_MS,
-    );
-    warned.push(losses.troubles.length > 0);
+    const parts = {
+      at: minute * MINUTE_MS,
+      keys,
+      publishes: [{ exchange: name, count: 0 }],
+      queues: [{ name: "parcels", exclusive }],
+    };
+    warned.push((await judge.judge(snapshot(parts), inspector)).some(({ isHarm }) => isHarm));
   }
   expect([warned[10], warned[70]]).toEqual(expected);
 });
@@ -63,7 +96,12 @@ it.each<[ReturnCause, string, RegExp]>([
   ["session_lock_expired", "entity", /^Raise the entity's LockDuration/],
 ])("chooses the remedy for deliveries that were %s in a %s", (cause, type, remedy) => {
   const labels = { [type === "entity" ? "entity" : "queue"]: "it's" };
-  expect(loopRemedy(labels, mainCause({ failed: 90 }, { failed: 91, [cause]: 5 }), type === "quorum")).toMatch(remedy);
+  expect(
+    loopRemedy(labels, mainCause({ failed: 90 }, { failed: 91, [cause]: 5 }), {
+      isQuorum: type === "quorum",
+      keepsDeadLetters: true,
+    }),
+  ).toMatch(remedy);
 });
 
 it.each([
@@ -87,25 +125,24 @@ it.each([
 
 it("suggests a name only for the warnings that are shown, and lets other work run meanwhile", async () => {
   const names = Array.from({ length: 200 }, (_, index) => `device.${`${index}`.padStart(36, "0")}`);
-  const lost = { kind: "queue", outcome: "dead_letter_unroutable", time: 0, count: 1 };
+  const lost = { kind: "queue", outcome: "dead_letter_unroutable", time: Date.now(), count: 1 };
   const inspector = {
-    discardCounts: async () => ({ items: names.map((name) => ({ ...lost, name, routingKey: `${name}.dead` })) }),
     exchanges: () => [],
     bindings: () => [],
     queuesFor: async () => [],
   } as unknown as Inspector;
   const queue = { exclusive: false, autoDelete: false, policy: { deadLetter: { exchange: "" } } };
-  const losses = new Losses("/", MINUTE_MS);
+  const judge = new Judge(toPeriods());
   let hasYielded = false;
   setImmediate(() => {
     hasYielded = true;
   });
-  await losses.read(
+  const discards = names.map((name) => ({ ...lost, name, routingKey: `${name}.dead` }));
+  const findings = await judge.judge(
+    snapshot({ discards, queues: names.map((name) => ({ ...queue, name })) }),
     inspector,
-    names.map((name) => ({ ...queue, name })),
-    0,
   );
-  const suggested = losses.troubles.flatMap(({ text }) => /nearest queue name is "(.*)"/.exec(text)?.[1] ?? []);
-  expect([losses.troubles.length, suggested.length, hasYielded]).toEqual([200, 50, true]);
+  const suggested = findings.flatMap(({ text }) => /nearest queue name is "(.*)"/.exec(text)?.[1] ?? []);
+  expect([findings.length, suggested.length, hasYielded]).toEqual([200, 50, true]);
   expect(suggested).toEqual(names.slice(0, 50));
 });

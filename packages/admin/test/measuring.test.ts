@@ -5,8 +5,8 @@ import { afterAll, expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../../e2e/harness/amqplib/logins.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../e2e/harness/owned.ts";
-import { Backlogs } from "../src/health/backlogs.ts";
-import { DeadLetters } from "../src/health/dead-letters.ts";
+import { Applications } from "../src/health/applications/applications.ts";
+import { toPeriods } from "../src/health/applications/finding.ts";
 
 const QUEUES = 40;
 const log = { debug() {}, info() {}, warn() {}, error() {} };
@@ -64,8 +64,7 @@ it.for([
   await expect.poll(measureQueues).toBe(QUEUES);
   for (const [name, measure] of Object.entries({
     "counts and sizes": measureQueues,
-    backlogs: () => new Backlogs(60_000).read(broker),
-    "dead letters": () => new DeadLetters().count(broker),
+    warnings: () => new Applications(toPeriods()).read(broker),
     storage: () => inspector?.largest?.(),
   })) {
     const count = async (): Promise<number> => {

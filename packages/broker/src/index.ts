@@ -25,6 +25,8 @@ export {
   type DiscardsByReason,
   type DiscardTotal,
   type ExchangeTraffic,
+  type Mute,
+  type PublishedKey,
   type FlowReport,
   type FullTarget,
   type HeldReport,

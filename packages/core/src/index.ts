@@ -2,6 +2,7 @@
 
 export { Health, JetStreamListeners } from "./host/health.ts";
 export { LocalVirtualHost, type LocalVirtualHostOptions } from "./host/local-virtual-host.ts";
+export { Clients } from "./monitoring/clients.ts";
 export { discardTotals } from "./monitoring/discards.ts";
 export { queueChurn } from "./monitoring/queue-churn.ts";
 export { processResources } from "./monitoring/resources.ts";
@@ -9,6 +10,7 @@ export type { TracedMessage, Tracer } from "./monitoring/tracer.ts";
 export { checkSettingsChange, isPlacementKey } from "./policies/changes.ts";
 export { overruledSettings } from "./policies/effective.ts";
 export { allMatches, compilePattern, firstMatch, PatternTooSlow, runInTime } from "./policies/patterns.ts";
+export { QueueTraffic } from "./queue/client/traffic.ts";
 export { SYSTEM_CLOCK } from "./queue/clock.ts";
 export { RenewalPace } from "./queue/renewal-pace.ts";
 export { Sorter } from "./reader/sorter.ts";

@@ -4,6 +4,7 @@ export { isLocal, isWithinDepth, KeyedMutex } from "@amqp/util";
 export { childLogger, type Log, type LogLine } from "./logger.ts";
 export { limitIn, toRefusal } from "./nats-limits.ts";
 export { type Behaviour, serves } from "./ports/behaviours.ts";
+export { clientNameOf, hostOf } from "./ports/client-name.ts";
 export type { Settlement } from "./ports/commit.ts";
 export { Credit, type CreditWaiter } from "./ports/credit.ts";
 export { comparedArguments, firstDifference } from "./ports/difference.ts";
@@ -55,6 +56,7 @@ export {
   type ReturnCause,
   type RoutingFields,
 } from "./ports/message.ts";
+export { type Mute, muteChange } from "./ports/mutes.ts";
 export {
   type NatsPrincipal,
   type Need,
@@ -78,6 +80,7 @@ export type {
   Gathered,
   HeldReport,
   Inspector,
+  PublishedKey,
   QueueCounters,
   QueueDetails,
   QueueLength,
@@ -88,6 +91,7 @@ export type {
   StorageUse,
   WaitingMessage,
 } from "./ports/reports.ts";
+export { LOOP_RETURNS } from "./ports/reports.ts";
 export type { PolicyKind, SettingsChange } from "./ports/settings-change.ts";
 export { checkQuorum, toRoutedPlace } from "./ports/specs.ts";
 export type { UseVerdicts, Verdict } from "./ports/verdict.ts";

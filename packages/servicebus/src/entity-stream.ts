@@ -135,6 +135,11 @@ export class EntityStream {
     });
   }
 
+  /** Estimates an entity's deferred messages; 0 if the entity is not in this stream. */
+  async deferredIn(path: string): Promise<number> {
+    return (await this.entities.find(pathOf(path))?.queue?.records.estimateDeferred()) ?? 0;
+  }
+
   uses(): readonly EntityUse[] {
     return this.records.all.flatMap(({ path }) => this.entities.find(pathOf(path))?.queue?.use.report(path) ?? []);
   }

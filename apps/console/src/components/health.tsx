@@ -6,6 +6,7 @@ import { type Live, useLive } from "../api/live.ts";
 import { linkTo } from "../route.ts";
 import { count, sentence } from "../words.ts";
 import { Icon } from "./icons.tsx";
+import { MuteAction, mutableObjectOf } from "./mutes.tsx";
 import { Trouble } from "./table.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
@@ -101,8 +102,27 @@ export function Health({ health: { data, error }, here }: HealthProps): JSX.Elem
   );
 }
 
+/** The suspicions and the muted warnings of the object with these labels. */
+export function Hints({ of }: { readonly of: Finding["labels"] }): JSX.Element | null {
+  const { data = [] } = useLive<readonly Finding[]>(`hints?${new URLSearchParams(of)}`, POLL_INTERVAL_MS);
+  if (data.length === 0) return null;
+  return (
+    <div class="hints">
+      {data.slice(0, MAX_OPEN_OF_KIND).map(({ kind, labels, text, remedy, muted }) => (
+        <div key={JSON.stringify([kind, labels])} role="note" class="card">
+          <p>
+            <span class="badge">{muted ? "Muted" : "Hint"}</span> {sentence(text)}
+          </p>
+          {!muted && <p class="faint">This may be intended. Otherwise: {sentence(remedy)}</p>}
+        </div>
+      ))}
+    </div>
+  );
+}
+
 function Card({ trouble, here }: { readonly trouble: Finding; readonly here: string }): JSX.Element {
-  const { severity, title, text, remedy } = trouble;
+  const { severity, title, text, remedy, last_error: error } = trouble;
+  const object = mutableObjectOf(trouble);
   const links = linksOf(trouble).filter(([, address]) => address !== here && address !== location.hash);
   return (
     <article data-kind={trouble.kind} class={`card ${severity}`}>
@@ -113,6 +133,11 @@ function Card({ trouble, here }: { readonly trouble: Finding; readonly here: str
           {title}
         </h2>
         <p>{sentence(text)}</p>
+        {error !== undefined && (
+          <p>
+            Last error: <code>{error}</code>
+          </p>
+        )}
         <p class="faint">{sentence(remedy)}</p>
       </div>
       <div class="actions">
@@ -121,6 +146,7 @@ function Card({ trouble, here }: { readonly trouble: Finding; readonly here: str
             {name}
           </a>
         ))}
+        {object && <MuteAction of={object} kind={trouble.kind} />}
       </div>
     </article>
   );
@@ -139,6 +165,7 @@ function actionOf({
 }: Finding): readonly [label: string, tab: string] | undefined {
   switch (kind) {
     case "dead-letters-lost":
+    case "messages-dropped":
     case "messages-unroutable":
       return ["Show discarded messages", "discarded"];
     case "dead-letters-growing":

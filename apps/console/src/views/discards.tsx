@@ -1,7 +1,7 @@
 /** The messages that ended without a consumer: their counts by reason, and a searchable list of the latest ones. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Discard, pathOf, type Queue } from "../api/api.ts";
+import { type Discard, type DiscardGroup, pathOf, type Queue } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
 import { isOfAll, NameLink, vhostColumn } from "../components/columns.tsx";
 import { linkToPeer } from "../components/health.tsx";
@@ -30,6 +30,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 
 const labelOf = (reason: string): string => REASONS.get(reason) ?? reason;
 
+type Row = Discard & Partial<DiscardGroup>;
 type Counts = Pick<Queue, "discards" | "dead_lettered">;
 
 /** Dead letters are not included, because they still exist. */
@@ -79,7 +80,9 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
     ...(reason && { reason }),
     count: `${MAX_ROWS}`,
   });
-  const path = `${isOfAll(route) ? "discards" : pathOf("discards", vhost)}?${asked}`;
+  const isSingle = search !== "" || route.query.has("single");
+  const list = isSingle ? "discards" : "discard-groups";
+  const path = `${isOfAll(route) ? list : pathOf(list, vhost)}?${asked}`;
   const live = useLive<readonly Discard[]>(path, POLL_INTERVAL_MS);
   // A new search ends the pause.
   const [paused, setPaused] = useState<{ readonly path: string; readonly items: readonly Discard[] }>();
@@ -107,6 +110,11 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
             </option>
           ))}
         </select>
+        {search === "" && (
+          <button type="button" onClick={() => change(route, { single: isSingle ? "" : "1" })}>
+            {isSingle ? "Group repeats" : "Show each message"}
+          </button>
+        )}
         <button type="button" onClick={() => setPaused(isPaused ? undefined : { path, items })}>
           {isPaused ? "Resume" : "Pause"}
         </button>
@@ -124,24 +132,41 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
       />
       <p class="faint">
         Each gateway keeps its latest discards in memory, without their bodies. At high rates it lists only a sample,
-        but counts every message. You see only the queues and exchanges that you may read.
+        and a group counts only the listed messages; the totals are exact. You see only the queues and exchanges that
+        you may read.
       </p>
     </section>
   );
 }
 
-const MESSAGE: Column<Discard> = {
+const MESSAGE: Column<Row> = {
   title: "Message",
-  cell: ({ messages: total, message_id: id, exchange, routing_key: key }) => (
+  cell: ({
+    messages: total,
+    message_id: id,
+    exchange,
+    routing_key: key,
+    routing_keys: keys = [],
+    other_keys: others = 0,
+  }) => (
     <>
       {total === 1
         ? (id ?? <span class="faint">No message id</span>)
         : total === null
           ? "All messages"
           : messages(total)}
-      <small class="long">
-        {key && <code>{key}</code>} {exchange !== undefined && `via ${exchange || "the default exchange"}`}
-      </small>
+      {keys.length > 1 ? (
+        keys.map((each) => (
+          <small key={each.key} class="long">
+            <code>{each.key}</code> × {count(each.messages)}
+          </small>
+        ))
+      ) : (
+        <small class="long">
+          {key && <code>{key}</code>} {exchange !== undefined && `via ${exchange || "the default exchange"}`}
+        </small>
+      )}
+      {others > 0 && <small>and {count(others)} more</small>}
     </>
   ),
 };
@@ -159,7 +184,7 @@ const PLACE: Column<Discard> = {
   ),
 };
 
-const DETAILS: readonly Column<Discard>[] = [
+const DETAILS: readonly Column<Row>[] = [
   {
     title: "Reason",
     isWide: true,
@@ -186,7 +211,15 @@ const DETAILS: readonly Column<Discard>[] = [
   {
     title: "Time",
     isNumber: true,
-    cell: ({ time }) =>
-      new Date(time).toDateString() === new Date().toDateString() ? clock(time / 1000) : dateTime(time),
+    cell: ({ time, first_time: first = time }) => (
+      <>
+        <div>{timeOf(time)}</div>
+        {first < time && <small>first {timeOf(first)}</small>}
+      </>
+    ),
   },
 ];
+
+function timeOf(time: number): string {
+  return new Date(time).toDateString() === new Date().toDateString() ? clock(time / 1000) : dateTime(time);
+}

@@ -9,6 +9,7 @@ import { Delayed } from "../components/delayed.tsx";
 import { TroubleMarks } from "../components/health.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ExchangeLink, TargetExchange } from "../components/links.tsx";
+import { Mutes } from "../components/mutes.tsx";
 import { RoutesDrawing } from "../components/routes-drawing.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";
@@ -190,7 +191,14 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
             count: totalOf(data, "drop_unroutable"),
             content: <Discards route={route} vhost={vhost} of={{ exchange: name }} />,
           },
-          settings: { content: declaration },
+          settings: {
+            content: (
+              <>
+                {declaration}
+                <Mutes of={{ vhost, type: "exchange", name }} />
+              </>
+            ),
+          },
         }}
       >
         {!data.internal && <Publish vhost={vhost} exchange={name} />}

@@ -1,4 +1,5 @@
 /** The overview: rates, totals, gateways, and recent refusals of clients. */
+
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Entity, GatewayNode, Overview as OverviewData, Point, Refusal } from "../api/api.ts";
@@ -6,6 +7,7 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { ratesOf } from "../components/columns.tsx";
 import { DEPTH, History, type Line, lastSpan, RATES, useSpan } from "../components/history.tsx";
+import { Mutes } from "../components/mutes.tsx";
 import { type Column, Facts, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { count, duration, octets, yesOrNo } from "../words.ts";
 import { GetStarted } from "./get-started.tsx";
@@ -121,6 +123,7 @@ export function Overview({ vhost }: { readonly vhost: string }): JSX.Element {
           />
         </section>
       )}
+      <Mutes />
       {isMonitor && (
         <section>
           <h2>Gateways</h2>
@@ -140,10 +143,28 @@ export function Overview({ vhost }: { readonly vhost: string }): JSX.Element {
 
 const REFUSALS: readonly Column<Refusal>[] = [
   { title: "Error", cell: ({ code, name }) => <span class="whole">{`${code} ${name}`}</span> },
-  { title: "Reply text", isWide: true, cell: ({ text }) => <span class="long">{text}</span> },
-  { title: "User", cell: ({ user }) => user },
-  { title: "Address", cell: ({ peer }) => <span class="whole">{peer}</span> },
-  { title: "Time", isNumber: true, cell: ({ time }) => `${duration(Date.now() - time)} ago` },
+  {
+    title: "Reply text",
+    isWide: true,
+    cell: ({ text, remedy }) => (
+      <>
+        <span class="long">{text}</span>
+        {remedy && <small class="long">{remedy}</small>}
+      </>
+    ),
+  },
+  {
+    title: "Client",
+    cell: ({ client, user, peer }) => (
+      <>
+        <div class="words">{client}</div>
+        <small class="whole">{`${user} ${peer}`}</small>
+      </>
+    ),
+  },
+  { title: "Count", isNumber: true, cell: (refusal) => count(refusal.count) },
+  { title: "First", isNumber: true, cell: ({ first_time: time }) => `${duration(Date.now() - time)} ago` },
+  { title: "Last", isNumber: true, cell: ({ time }) => `${duration(Date.now() - time)} ago` },
 ];
 
 const NODES: readonly Column<GatewayNode>[] = [

@@ -10,6 +10,7 @@ import { TroubleMarks } from "../components/health.tsx";
 import { QueueHistory } from "../components/history.tsx";
 import { Holders } from "../components/holders.tsx";
 import { ConnectionLink, ExchangeLink, TargetExchange } from "../components/links.tsx";
+import { Mutes } from "../components/mutes.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";
 import { Action } from "../dialogs/action.tsx";
@@ -210,7 +211,14 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
               </>
             ),
           },
-          settings: { content: declaration },
+          settings: {
+            content: (
+              <>
+                {declaration}
+                <Mutes of={{ vhost, type: "queue", name }} />
+              </>
+            ),
+          },
         }}
       >
         <Publish vhost={vhost} exchange="amq.default" queue={name} />

@@ -3,19 +3,23 @@ import type { HealthOptions } from "@amqp/admin";
 import { isLoopback } from "@amqp/util";
 import { readExpectedGateways } from "../config/broker/expected-gateways.ts";
 import type { Config, ConfigOnNats } from "../config/config.ts";
+import { SETTINGS } from "../config/settings/settings.ts";
 import { probeServers } from "../nats/reachability.ts";
 import { servedCertificate } from "../tls/certificate.ts";
 import { settingTroubles } from "./ignored-settings.ts";
 
 export function healthOptions(config: ConfigOnNats): HealthOptions {
   const { stream, bucket, streamReplicas, queueTroubleAfterMs, nats, tls, management } = config;
+  const isDefault =
+    config.isQueueTroubleAfterSet !== true &&
+    queueTroubleAfterMs === 1000 * Number(SETTINGS.queueTroubleAfter.fallback);
   return {
     port: config.port ?? tls?.port,
     stream,
     bucket,
     streamReplicas,
     storeDir: nats.storeDir,
-    queueTroubleAfterMs,
+    queueTroubleAfterMs: isDefault ? undefined : queueTroubleAfterMs,
     acceptsRemotePasswords: isReachableRemotely(config) && !config.oauth?.isExclusive,
     importedUsers: config.importedUsers,
     settingTroubles: settingTroubles(config),

@@ -27,6 +27,7 @@ import { addEntities } from "./entities.ts";
 import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
 import { addMigrate } from "./migrate.ts";
+import { addMutes } from "./mutes.ts";
 import { PROGRAM, print, printJson, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
@@ -65,6 +66,7 @@ export function program(): Command {
   addTopology(line);
   addDefinitions(line);
   addPolicies(line, machine, examples);
+  addMutes(line, machine, examples);
   addDiscards(line, machine, examples);
   addShovels(line, machine, examples);
   addMigrate(line, machine, examples);

@@ -49,8 +49,9 @@ async function read(place: Place): Promise<Health> {
 function printHealth({ gateways, streams, troubles }: Health): void {
   const line = (title: string, text: string): string => `${title.padEnd(10)}${escapeLine(text)}`;
   if (troubles.length === 0) print(line("ok", "no health warnings"), "green");
-  for (const { severity, kind, text, remedy } of troubles) {
+  for (const { severity, kind, text, remedy, last_error: error } of troubles) {
     print(line(severity, `${kind}: ${text}`), severity === "critical" ? "red" : "yellow");
+    if (error !== undefined) print(line("", `last error: ${error}`));
     print(line("", `remedy: ${remedy}`));
   }
   if (gateways.length > 0)

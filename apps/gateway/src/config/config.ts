@@ -67,6 +67,8 @@ export interface Config {
   readonly expectedGatewaysFile?: NamedFile | undefined;
   /** How long a queue's consumers may be missing, stuck or in a loop before that is reported as trouble. */
   readonly queueTroubleAfterMs?: number | undefined;
+  /** That time was chosen, even if it equals the default, so it also applies to long jobs and bursts. */
+  readonly isQueueTroubleAfterSet?: boolean;
   readonly nats: NatsConfig;
   /** @deprecated Use `nats`. */
   readonly bus?: BusConfig;
@@ -215,6 +217,7 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     expectedGateways: read(given, "expectedGateways"),
     expectedGatewaysFile: given.expectedGatewaysFile && toFile(given.expectedGatewaysFile),
     queueTroubleAfterMs: 1000 * read(given, "queueTroubleAfter"),
+    ...(given.queueTroubleAfter?.isDefault !== true && { isQueueTroubleAfterSet: true }),
     nats,
     auth,
     ...(given.auth?.text === "none" && given.auth.isDefault !== true && { ignoresStoredUsers: true }),

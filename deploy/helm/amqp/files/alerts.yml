@@ -139,7 +139,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.queue $labels.entity `Further queues` }}: messages wait without a consumer"
-          description: "Start the consumer{{ with $labels.client }}, last seen as {{ . }},{{ end }} and read its log. Delete the queue if nobody needs it."
+          description: "Start the consumer{{ with $labels.client }}, last seen as {{ . }},{{ end }} and read its log. If the wait is intended, mute the warning."
 
       - alert: AmqpConsumersStuck
         expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="consumers-stuck"})
@@ -207,12 +207,44 @@ groups:
           summary: "{{ $labels.consumer }} needs messages that are {{ $value | humanizeDuration }} old"
           description: "The stream {{ $labels.stream }} keeps them until they are consumed, or the queue is purged or deleted."
 
+      - alert: AmqpDeadLettersWaiting
+        expr: max by (job, namespace, vhost, queue) (amqp_trouble{kind="dead-letters-waiting"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The dead letters of {{ or $labels.queue `further queues` }} cannot leave"
+          description: "Their target queue is missing or full. amqp-gateway status names the exchange and the routing key."
+
+      - alert: AmqpMessagesDropped
+        expr: max by (job, namespace, vhost, queue) (amqp_trouble{kind="messages-dropped"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Failed messages of {{ or $labels.queue `further queues` }} are being dropped"
+          description: "Repair the consumer, and give the queue a dead-letter exchange."
+
+      - alert: AmqpClientKeepsFailing
+        expr: max by (job, namespace, vhost, client, refusal) (amqp_trouble{kind="clients-refused"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The broker refuses {{ or $labels.client `clients` }}"
+          description: "amqp-gateway status names the error and its remedy."
+
+      - alert: AmqpLimitNear
+        expr: max by (job, namespace, vhost, client, limit) (amqp_trouble{kind="limit-near"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A limit is almost reached: {{ $labels.limit }}"
+          description: "amqp-gateway status names the limit and who uses it up."
+
       - alert: AmqpMessagesUnroutable
-        expr: max by (job, namespace, vhost, exchange) (amqp_trouble{kind="messages-unroutable"})
+        expr: max by (job, namespace, vhost, exchange, entity) (amqp_trouble{kind="messages-unroutable"})
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Messages to {{ or $labels.exchange `further exchanges` }} reach no queue"
+          summary: "Messages to {{ or $labels.exchange $labels.entity `further exchanges` }} reach no queue"
           description: "They match no binding, and are dropped. amqp-gateway status names the routing key, the publisher and the nearest binding."
 
       - alert: AmqpMessagesRedelivered

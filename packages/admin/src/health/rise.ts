@@ -1,13 +1,15 @@
-/** How much a number has risen in the last five minutes. A fall cancels the latest rises. */
+/** How much a number has risen in the last five minutes, or another window. A fall cancels the latest rises. */
 
 const WINDOW_MS = 300_000;
 
 export class Rise {
+  readonly #windowMs: number;
   #value: number;
   /** The value before each recent rise, the oldest first. */
   #before: { readonly at: number; readonly value: number }[] = [];
 
-  constructor(value: number) {
+  constructor(value: number, windowMs: number = WINDOW_MS) {
+    this.#windowMs = windowMs;
     this.#value = value;
   }
 
@@ -18,7 +20,7 @@ export class Rise {
   /** Records the counter's value. Without a value, it only forgets the rises that are too old. */
   record(value: number = this.#value, at: number = performance.now()): void {
     this.#before = [...this.#before, { at, value: this.#value }].filter(
-      (each) => each.value < value && at - each.at < WINDOW_MS,
+      (each) => each.value < value && at - each.at < this.#windowMs,
     );
     this.#value = value;
   }

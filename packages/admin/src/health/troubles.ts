@@ -36,12 +36,12 @@ const KINDS = {
   "consumers-missing": [
     "warning",
     "No consumers",
-    "start the consumer, and read its log; delete the queue if nobody needs it",
+    "start the consumer, and read its log; if messages are meant to wait there, mute this warning",
   ],
   "consumers-stuck": [
     "warning",
     "Stuck consumer",
-    "restart that client or close its connection, which requeues its messages; for long jobs, raise AMQP_QUEUE_TROUBLE_AFTER",
+    "restart that client or close its connection, which requeues its messages; for long jobs, give this warning a longer period",
   ],
   "backlog-growing": [
     "warning",
@@ -86,6 +86,26 @@ const KINDS = {
     "warning",
     "Messages reach no queue",
     "Correct the publisher's routing key, or bind a queue for it.",
+  ],
+  "messages-dropped": [
+    "warning",
+    "Messages are being dropped",
+    "Repair the consumer, and give the queue a dead-letter exchange, which keeps such messages. The dropped ones must be published again.",
+  ],
+  "dead-letters-waiting": [
+    "warning",
+    "Dead letters cannot leave",
+    "Bind a queue for them, or make room in their target queue.",
+  ],
+  "clients-refused": [
+    "warning",
+    "Client refused",
+    "Correct the client, or the object or permission that the error names.",
+  ],
+  "limit-near": [
+    "warning",
+    "Limit almost reached",
+    "Find the client that opens them without closing them, or raise the limit.",
   ],
   "shovel-failed": ["warning", "Shovel failed", "correct the shovel, or bring back the broker that it connects to"],
   "logins-refused": [
@@ -138,6 +158,14 @@ export interface Trouble {
   readonly labels: Readonly<Record<string, string>>;
   readonly text: string;
   readonly remedy: string;
+  /** The routing key that the text quotes, which only those may see who may read the object. */
+  readonly routing_key?: string | undefined;
+  /** That key is from an exclusive queue, whose messages only administrators may see. */
+  readonly is_exclusive?: boolean;
+  /** The latest error that a consumer of the queue has received. */
+  readonly last_error?: string | undefined;
+  /** A hint that would be a warning without its mute. */
+  readonly muted?: boolean;
   /** How most deliveries of a redelivery loop came back. */
   readonly returned_by?: ReturnCause | undefined;
   /** The connection of the first client that the text names, if it is still open. `peer` is its address and port. */
@@ -157,6 +185,10 @@ export function trouble(kind: TroubleKind, text: string, labels: Trouble["labels
 /** A gateway of a later release may report a kind that is unknown here. */
 export function titleOf(kind: TroubleKind): string {
   return KINDS[kind]?.[1] ?? kind;
+}
+
+export function isCritical(kind: string): boolean {
+  return KINDS[kind as TroubleKind]?.[0] === "critical";
 }
 
 /** Sorts the critical ones first, and drops those that several processes report alike. */

@@ -7,10 +7,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, BrokerStatistics, RunningBroker, TlsOptions } from "@amqp/broker";
 import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
 import { UsualDuration, within } from "@amqp/util";
-import { Backlogs, ENTITY_USES_TOPIC } from "./backlogs.ts";
+import { Applications } from "./applications/applications.ts";
+import { toPeriods } from "./applications/finding.ts";
+import { RefusedConnections } from "./applications/refusals.ts";
+import { ENTITY_USES_TOPIC } from "./applications/snapshot.ts";
+import type { Verdicts } from "./applications/verdicts.ts";
 import { BlockedPublishers } from "./blocked.ts";
 import { ofCertificate } from "./certificates.ts";
-import { DeadLetters } from "./dead-letters.ts";
 import { ofDefaultPasswords, ofLeftDefaultUsers } from "./default-users.ts";
 import { HEALTH_TOPIC, type ProcessHealth, readDeployment, readHealth } from "./deployment.ts";
 import { freeBytesIn, ofDisk } from "./disk.ts";
@@ -27,7 +30,7 @@ const PAUSE_RATIO = 100;
 const MAX_PAUSE_INTERVALS = 6;
 /** A scrape must not wait for a JetStream that does not answer. */
 const SCRAPE_TIMEOUT_MS = 5_000;
-const QUEUE_TROUBLE_AFTER_MS = 60_000;
+const HINTS_TOPIC = "hints";
 /** The queues are read at least this often in that period. */
 const MIN_READINGS = 4;
 /** How often a slow reading of the deployment is interrupted to look for an outage. */
@@ -39,6 +42,13 @@ const KINDS_IN_OUTAGE: readonly Trouble["kind"][] = [
   "storage-full",
   "storage-low",
 ];
+
+const NO_CONSUMER_LEFT: Trouble = {
+  ...trouble("limit-near", "NATS has no JetStream consumer left for the gateway, so queues are read slowly.", {
+    limit: "max_consumers",
+  }),
+  remedy: "Raise max_consumers of the NATS account or the stream.",
+};
 
 const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "queue-stalled": `has ready messages and a consumer with credit on ${hostname()}, but has delivered nothing for 30 seconds`,
@@ -61,7 +71,7 @@ export interface HealthOptions {
   readonly streamReplicas: number | undefined;
   /** The data folder, if the server is the embedded one. */
   readonly storeDir: string | undefined;
-  /** How long a queue's trouble must last before it is reported. */
+  /** How long a queue's trouble must last before it is reported. Undefined if the operator has not chosen that. */
   readonly queueTroubleAfterMs: number | undefined;
   /** Other machines can log in with a password. */
   readonly acceptsRemotePasswords: boolean;
@@ -84,8 +94,9 @@ export class HealthWatch {
   readonly #closed: AbortController = new AbortController();
   readonly #refusedLogins: Rise = new Rise(0);
   readonly #failedSyncs: Rise;
-  readonly #deadLetters: DeadLetters = new DeadLetters();
-  readonly #backlogs: Backlogs;
+  readonly #refusedReaders: Rise;
+  readonly #applications: Applications;
+  readonly #refusedConnections: RefusedConnections;
   readonly #blocked: BlockedPublishers;
   readonly #largest: Largest;
   readonly #intervalMs: number;
@@ -101,14 +112,16 @@ export class HealthWatch {
     this.#broker = broker;
     this.#options = options;
     this.#gateway = cluster.isWorker ? `${hostname()} ${process.ppid} ${options.port}` : randomUUID();
-    const { queueTroubleAfterMs = QUEUE_TROUBLE_AFTER_MS } = options;
+    const periods = toPeriods(options.queueTroubleAfterMs);
     // The counter belongs to the process, in which a program may have run another gateway before.
     this.#failedSyncs = new Rise(failedSyncsOf(broker.statistics()));
     this.outage = new OutageWatch(broker, options.probeServers);
-    this.#backlogs = new Backlogs(queueTroubleAfterMs);
-    this.#blocked = new BlockedPublishers(broker, queueTroubleAfterMs);
+    this.#refusedReaders = new Rise(refusedReadersOf(broker.statistics()));
+    this.#applications = new Applications(periods);
+    this.#refusedConnections = new RefusedConnections(periods);
+    this.#blocked = new BlockedPublishers(broker, periods.periodMs);
     this.#largest = new Largest(broker);
-    this.#intervalMs = Math.min(INTERVAL_MS, queueTroubleAfterMs / MIN_READINGS);
+    this.#intervalMs = Math.min(INTERVAL_MS, periods.periodMs / MIN_READINGS);
     void this.#run();
   }
 
@@ -129,6 +142,12 @@ export class HealthWatch {
       if (outage === undefined && troubles !== undefined) return troubles;
     }
     return this.#during(outage);
+  }
+
+  /** The suspicions of all gateways. */
+  async hints(): Promise<readonly Trouble[]> {
+    const root = this.#broker.inspectors().find(({ vhost }) => vhost === "/");
+    return (await root?.inspector.shared?.<Trouble>(HINTS_TOPIC))?.items ?? [];
   }
 
   #during(outage: Outage): readonly Trouble[] {
@@ -175,10 +194,13 @@ export class HealthWatch {
       const start = performance.now();
       this.#share();
       this.#readCounters();
+      this.#refusedConnections.record(this.#broker.statistics().refusals, start);
       this.#expectedGateways = await this.#options.readExpectedGateways().catch(() => this.#expectedGateways);
       this.#freeDiskBytes = await freeBytesIn(this.#options.storeDir);
-      if ((await this.#broker.problems()).length > 0) this.#backlogs.interrupt();
-      else await this.#backlogs.read(this.#broker);
+      if ((await this.#broker.problems()).length > 0) this.#applications.interrupt();
+      else await this.#applications.read(this.#broker);
+      // A lengthened period runs even while nobody asks for the warnings.
+      this.#verdicts();
       if (!this.#broker.isAway) {
         this.#keys = await ofKeys(this.#options.storeDir).catch(() => this.#keys);
         if (this.#options.acceptsRemotePasswords)
@@ -188,7 +210,6 @@ export class HealthWatch {
           this.#leftDefaultUsers = await ofLeftDefaultUsers(this.#broker, importedUsers).catch(
             () => this.#leftDefaultUsers,
           );
-        await this.#deadLetters.count(this.#broker);
         // A deep backlog takes a while to measure, so that begins before an operator asks.
         if (this.#broker.statistics().fullStreams?.length) void this.#largest.refresh();
       }
@@ -206,6 +227,7 @@ export class HealthWatch {
       const isVisible = ({ kind, labels }: Trouble): boolean =>
         account === "/" || ((labels.account ?? labels.vhost ?? account) === account && kind !== "stream-unavailable");
       if (account === "/") inspector.share?.(ENTITY_USES_TOPIC, () => this.#broker.entityUses?.() ?? []);
+      if (account === "/") inspector.share?.(HINTS_TOPIC, () => this.#verdicts().hints);
       inspector.share?.(
         LARGEST_TOPIC,
         () => this.#largest.latest.filter(({ vhost }) => account === "/" || vhost === account),
@@ -227,30 +249,50 @@ export class HealthWatch {
     }
   }
 
+  #verdicts(): Verdicts {
+    const { fullStreams = [], alarms = [] } = this.#broker.statistics();
+    const isStorageFull =
+      fullStreams.length > 0 || ofDisk(this.#freeDiskBytes).some(({ kind }) => kind === "storage-full");
+    const own = [
+      ...alarms.map((alarm) => trouble(alarm.kind, describeAlarm(alarm), alarm.labels)),
+      ...this.#blocked.troubles(isStorageFull),
+    ];
+    return this.#applications.verdicts(
+      this.#broker,
+      own.map((each) => ({ ...each, isHarm: true })),
+    );
+  }
+
   #readCounters(): void {
     const statistics = this.#broker.statistics();
     this.#refusedLogins.record(statistics.failedLogins);
+    this.#refusedReaders.record(refusedReadersOf(statistics));
     this.#failedSyncs.record(failedSyncsOf(statistics));
   }
 
   /** The troubles of this process, which need no request to NATS. */
   own(): readonly Trouble[] {
     this.#readCounters();
-    const { alarms = [], fullStreams = [] } = this.#broker.statistics();
-    const troubles = alarms.map((alarm) => trouble(alarm.kind, describeAlarm(alarm), alarm.labels));
+    const { fullStreams = [] } = this.#broker.statistics();
+    const troubles: Trouble[] = [];
     for (const { account, name: stream, queue, limit } of fullStreams) {
       const owner = queue === undefined ? "" : ` of ${nameOf({ vhost: queue.vhost ?? account, queue: queue.name })}`;
       const text = `stream ${stream}${owner} is full (limit: ${limit}), and its publishers are refused`;
       const full = trouble("storage-full", text, { ...(account !== "/" && { account }), stream });
       troubles.push(limit === SUBJECT_LIMIT ? { ...full, remedy: KEYS_REMEDY } : full);
     }
-    troubles.push(...ofDisk(this.#freeDiskBytes), ...this.#defaultPasswords, ...this.#keys, ...this.#backlogs.troubles);
+    troubles.push(
+      ...ofDisk(this.#freeDiskBytes),
+      ...this.#defaultPasswords,
+      ...this.#keys,
+      ...this.#refusedConnections.troubles,
+    );
     troubles.push(...this.#leftDefaultUsers, ...(this.#options.settingTroubles ?? []));
-    troubles.push(...this.#blocked.troubles(troubles.some(({ kind }) => kind === "storage-full")));
-    const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, labels?: Trouble["labels"]): void => {
+    troubles.push(...this.#verdicts().troubles);
+    const recently = (kind: Trouble["kind"], { recent }: Rise, what: string): void => {
       if (recent > 0)
         troubles.push(
-          trouble(kind, `${recent} ${what.replace("(s)", recent === 1 ? "" : "s")} in the last five minutes`, labels),
+          trouble(kind, `${recent} ${what.replace("(s)", recent === 1 ? "" : "s")} in the last five minutes`),
         );
     };
     const here = `on ${hostname()} (process ${process.pid})`;
@@ -262,8 +304,7 @@ export class HealthWatch {
       );
     recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`);
     recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
-    for (const { labels, rise } of this.#deadLetters.unattended)
-      recently("dead-letters-growing", rise, `new dead letter(s) in ${nameOf(labels)}`, labels);
+    if (this.#refusedReaders.recent > 0) troubles.push(NO_CONSUMER_LEFT);
     for (const { file, certificate } of this.#options.servedCertificates())
       troubles.push(...ofCertificate(file, certificate));
     return troubles;
@@ -272,4 +313,8 @@ export class HealthWatch {
 
 function failedSyncsOf({ backgroundFailures }: BrokerStatistics): number {
   return backgroundFailures?.["disk-sync"] ?? 0;
+}
+
+function refusedReadersOf({ backgroundFailures }: BrokerStatistics): number {
+  return backgroundFailures?.["consumer-limit"] ?? 0;
 }

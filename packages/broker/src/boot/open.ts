@@ -102,6 +102,8 @@ export interface RunningBroker extends BrokerManagement {
   entities(): Promise<readonly EntityStatus[]>;
   /** How the clients of this gateway alone use the Azure Service Bus entities. */
   entityUses?(): readonly EntityUse[];
+  /** Estimates how many of an entity's active messages are deferred. */
+  deferredIn?(path: string): Promise<number>;
   /**
    * The virtual hosts that are open and that this gateway leads, with their queues: all gateways together report each once.
    * Rejects as {@link streams}.
@@ -371,6 +373,8 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     storage: (account) => monitor.storage(account),
     entities: () => monitor.entities(),
     entityUses: () => serviceBus?.streams.flatMap((stream) => stream.uses()) ?? [],
+    deferredIn: async (path) =>
+      Math.max(0, ...(await Promise.all(serviceBus?.streams.map((each) => each.deferredIn(path)) ?? []))),
     led: () => monitor.led(),
     lost,
     ...(serviceBus !== undefined && { serviceBus: serviceBus.administration }),

@@ -230,6 +230,7 @@ export class Replica {
       options;
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits, sizeScan);
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
+    this.inspector.deadLetterUses = () => this.#deadLetters.uses();
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     this.leaderClient = new LeaderClient({
       topology,

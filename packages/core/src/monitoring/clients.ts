@@ -4,16 +4,22 @@
  * Front ends describe their connections on demand, so monitoring costs nothing until it is used.
  */
 
+import { toName } from "@amqp/translator";
+import { clientNameOf } from "../ports/client-name.ts";
 import type { DiscardedMessage, DiscardRecorder } from "../ports/discards.ts";
 import { Discarded, JetStreamUnavailable } from "../ports/jetstream.ts";
-import type { BlockedPublisher, DescribedConnection, FullTarget, RefusalReport } from "../ports/reports.ts";
+import type { BlockedPublisher, DescribedConnection, FullTarget, PublishedKey } from "../ports/reports.ts";
 import type { Client, Route } from "../ports/virtual-host.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
 import { Traffic, type TrafficCounts } from "../traffic.ts";
 import { Meter } from "../util/meter.ts";
+import { KeySample } from "./key-sample.ts";
+import { RefusalList } from "./refusal-list.ts";
 
-const MAX_RECENT_REFUSALS = 50;
+const MAX_CONSUMED_QUEUES = 10;
 const MAX_BLOCKED_PUBLISHERS = 200;
+
+type CountedRoute = Pick<Route, "exchange"> & Partial<Route>;
 
 let opened = 0;
 
@@ -52,18 +58,28 @@ export class OpenClient implements Client {
     if (this.connection === undefined) this.#commands = new AbortController();
   }
 
-  refused({ name, code, text }: Pick<RefusalReport, "name" | "code" | "text">): void {
-    const { user = "", peer = "" } = this.connection?.describe() ?? {};
-    this.#clients.refused({ time: Date.now(), name, code, text, user, peer });
+  refused({ name, code, text, object, isProbe, consumed }: Parameters<Client["refused"]>[0]): void {
+    const described = this.connection?.describe();
+    const { user = "", peer = "" } = described ?? {};
+    const queues = new Set(consumed ?? this.connection?.consumers().map(({ queue }) => queue));
+    this.#clients.refusals.add({
+      ...{ time: Date.now(), name, code, text, user, peer, object, isProbe },
+      client: described === undefined ? "" : clientNameOf(described),
+      consumed: [...queues].slice(0, MAX_CONSUMED_QUEUES),
+    });
   }
 
-  countPublish({ exchange }: Pick<Route, "exchange">): void {
-    this.#clients.metersOf(exchange).published.add();
+  countPublish({ exchange, routingKey = "" }: CountedRoute): void {
+    const { published, keys } = this.#clients.metersOf(exchange);
+    published.add();
+    keys.published(routingKey, this.connection);
   }
 
-  countUnroutable({ exchange: name }: Pick<Route, "exchange">, message?: DiscardedMessage): void {
-    const { dropped, returned } = this.#clients.metersOf(name);
-    (message === undefined ? returned : dropped).add();
+  countUnroutable({ exchange: name, routingKey = "" }: CountedRoute, message?: DiscardedMessage): void {
+    const meters = this.#clients.metersOf(name);
+    const fate = message === undefined ? "returned" : "dropped";
+    meters[fate].add();
+    meters.keys.unroutable(routingKey, this.connection, fate);
     if (message !== undefined)
       this.#clients.discards.record({
         kind: "exchange",
@@ -82,16 +98,17 @@ export class OpenClient implements Client {
 /** A client with a connection. */
 export type ConnectedClient = OpenClient & { readonly connection: DescribedConnection };
 
-type ExchangeMeters = Readonly<Record<"published" | "dropped" | "returned", Meter>>;
+type ExchangeMeters = Readonly<Record<"published" | "dropped" | "returned", Meter>> & { readonly keys: KeySample };
 
 export class Clients {
   readonly discards: DiscardRecorder;
   /** By the exchange's name as a subject token. */
   readonly publishes: Map<string, ExchangeMeters> = new Map();
+  readonly refusals: RefusalList = new RefusalList();
+  /** The latest sample of routing keys, which another gateway may read in several pages. */
+  keySample: readonly PublishedKey[] = [];
   readonly #open: Map<string, OpenClient> = new Map<string, OpenClient>();
   readonly #closedTraffic: Traffic = new Traffic();
-  /** The newest last. */
-  readonly #refusals: RefusalReport[] = [];
   /** By client and target, the newest last. */
   readonly #blocked: Map<string, BlockedPublisher> = new Map();
 
@@ -102,7 +119,7 @@ export class Clients {
   metersOf(exchange: string): ExchangeMeters {
     let meters = this.publishes.get(exchange);
     if (meters === undefined) {
-      meters = { published: new Meter(), dropped: new Meter(), returned: new Meter() };
+      meters = { published: new Meter(), dropped: new Meter(), returned: new Meter(), keys: new KeySample() };
       this.publishes.set(exchange, meters);
     }
     return meters;
@@ -150,9 +167,8 @@ export class Clients {
     return all;
   }
 
-  refused(refusal: RefusalReport): void {
-    this.#refusals.push(refusal);
-    if (this.#refusals.length > MAX_RECENT_REFUSALS) this.#refusals.shift();
+  takeKeySample(): void {
+    this.keySample = [...this.publishes].flatMap(([word, { keys }]) => keys.take(toName(word)));
   }
 
   publishBlocked({ id, connection }: OpenClient, target: FullTarget): void {
@@ -166,10 +182,5 @@ export class Clients {
 
   get blockedPublishers(): readonly BlockedPublisher[] {
     return [...this.#blocked.values()];
-  }
-
-  /** The newest first. */
-  get refusals(): readonly RefusalReport[] {
-    return this.#refusals.toReversed();
   }
 }

@@ -19,8 +19,7 @@ import type {
 import type { PropertyCodec } from "../ports/message.ts";
 
 const MAX_LISTED = 10_000;
-/** A full list keeps its newest half, and this many entries of each counter, so that a flood does not displace a rare discard. */
-const MIN_LISTED_PER_COUNTER = 10;
+const SHORTENED_LENGTH = 7_500;
 const MAX_BURST = 2_000;
 const MAX_LISTED_PER_SECOND = 500;
 /** Each counter may list this many discards a second even during a flood. */
@@ -188,14 +187,22 @@ function mayList(counter: Counter, now: number): boolean {
   return true;
 }
 
+/** Cuts the largest groups down to a common size, so that a flood does not displace a rare discard. */
 function shortened(all: readonly Entry[]): Entry[] {
-  const seen = new Map<Counter, number>();
-  const kept = all.toReversed().filter(({ counter }, age) => {
-    const newer = seen.get(counter) ?? 0;
-    seen.set(counter, newer + 1);
-    return age < MAX_LISTED / 2 || newer < MIN_LISTED_PER_COUNTER;
-  });
-  return kept.slice(0, 0.75 * MAX_LISTED).reverse();
+  const ranks = new Map<Entry, number>();
+  // Each deleted queue has a counter of its own, but many of them are one flood.
+  for (const group of Map.groupBy(all, ({ counter, report }) => (report.reason === "deleted" ? counter.owner : counter)).values()) {
+    // Within a group, the keys take turns, so that a rare one stays too.
+    const newer = new Map<string | undefined, number>();
+    const turns = group.reverse().map((entry) => {
+      const turn = newer.get(entry.report.routingKey) ?? 0;
+      newer.set(entry.report.routingKey, turn + 1);
+      return { entry, turn };
+    });
+    for (const [rank, { entry }] of turns.sort((a, b) => a.turn - b.turn).entries()) ranks.set(entry, rank);
+  }
+  const kept = [...ranks].sort(([a, one], [b, other]) => one - other || b.serial - a.serial).slice(0, SHORTENED_LENGTH);
+  return kept.map(([entry]) => entry).sort((a, b) => a.serial - b.serial);
 }
 
 function matches(report: DiscardReport, { place, reason, messageId, routingKey, search }: DiscardQuery): boolean {
@@ -213,7 +220,7 @@ function matches(report: DiscardReport, { place, reason, messageId, routingKey, 
 const publishers: WeakMap<object, DiscardPublisher> = new WeakMap();
 
 /** Keeps only the properties that name the client. */
-function toPublisher(connection: NonNullable<Discard["publisher"]>): DiscardPublisher {
+export function toPublisher(connection: NonNullable<Discard["publisher"]>): DiscardPublisher {
   const known = publishers.get(connection);
   if (known !== undefined) return known;
   const { user, peer, clientProperties: all } = connection.describe();

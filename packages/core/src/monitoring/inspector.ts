@@ -19,6 +19,7 @@ import {
   discardsByReason,
 } from "../ports/discards.ts";
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
+import { type Mute, mutesIn } from "../ports/mutes.ts";
 import { declaredKind } from "../ports/profile.ts";
 import type {
   BlockedPublisher,
@@ -31,7 +32,7 @@ import type {
   Gathered,
   HeldReport,
   Inspector,
-  QueueCounters,
+  PublishedKey,
   QueueDetails,
   QueueLength,
   QueueListOptions,
@@ -40,6 +41,7 @@ import type {
   QueueUse,
   StorageUse,
 } from "../ports/reports.ts";
+import { NO_TRAFFIC } from "../ports/reports.ts";
 import { type ExchangeBindingSpec, usesReader } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
@@ -73,8 +75,6 @@ const MAX_LISTED_DELIVERIES = 10;
 /** The kinds of report that a gateway can be asked for. */
 type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `shared:${string}`;
 
-const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
-
 /** An item's position in its gateway's list, which stays the same when other items come or go. */
 type Place = readonly [string | number, number];
 
@@ -101,6 +101,7 @@ interface QueueNumbers {
 
 export class ReplicaInspector implements Inspector {
   streamHeldBy: () => string | undefined = () => undefined;
+  deadLetterUses: () => readonly QueueUse[] = () => [];
   readonly queueSizes: QueueSizes;
   readonly #context: MonitoringContext;
   readonly #routing: Routing;
@@ -126,6 +127,11 @@ export class ReplicaInspector implements Inspector {
         dropped: dropped.read(),
         returned: returned.read(),
       })),
+    );
+    this.share(
+      "published-keys",
+      () => clients.keySample,
+      async () => clients.takeKeySample(),
     );
     this.share("discard-counts", (kind) => this.ownDiscardCounts(kind));
   }
@@ -302,6 +308,10 @@ export class ReplicaInspector implements Inspector {
     return this.shared("publishes");
   }
 
+  takePublishedKeys(): Promise<Gathered<PublishedKey>> {
+    return this.shared("published-keys");
+  }
+
   discardCounts(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>> {
     return this.#gather("shared:discard-counts", kind);
   }
@@ -360,6 +370,19 @@ export class ReplicaInspector implements Inspector {
 
   blockedPublishers(): readonly BlockedPublisher[] {
     return this.#clients.blockedPublishers;
+  }
+
+  mutes(): readonly Mute[] {
+    return mutesIn(this.#context.topology.settings());
+  }
+
+  idOf(kind: "queue" | "exchange", name: string): number | undefined {
+    const record = this.#context.topology[kind](toWord(kind, name));
+    return record?.state === "ready" ? record.id : undefined;
+  }
+
+  get limits(): NonNullable<Inspector["limits"]> {
+    return this.#context.topology.settings().metadata;
   }
 
   get leads(): boolean {
@@ -477,9 +500,9 @@ export class ReplicaInspector implements Inspector {
       unacked: 0,
       counters: { ...NO_TRAFFIC, ...discardsByReason([count]) },
     }));
-    const uses = [...sum([...localQueues.uses(), ...streamQueues.uses(), ...discarding]).values()].filter(
-      ({ queue }) => only === undefined || queue === only,
-    );
+    const uses = [
+      ...sum([...localQueues.uses(), ...streamQueues.uses(), ...this.deadLetterUses(), ...discarding]).values(),
+    ].filter(({ queue }) => only === undefined || queue === only);
     uses.sort((a, b) => (a.queue < b.queue ? -1 : 1));
     return uses.map((use) => [[use.queue, 0], use] as const);
   }
@@ -508,7 +531,7 @@ export class ReplicaInspector implements Inspector {
       consumers: count(({ connection }) => connection.consumers()) + this.#clients.consuming().length,
       traffic: this.#clients.traffic(),
       ...this.#context.discards.sums,
-      refusals: this.#clients.refusals,
+      refusals: this.#clients.refusals.all,
     };
   }
 
@@ -641,7 +664,8 @@ function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, 
     applied: queue.applied,
     // An unacknowledged message that no client holds was requeued.
     ready: Math.max(0, pending - (use?.repeats ?? 0)) + Math.max(0, ackPending - unacked),
-    unacked,
+    unacked: Math.max(0, unacked - (use?.waitingDeadLetters?.count ?? 0)),
+    ...(use?.waitingDeadLetters && { waitingDeadLetters: use.waitingDeadLetters }),
     consumers: use?.consumers ?? 0,
     owner: exclusive?.connection,
     gateway: use?.gateway,
@@ -665,6 +689,7 @@ function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
     counters: own = NO_TRAFFIC,
     gateway = all.get(queue)?.gateway,
     repeats = all.get(queue)?.repeats,
+    waitingDeadLetters = all.get(queue)?.waitingDeadLetters,
   } of uses) {
     const { consumers: others = 0, unacked: more = 0, counters: before = NO_TRAFFIC } = all.get(queue) ?? {};
     const counters = {
@@ -672,11 +697,20 @@ function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
       redelivered: before.redelivered + own.redelivered,
       acknowledged: before.acknowledged + own.acknowledged,
       removed: before.removed + own.removed,
+      looped: (before.looped ?? 0) + (own.looped ?? 0),
       returns: addCounts(before.returns, own.returns),
       discards: addCounts(before.discards, own.discards),
       deadLettered: addCounts(before.deadLettered, own.deadLettered),
     };
-    all.set(queue, { queue, consumers: consumers + others, unacked: unacked + more, counters, gateway, repeats });
+    all.set(queue, {
+      queue,
+      consumers: consumers + others,
+      unacked: unacked + more,
+      counters,
+      gateway,
+      repeats,
+      waitingDeadLetters,
+    });
   }
   return all;
 }

@@ -43,6 +43,8 @@ export type DeathReason = "rejected" | "expired" | "delivery_limit" | "maxlen";
 export interface PastDeath {
   readonly queue: string;
   readonly reason: string;
+  /** How often the message has died there for that reason. */
+  readonly count?: number;
 }
 
 /** The event of a queue dead-lettering a message now. */

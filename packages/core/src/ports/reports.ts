@@ -4,11 +4,24 @@
  * Numbers are over all gateways. They are gathered when they are asked for, and cost nothing otherwise.
  */
 
-import type { AppliedPolicies, QueuePolicy } from "@amqp/topology";
+import type { AppliedPolicies, QueuePolicy, VirtualHostMetadata } from "@amqp/topology";
 import type { TrafficCounts } from "../traffic.ts";
 import type { FlowReport, Metered } from "../util/meter.ts";
-import type { DiscardCount, DiscardPlace, DiscardQuery, DiscardReport, DiscardsByReason } from "./discards.ts";
+import type {
+  DiscardCount,
+  DiscardPlace,
+  DiscardPublisher,
+  DiscardQuery,
+  DiscardReport,
+  DiscardsByReason,
+} from "./discards.ts";
+import type { Mute } from "./mutes.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
+
+/** A message that has come back this often is in a loop. The default retries of the common frameworks end earlier. */
+export const LOOP_RETURNS = 10;
+
+export const NO_TRAFFIC: QueueCounters = { delivered: 0, redelivered: 0, acknowledged: 0, removed: 0 };
 
 /** `up` unless the queue has a single active consumer. */
 export type ConsumerActivity = "up" | "single_active" | "waiting";
@@ -47,6 +60,8 @@ export interface ChannelReport {
   /** The prefetch limit for new consumers. */
   readonly prefetch: number;
   readonly unacked: number;
+  /** How far the client has raised its first prefetch limit. Celery adds one for each task that it holds until a later time. */
+  readonly addedPrefetch?: number;
   /** Its publishes are confirmed. */
   readonly confirms: boolean;
   /** It has sent `tx.select`. */
@@ -113,7 +128,7 @@ export interface ConnectionReport extends ConnectionDescription {
   readonly gateway: string;
 }
 
-/** An error that a client has received. */
+/** An error that a client has received, with its repeats. The time, text and address are the latest. */
 export interface RefusalReport {
   /** Milliseconds since the epoch. */
   readonly time: number;
@@ -124,6 +139,27 @@ export interface RefusalReport {
   readonly text: string;
   readonly user: string;
   readonly peer: string;
+  /** The client's name, which stays the same after a reconnect. An earlier version has none of the following fields. */
+  readonly client?: string;
+  readonly count?: number;
+  readonly firstTime?: number;
+  /** The queue, exchange or entity that the error names. */
+  readonly object?: DiscardPlace | undefined;
+  /** The queues from which the client was consuming. */
+  readonly consumed?: readonly string[];
+  /** It answers a passive declaration, by which clients ask whether an object exists. */
+  readonly isProbe?: boolean | undefined;
+}
+
+/** A routing key that clients have published with since the last sample. */
+export interface PublishedKey {
+  readonly exchange: string;
+  readonly key: string;
+  /** How many of its messages reached no queue. */
+  readonly unroutable: number;
+  /** The latest of those went back to its publisher. */
+  readonly isReturned: boolean;
+  readonly publisher: DiscardPublisher | undefined;
 }
 
 /** The queue or Service Bus entity that has no room for a publish. Neither is named if the whole storage is full. */
@@ -198,6 +234,8 @@ export interface QueueCounters extends DiscardsByReason {
   readonly acknowledged: number;
   /** Messages that left the queue for any reason. */
   readonly removed: number;
+  /** The failed deliveries of messages that had already come back many times. */
+  readonly looped?: number;
   /** The deliveries that came back, by cause. */
   readonly returns?: Readonly<Record<string, number>> | undefined;
 }
@@ -209,6 +247,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
+  /** The dead letters that wait for a target queue, with the routing key of one. They are neither ready nor unacknowledged. */
+  readonly waitingDeadLetters?: { readonly count: number; readonly key: string } | undefined;
   /** Only of a stream queue: the size of its stream. */
   readonly streamBytes?: number;
   /** The connection that owns an exclusive queue. */
@@ -253,6 +293,9 @@ export interface HeldReport {
   readonly tag?: string | undefined;
   readonly count: number;
   readonly bytes: number;
+  /** How many messages it has acknowledged or rejected, and how many of its deliveries are older than one of those. */
+  readonly finished?: number;
+  readonly passed?: number;
   /** The longest held first: ten if one queue was asked for, and otherwise one. */
   readonly oldest: readonly {
     readonly sequence: number;
@@ -338,6 +381,8 @@ export interface Inspector {
   held?(queue?: string): Promise<Gathered<HeldReport>>;
   /** The publishes of AMQP clients, once for each exchange and gateway. */
   publishes?(): Promise<Gathered<ExchangeTraffic>>;
+  /** Takes a sample of the routing keys since the previous call. Only the health check of the topology leader may call it. */
+  takePublishedKeys?(): Promise<Gathered<PublishedKey>>;
   /** The discard counts of all gateways, for objects of all kinds or of one. */
   discardCounts?(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>>;
   /** The discard counts of this gateway alone. */
@@ -354,6 +399,12 @@ export interface Inspector {
   gateways(): Promise<Gathered<GatewayReport>>;
   /** The latest blocked publishers of this gateway alone, the newest last. Their connections may have closed. */
   blockedPublishers?(): readonly BlockedPublisher[];
+  /** The muted health warnings, including those whose object was just deleted. */
+  mutes?(): readonly Mute[];
+  /** A number that differs for a later object of the same name; undefined if there is no such object. */
+  idOf?(kind: "queue" | "exchange", name: string): number | undefined;
+  /** The limits of the virtual host. */
+  readonly limits?: Pick<VirtualHostMetadata, "maxConnections" | "maxQueues">;
   /** Whether this replica is the topology leader. */
   readonly leads?: boolean;
   /** Offers this process's items on a topic, as JSON, to {@link shared} on every replica. `refresh` runs before each reading. */
@@ -371,6 +422,8 @@ export interface QueueUse {
   readonly unacked: number;
   /** Absent from a gateway of an earlier version. */
   readonly counters?: QueueCounters;
+  /** They are included in `unacked`, as gateways of earlier versions expect. */
+  readonly waitingDeadLetters?: QueueReport["waitingDeadLetters"];
   /** The settled messages that the queue's consumer counts as pending. */
   readonly repeats?: number | undefined;
   /** That gateway's id, if it owns the queue. */

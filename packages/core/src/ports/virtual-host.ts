@@ -24,6 +24,7 @@ import type {
   DescribedConnection,
   FullTarget,
   Inspector,
+  RefusalReport,
 } from "./reports.ts";
 import type { SettingsChange } from "./settings-change.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
@@ -52,7 +53,10 @@ export interface Client {
   /** Aborts {@link signal}: the connection is lost, or the time for its orderly close is over. */
   leave?(): void;
   /** Records a refusal that the client has received, for monitoring. */
-  refused(refusal: Refusal | (Pick<Refusal, "code" | "text"> & { readonly name: string })): void;
+  refused(
+    refusal: Partial<Pick<Refusal, "kind" | "scope">> &
+      Pick<RefusalReport, "name" | "code" | "text" | "object" | "isProbe" | "consumed">,
+  ): void;
   /** Records that a publish waits or was refused for lack of room, for monitoring. */
   publishBlocked?(target?: FullTarget): void;
   /** A client without a connection counts its messages here, for monitoring. */

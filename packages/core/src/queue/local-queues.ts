@@ -109,7 +109,7 @@ export class LocalQueues {
   /** See `Inspector.held`. */
   holders(only: string | undefined, listed: number): HeldReport[] {
     return [...this.#queues].flatMap(([name, { deliveries }]) =>
-      (only ?? name) === name ? deliveries.unacked.byHolder(deliveries.visibleName, listed) : [],
+      (only ?? name) === name ? deliveries.unacked.byHolder(deliveries.visibleName, listed, deliveries.traffic) : [],
     );
   }
 
@@ -291,10 +291,10 @@ export class LocalQueues {
     for (const { name } of levels) this.#context.jetstream.forgetQueue(name);
   }
 
-  /** Lists a temporary queue that ends with ready messages. Their number would cost a request, because the owner has read only the first. */
-  #listLeftovers({ record, claim }: LocalQueue): void {
+  /** Lists a temporary queue that ends with messages. Their number would cost a request, because the owner has read only the first. */
+  #listLeftovers({ record, claim, deliveries }: LocalQueue): void {
     const isTemporary = record.autoDelete || record.exclusive !== null;
-    if (isTemporary && (claim.owner?.state.size.messages ?? 0) > 0)
+    if (isTemporary && (claim.owner?.state.size.messages ?? 0) + deliveries.unacked.count > 0)
       this.#context.discards?.record({ kind: "queue", name: record.name, reason: "deleted", messages: null });
   }
 

@@ -35,6 +35,18 @@ export function reportFailedAssertion(log: Log, fields: { readonly err: Error; r
   log.error({ ...fields, task }, `${fields.err.message}; this is a bug, please report it`);
 }
 
+const consumerLimitWarnedAt: WeakMap<Log, number> = new WeakMap();
+
+/** Logs and counts a refused consumer. Many short tasks meet that limit, so they share one warning. */
+function reportConsumerLimit(log: Log, text: string): void {
+  const task = "consumer-limit";
+  countFailure(task);
+  const now = performance.now();
+  if (now - (consumerLimitWarnedAt.get(log) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+  consumerLimitWarnedAt.set(log, now);
+  log.warn({ task }, text);
+}
+
 export interface Task {
   /** A metric label: a constant, never the name of a queue. */
   readonly name: string;
@@ -62,6 +74,10 @@ export class TaskStatus {
     const { name, failure, fields, log } = this.#task;
     const reason = error instanceof Error ? error.message : String(error);
     const now = performance.now();
+    if (reason.includes("maximum consumers limit reached")) {
+      reportConsumerLimit(log, `${failure}: ${reason}`);
+      return;
+    }
     const isPersistent = ++this.#failures > 1;
     if (isPersistent) countFailure(name);
     const warns = isPersistent && (this.#warned?.reason !== reason || now - this.#warned.at >= WARNING_INTERVAL_MS);

@@ -21,6 +21,7 @@ import {
   PROTOCOL_HEADER,
   parseProtocolHeader,
 } from "@amqp/codec";
+import type { RefusalReport } from "@amqp/core/ports";
 import {
   type Client,
   type Delivery,
@@ -372,10 +373,10 @@ export class Connection
     this.fail(refuse("forced", { text: UNCONFIRMED_LOSS }));
   }
 
-  channelRefused({ number }: Channel, refusal: Refusal): void {
+  channelRefused({ number }: Channel, refusal: Refusal, context: Pick<RefusalReport, "isProbe" | "consumed">): void {
     const { name, code, text } = refusal;
     this.services.refused(name, text);
-    this.client.refused(refusal);
+    this.client.refused({ ...refusal, ...context });
     this.info({ channel: number, refusal: name, code }, `channel closed: ${text}`);
   }
 

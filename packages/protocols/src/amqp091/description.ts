@@ -48,10 +48,11 @@ export function describing(connection: Describable, transport: Transport): Descr
     close: (reason) => connection.fail(refuseByOperator(reason)),
     channels: () =>
       connection.openChannels.map(
-        ({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers, flow }) => ({
+        ({ number, prefetch, prefetchCount, unacked, confirms, transaction, consumers, flow, qos }) => ({
           number,
           globalPrefetch: prefetch.count,
           prefetch: prefetchCount,
+          addedPrefetch: qos === undefined ? 0 : Math.max(0, qos.latest - qos.first),
           unacked: unacked.size,
           confirms: confirms.selected,
           transactional: transaction !== undefined,

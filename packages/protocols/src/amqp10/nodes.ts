@@ -66,5 +66,5 @@ export interface NodeConnection
   /** For monitoring; undefined until the connection is open. */
   described(): DescribedConnection | undefined;
   /** Adds an error that the client has received to the recent refusals. */
-  recordError(error: Pick<RefusalReport, "name" | "code" | "text">): void;
+  recordError(error: Pick<RefusalReport, "name" | "code" | "text" | "object">): void;
 }

@@ -19,6 +19,8 @@ import {
   type Gathered,
   type Inspector,
   isRefusal,
+  type Mute,
+  muteChange,
   type Published,
   type PublishOutcome,
   type QueueCounts,
@@ -160,6 +162,11 @@ export class Management {
     const text =
       "there are no policies without AMQP_PROFILE=rabbitmq: set it on the gateways, or use arguments, or import definitions";
     return refuse("invalid-setting", { text });
+  }
+
+  /** Stores or removes a muted health warning, in either profile. */
+  async changeMute(action: "set" | "clear", mute: Mute): Promise<Refusal | undefined> {
+    return await this.#virtualHost.changeSettings?.(muteChange(action, mute), this.#client.signal);
   }
 
   /** Deletes the delayed messages that are not due yet. */

@@ -172,7 +172,8 @@ function summary(which: "first" | "last", { exchange, queue, reason }: Death): F
 function toPastDeath(table: FieldTable): PastDeath {
   const [queue = ""] = textOf(getField(table, "queue"));
   const [reason = ""] = textOf(getField(table, "reason"));
-  return { queue, reason };
+  const count = getField(table, "count");
+  return { queue, reason, count: count !== undefined && isInteger(count) ? Number(count.value) : 1 };
 }
 
 type Integer = Extract<FieldValue, { readonly value: number | bigint }>;

@@ -45,6 +45,8 @@ export interface ServiceBusExplorer {
   entities(): Promise<readonly ExploredEntity[]>;
   /** An entity, and a topic's subscriptions after it. */
   entity(path: string): Promise<readonly ExploredEntity[]>;
+  /** When the entity was created, in milliseconds since the epoch; undefined if it does not exist. */
+  createdAt?(path: string): Promise<number | undefined>;
   /** By path: the bytes of each entity with its dead letters, and its stream. A topic includes its subscriptions. */
   sizes(): Promise<ReadonlyMap<string, { readonly bytes: number; readonly stream: string }>>;
   /** When the oldest active message of each of these entities was stored, in milliseconds since the epoch. */
@@ -91,6 +93,15 @@ export class Explorer implements ServiceBusExplorer {
       return await withCounts([record, ...records.subscriptions(pathOf(path))], store, ["*"]);
     const token = tokenOf(pathOf(path));
     return await withCounts([record], store, [token, `${token}$dlq`, token + TRANSFER_SUFFIX]);
+  }
+
+  async createdAt(path: string): Promise<number | undefined> {
+    try {
+      return (await this.#find(path)).records.get(pathOf(path))?.createdAt;
+    } catch (error) {
+      if (error instanceof ExplorerError && error.failure === "not-found") return undefined;
+      throw error;
+    }
   }
 
   async sizes(): ReturnType<ServiceBusExplorer["sizes"]> {

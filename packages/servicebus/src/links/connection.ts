@@ -66,6 +66,7 @@ import { AnswerLinks, RequestLink, type RequestNode } from "./requests.ts";
 import { EntityTransactions, inEither } from "./transactions.ts";
 import { sentVia } from "./via.ts";
 
+const MAX_RECORDED_LENGTH = 300;
 export interface Shared {
   readonly namespaces: Namespaces;
   readonly entities: Entities;
@@ -218,6 +219,15 @@ export class ServiceBusConnection implements ConnectionNodes {
     this.#connection.finish(answering.catch((error: unknown) => link.refuse(toLinkError(error, this.#connection))));
   }
 
+  /** Refuses a link to an entity that is missing, forbidden or disabled, and lists the error for the operator. */
+  #deny(link: Receiver | Sender, path: string, error: ReturnType<typeof errorOf>): void {
+    const { condition: name, description = "" } = error;
+    const object = { kind: "entity", name: path.slice(0, MAX_RECORDED_LENGTH) } as const;
+    const code = name === ErrorCondition.NOT_FOUND ? 404 : 403;
+    this.#connection.recordError({ name, code, text: description.slice(0, MAX_RECORDED_LENGTH), object });
+    link.refuse(error);
+  }
+
   #find(path: string): Node | undefined {
     if (path !== withoutNamespace(path)) return undefined; // a client cannot address another namespace
     return this.#shared.entities.find(inNamespace(this.#authorizations.namespace ?? "", path));
@@ -231,7 +241,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     if (kind !== undefined) await this.#jms.createOnFirstUse(kind, address);
     const node = this.#find(path);
     if (link.detached) return;
-    if (node === undefined) link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
+    if (node === undefined) this.#deny(link, path, errorOf(ErrorCondition.NOT_FOUND, missing(path)));
     else this.#attachTo(link, node, path, part);
   }
 
@@ -272,7 +282,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const path = destinationOf(link) ?? via;
     const node = this.#find(path);
     if (node === undefined) {
-      link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
+      this.#deny(link, path, errorOf(ErrorCondition.NOT_FOUND, missing(path)));
       return;
     }
     this.#firstEntityOf(link, via);
@@ -305,8 +315,9 @@ export class ServiceBusConnection implements ConnectionNodes {
     const node = this.#find(path);
     const unauthorized = this.#authorizations.check(path, "Listen");
     if (node !== undefined) this.#attachEntity(link, node, path, { appliesSelector });
-    else if (unauthorized !== undefined) link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
-    else link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
+    else if (unauthorized !== undefined)
+      this.#deny(link, path, errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
+    else this.#deny(link, path, errorOf(ErrorCondition.NOT_FOUND, missing(path)));
   }
 
   failTransaction(txnId: Uint8Array, reason: string): void {
@@ -374,7 +385,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const right = link.role ? "Send" : "Listen";
     const unauthorized = this.#authorizations.check(path, right);
     if (unauthorized !== undefined) {
-      link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
+      this.#deny(link, path, errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, unauthorized));
       return;
     }
     const destination = link.role && via === undefined ? destinationOf(link) : undefined;
@@ -383,7 +394,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const first = link.role && destination === undefined && through !== path ? this.#find(through) : undefined;
     const transfer = first?.target && first.queue;
     if (transfer === undefined && !allows(settings.options.status, right)) {
-      link.refuse(errorOf(DISABLED, disabled(path, settings.options.status)));
+      this.#deny(link, path, errorOf(DISABLED, disabled(path, settings.options.status)));
       return;
     }
     this.#authorizations.guard(link, path, right);
@@ -436,7 +447,7 @@ export class ServiceBusConnection implements ConnectionNodes {
 
   #attachVia(link: Receiver, via: string, path: string): void {
     const node = this.#find(path);
-    if (node === undefined) link.refuse(errorOf(ErrorCondition.NOT_FOUND, missing(path)));
+    if (node === undefined) this.#deny(link, path, errorOf(ErrorCondition.NOT_FOUND, missing(path)));
     else this.#attachEntity(link, node, path, { via });
   }
 

@@ -466,7 +466,12 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** Adds an error to the recent refusals. `code` is the status that a management request would get. */
   #recorded(error: ErrorInput, code: number): ErrorInput {
-    this.#connection.recordError({ name: error.condition, code, text: `${this.#queue.name}: ${error.description}` });
+    this.#connection.recordError({
+      name: error.condition,
+      code,
+      text: `${this.#queue.name}: ${error.description}`,
+      object: { kind: "entity", name: this.#queue.name },
+    });
     return error;
   }
 

@@ -73,6 +73,7 @@ export function openManagement(options: ManagementOptions): RequestNode {
         options.connection.recordError({
           name,
           code,
+          object: { kind: "entity", name: options.path },
           text: `${options.path}: ${description}`.slice(0, MAX_RECORDED_ERROR_LENGTH),
         });
       return answer;

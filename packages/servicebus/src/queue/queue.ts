@@ -5,6 +5,7 @@
 
 import type { Message } from "@amqp/codec10";
 import type { Log, Receiver } from "@amqp/core/ports";
+import { LOOP_RETURNS } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { toNatsTime } from "@amqp/jetstream/util";
 import { KeyedMutex } from "@amqp/util";
@@ -492,6 +493,7 @@ export class Queue implements Target {
     if (this.options.isPartitioned === true) held.partition = message.properties?.groupId ?? partitionKeyOf(message);
     this.use.delivered++;
     if (deliveryCount > 0) this.use.redelivered++;
+    if (deliveryCount > LOOP_RETURNS) this.use.looped++;
     const state =
       this.deadLetters !== undefined && wasScheduled(message) ? MessageState.SCHEDULED : MessageState.ACTIVE;
     const octets = toDelivered(message, {

@@ -69,6 +69,14 @@ export class Records {
     }
   }
 
+  /** Counts the deferred messages. Among many records, it extrapolates from the first ones. */
+  async estimateDeferred(): Promise<number> {
+    const records = await this.#store.count(`${this.#subject}.*`);
+    if (records === 0) return 0;
+    const { size } = await this.deferred(1, MAX_LISTED_RECORDS);
+    return Math.round(size * Math.max(1, records / MAX_LISTED_RECORDS));
+  }
+
   /** Whether {@link list} costs more than reading the records of a few messages. */
   get areMany(): boolean {
     return this.#known.size > MAX_LISTED_RECORDS;

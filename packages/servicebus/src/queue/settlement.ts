@@ -238,7 +238,7 @@ export class Settlement implements Settler {
   /** Takes the lock out of the table, so that nothing else ends it during a settlement or commit. False if it was lost. */
   suspend(held: HeldMessage): boolean {
     const isTaken = performance.now() < this.#queue.lockedUntil && this.#locks.take(held);
-    if (isTaken) this.#queue.use.settled++;
+    if (isTaken) this.#queue.use.countSettlement(held);
     return isTaken;
   }
 

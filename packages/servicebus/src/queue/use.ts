@@ -3,6 +3,8 @@
 import type { ReturnCause } from "@amqp/core/ports";
 import type { HeldMessage } from "./held-message.ts";
 
+const MAX_DETACHED_PEERS = 100;
+
 /** How the clients of one gateway use a Service Bus queue or subscription. The totals count from the gateway's start. */
 export interface EntityUse {
   /** As in `EntityStatus`. */
@@ -12,6 +14,8 @@ export interface EntityUse {
   readonly completed: number;
   /** Messages for which a client has sent any outcome. */
   readonly settled: number;
+  /** The deliveries of messages that had already come back many times. */
+  readonly looped?: number;
   /** The deliveries that came back, by cause. */
   readonly returns?: Readonly<Record<string, number>> | undefined;
   /** The messages that are locked for the attached receivers. */
@@ -24,6 +28,9 @@ export interface EntityUse {
     readonly count: number;
     readonly sequence: number;
     readonly heldMs: number;
+    /** As in `HeldReport`. */
+    readonly finished?: number;
+    readonly passed?: number;
   }[];
 }
 
@@ -38,8 +45,20 @@ export class Use {
   redelivered = 0;
   completed = 0;
   settled = 0;
+  looped = 0;
   readonly receivers: Set<AttachedReceiver> = new Set();
+  /** By peer: how many messages it has settled, and the highest sequence among them. */
+  readonly #progress: Map<string, { readonly finished: number; readonly upTo: number }> = new Map();
   #returns: Record<string, number> | undefined;
+
+  /** Counts a client's outcome. */
+  countSettlement({ holder, sequence }: HeldMessage): void {
+    this.settled++;
+    if (holder === undefined) return;
+    if (this.#progress.size > 2 * this.receivers.size + MAX_DETACHED_PEERS) this.#progress.clear();
+    const { finished = 0, upTo = 0 } = this.#progress.get(holder.peer) ?? {};
+    this.#progress.set(holder.peer, { finished: finished + 1, upTo: Math.max(upTo, sequence) });
+  }
 
   countReturn(cause: ReturnCause): void {
     this.#returns = { ...this.#returns, [cause]: (this.#returns?.[cause] ?? 0) + 1 };
@@ -54,7 +73,9 @@ export class Use {
     const held = locked.flatMap(({ holder, sequence }) => (holder === undefined ? [] : { ...holder, sequence }));
     const holders = [...Map.groupBy(held, ({ peer }) => peer)].map(([peer, own]) => {
       const { sequence, since } = own.reduce((oldest, each) => (each.since < oldest.since ? each : oldest));
-      return { peer, count: own.length, sequence, heldMs: Math.round(performance.now() - since) };
+      const { finished = 0, upTo = 0 } = this.#progress.get(peer) ?? {};
+      const passed = own.filter((each) => each.sequence < upTo).length;
+      return { peer, count: own.length, sequence, finished, passed, heldMs: Math.round(performance.now() - since) };
     });
     const peers = receivers.map(({ peer }) => peer);
     return {
@@ -63,6 +84,7 @@ export class Use {
       redelivered,
       completed,
       settled,
+      looped: this.looped,
       returns: this.#returns,
       locked: locked.length,
       receivers: peers,

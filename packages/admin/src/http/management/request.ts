@@ -4,8 +4,8 @@ import type { Logger } from "pino";
 import type { HealthWatch } from "../../health/watch.ts";
 import type { AuthMode } from "../../util/tenants.ts";
 import type { NamespaceLimits } from "../../vhosts/quota.ts";
+import type { About } from "./reports/overview.ts";
 import type { Rates } from "./reports/rates.ts";
-import type { About } from "./reports/reports.ts";
 import type { Sampler } from "./reports/sampler.ts";
 import type { Finding } from "./responses.ts";
 import type { Session } from "./sessions.ts";
@@ -35,7 +35,7 @@ export interface Api {
   >;
   /** Resolves to the findings of the command `check` for this gateway. */
   readonly check: () => Promise<readonly Finding[]>;
-  readonly health: Pick<HealthWatch, "all" | "outage">;
+  readonly health: Pick<HealthWatch, "all" | "hints" | "outage">;
   /** The profile has policies and parameters. */
   readonly hasPolicies: boolean;
   readonly limits: NamespaceLimits & { readonly messageSize?: number };

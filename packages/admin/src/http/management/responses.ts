@@ -31,7 +31,20 @@ const PAGE = v.entriesFromList(["filtered_count", "total_count", "page", "page_c
 export const pageOf = <S extends v.GenericSchema>(item: S) => v.object({ items: listOf(item), ...PAGE });
 export type Page<T> = { readonly items: readonly T[] } & Readonly<Record<keyof typeof PAGE, number>>;
 
-export const Refusal = v.object({ time, name: text, code: number, text, user: text, peer: text });
+export const Refusal = v.object({
+  time,
+  name: text,
+  code: number,
+  text,
+  user: text,
+  peer: text,
+  vhost: text,
+  client: text,
+  object: v.optional(v.object({ kind: v.picklist(["queue", "exchange", "entity"]), name: text })),
+  count: about(number, "How often the client got this error for that object. The time, text and peer are the latest."),
+  first_time: time,
+  remedy: v.optional(text),
+});
 export type Refusal = Readonly<v.InferOutput<typeof Refusal>>;
 
 export const Overview = v.object({
@@ -51,6 +64,8 @@ export const Trouble = v.object({
   labels: about(texts, "The affected object, as in the metric amqp_trouble."),
   text,
   remedy: text,
+  last_error: v.optional(about(text, "The latest error that a consumer of the queue has received.")),
+  muted: v.optional(about(flag, "A hint that would be a warning without its mute.")),
   returned_by: v.optional(about(text, "How the messages of a redelivery loop came back.")),
   causes: v.optional(about(listOf(texts), "The queues, entities and NATS consumers that the remedy names, as labels.")),
   connection: v.optional(
@@ -58,6 +73,15 @@ export const Trouble = v.object({
   ),
 });
 export type Trouble = Readonly<v.InferOutput<typeof Trouble>>;
+
+export const Mute = v.object({
+  vhost: text,
+  type: v.picklist(["queue", "exchange", "entity", "client"]),
+  name: text,
+  kind: text,
+  after: about(count, "The seconds that the condition must last before it is a warning; null if it never is one."),
+});
+export type Mute = Readonly<v.InferOutput<typeof Mute>>;
 
 export const Status = v.object({ troubles: listOf(Trouble) });
 export type Status = Readonly<v.InferOutput<typeof Status>>;
@@ -229,6 +253,15 @@ export const Discard = v.object({
   publisher: v.optional(v.object({ client: text, user: text, peer: text })),
 });
 export type Discard = Readonly<v.InferOutput<typeof Discard>>;
+
+export const DiscardGroup = v.object({
+  ...Discard.entries,
+  messages: about(count, "The listed messages of the group. The other fields of a discard are those of the latest."),
+  first_time: time,
+  routing_keys: about(listOf(v.object({ key: text, messages: number })), "The ten most frequent keys."),
+  other_keys: number,
+});
+export type DiscardGroup = Readonly<v.InferOutput<typeof DiscardGroup>>;
 
 export const TakenMessage = v.object({
   ...Payload.entries,

@@ -24,7 +24,7 @@ interface Address {
 
 export class Deliveries implements Settler {
   readonly unacked: UnackedDeliveries;
-  readonly traffic: QueueTraffic = new QueueTraffic();
+  readonly traffic: QueueTraffic;
   readonly retries: DelayedRetries;
   /** The queue's name as clients know it. */
   readonly visibleName: string;
@@ -51,6 +51,7 @@ export class Deliveries implements Settler {
     this.retries = new DelayedRetries(context, queue.name, this.unacked, (held, outcome) => this.#end(held, outcome));
     this.visibleName = toName(queue.name);
     this.#isQuorum = queue.type === "quorum";
+    this.traffic = new QueueTraffic({ isQuorum: this.#isQuorum });
   }
 
   /** Resolves when the deliveries without acknowledgement until now are acknowledged; undefined if they are. */
@@ -109,11 +110,9 @@ export class Deliveries implements Settler {
   }
 
   settled(delivery: UnackedDelivery, outcome: Outcome): void {
-    if (outcome === "complete") this.traffic.acknowledged++;
-    else if (outcome !== "discard") {
-      this.traffic.countReturn(delivery.returnCause ?? (outcome === "release" ? "released" : "failed"));
-      if (this.#isQuorum && this.retries.delay(delivery, outcome)) return;
-    }
+    this.traffic.countSettlement(delivery, outcome);
+    const isReturned = outcome !== "complete" && outcome !== "discard";
+    if (isReturned && this.#isQuorum && this.retries.delay(delivery, outcome)) return;
     this.#end(delivery, outcome);
   }
 

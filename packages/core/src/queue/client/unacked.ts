@@ -6,6 +6,7 @@ import { keepOwnBytes } from "../../util/own-bytes.ts";
 import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
+import type { QueueTraffic } from "./traffic.ts";
 import { UnstoredSettlements } from "./unstored.ts";
 
 /** The latest requeues and rejections that are remembered. An owner that misses an older requeue still redelivers its message. */
@@ -204,13 +205,14 @@ export class UnackedDeliveries {
   }
 
   /** For monitoring. `listed`: how many deliveries are described for each holder. */
-  byHolder(queue: string, listed: number): HeldReport[] {
+  byHolder(queue: string, listed: number, traffic: QueueTraffic): HeldReport[] {
     if (this.count === 0) return [];
     const now = Math.trunc(performance.now());
     const pending = [...this.values()].filter(({ isPending }) => isPending);
     return [...Map.groupBy(pending, ({ holder }) => holder)].map(([holder, held]) => ({
       queue,
       ...holder,
+      ...traffic.progressOf(held),
       count: held.length,
       bytes: held.reduce((all, { bodyBytes }) => all + bodyBytes, 0),
       oldest: held.slice(0, listed).map(({ sequence, routingKey, bodyBytes: bytes, deliveredAt }) => ({

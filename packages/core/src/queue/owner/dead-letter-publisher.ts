@@ -16,6 +16,7 @@ import { keepsDeadLetters } from "../../policies/effective.ts";
 import type { DiscardOutcome, DiscardRecorder } from "../../ports/discards.ts";
 import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
+import { LOOP_RETURNS, NO_TRAFFIC, type QueueUse } from "../../ports/reports.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import type { Route } from "../../ports/virtual-host.ts";
 import { sizeOfKeys } from "../../routing/hidden-keys.ts";
@@ -37,6 +38,10 @@ export class DeadLetterPublisher {
   readonly #codec: PropertyCodec;
   readonly #log: Log;
   readonly #discards: DiscardRecorder | undefined;
+  /** The dead letters that wait for a queue that takes them. */
+  readonly #waiting: Map<Dying, { readonly queue: string; readonly key: string }> = new Map();
+  /** By queue: the rejections of messages that it has rejected many times before. */
+  readonly #looped: Map<string, number> = new Map();
   readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
   readonly #warnedOfCycleAt: WeakMap<Queue, number> = new WeakMap();
 
@@ -46,6 +51,18 @@ export class DeadLetterPublisher {
     this.#routing = routing;
     this.#codec = codec;
     this.#log = log;
+  }
+
+  /** Reports the waiting and the circling dead letters of each queue, for monitoring. */
+  uses(): QueueUse[] {
+    const uses: QueueUse[] = [];
+    for (const [queue, all] of Map.groupBy(this.#waiting.values(), ({ queue }) => queue))
+      uses.push({ queue, consumers: 0, unacked: 0, waitingDeadLetters: { count: all.length, key: all[0]?.key ?? "" } });
+    for (const [queue, looped] of this.#looped) {
+      if (this.#topology.queue(queue) === undefined) this.#looped.delete(queue);
+      else uses.push({ queue, consumers: 0, unacked: 0, counters: { ...NO_TRAFFIC, looped } });
+    }
+    return uses;
   }
 
   /**
@@ -73,6 +90,8 @@ export class DeadLetterPublisher {
     const fits = (properties: number, body: number): boolean =>
       this.#routing.fits(properties + sizeOfKeys(hiddenKeys), body);
     const letter = this.#codec.toDeadLetter(message, death, policy.key !== undefined, fits);
+    if ((reason === "rejected" || reason === "delivery_limit") && (letter.deaths[0]?.count ?? 0) > LOOP_RETURNS)
+      this.#looped.set(name, (this.#looped.get(name) ?? 0) + 1);
     if (letter.isShortened) {
       this.#log.warn({ queue: death.queue }, "a dead letter has no room for x-death: sent without it");
       // Whether it goes round in a circle cannot be told any more: then at least slowly.
@@ -119,6 +138,7 @@ export class DeadLetterPublisher {
         throw new Error(`its publish was answered "${outcome}"`);
       });
       const source = this.#topology.queue(queue);
+      this.#waiting.delete(message);
       if (isTaken === undefined) return false;
       if (isTaken || source === undefined || !keepsDeadLetters(source)) {
         const hasCopy = excluded.size > cycle.size;
@@ -132,6 +152,7 @@ export class DeadLetterPublisher {
         return true;
       }
       parked();
+      this.#waiting.set(message, { queue: name, key: target.key ?? message.routingKey });
       this.#warnOfParked(source);
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       target = this.#topology.queue(queue)?.policy?.deadLetter ?? target;

@@ -15,6 +15,7 @@ import {
   type MethodOf,
   methodName,
 } from "@amqp/codec";
+import type { RefusalReport } from "@amqp/core/ports";
 import {
   type Delivery,
   type Flow,
@@ -56,7 +57,7 @@ export interface ChannelConnection extends PublisherConnection {
   /** Logs a line with the connection and its user. */
   info(fields: object, text: string): void;
   /** Reports a refusal that closes the channel. */
-  channelRefused(channel: Channel, refusal: Refusal): void;
+  channelRefused(channel: Channel, refusal: Refusal, context: Pick<RefusalReport, "isProbe" | "consumed">): void;
   /** The client is about to receive deliveries that it must acknowledge. */
   expectAcks(): void;
   /** The channel's number may be opened again. */
@@ -120,6 +121,8 @@ export class Channel implements ConsumerChannel, PublisherChannel {
   readonly publisher: ChannelPublisher;
   /** The limit for consumers created from now on: basic.qos without `global`. */
   prefetchCount = 0;
+  /** The first and the latest limit of `basic.qos`, for monitoring. */
+  qos: { readonly first: number; readonly latest: number } | undefined;
   /** The last queue declared here, which an empty name means (AMQP queue.declare). */
   lastQueue: string | undefined;
   /** Where its consumer of direct replies receives them. */
@@ -366,8 +369,10 @@ export class Channel implements ConsumerChannel, PublisherChannel {
     this.confirms.abandon();
     this.#state = "closing";
     const dropped = this.#commands.stop();
+    const consumed = [...this.consumers.values()].map(({ queue }) => queue);
     void this.virtualHost.requeue(this.end().unacked);
-    this.connection.channelRefused(this, refusal);
+    const isProbe = refusal.code === 404 && (method === "queue.declare" || method === "exchange.declare");
+    this.connection.channelRefused(this, refusal, { isProbe, consumed });
     this.outbox.method(this.number, "channel.close", toCloseReason(refusal, method, this.connection.vhost));
     // The client may have sent its own channel.close before it saw ours.
     if (dropped.some((command) => command.method.name === "channel.close")) this.#answerClose();

@@ -31,6 +31,9 @@ export const BASIC: Handlers<"basic"> = {
     if (prefetchSize !== 0) return refuse("prefetch-size", { wanted: `${prefetchSize}` });
     if (global) channel.prefetch.limit(prefetchCount);
     else channel.prefetchCount = prefetchCount;
+    // A client that sets a limit for its consumers and one for the channel has not raised either.
+    const first = channel.unacked.size === 0 ? prefetchCount : (channel.qos?.first ?? prefetchCount);
+    channel.qos = { first, latest: prefetchCount };
     channel.reply("basic.qos-ok", {});
     return undefined;
   },

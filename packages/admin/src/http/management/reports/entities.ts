@@ -3,7 +3,7 @@ import type { EntityUse, RunningBroker } from "@amqp/broker";
 import { addCounts, type DiscardCount, discardsByReason, type Inspector } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
 import type { ExploredEntity, ServiceBusExplorer } from "@amqp/servicebus";
-import { ENTITY_USES_TOPIC } from "../../../health/backlogs.ts";
+import { ENTITY_USES_TOPIC } from "../../../health/applications/snapshot.ts";
 import { toClient } from "../../../health/clients.ts";
 import { entityToJson } from "../../servicebus/json.ts";
 import type { Costly } from "../lists.ts";

@@ -16,7 +16,7 @@ export interface Sample {
 /** By the names of RabbitMQ's `message_stats`. */
 export type Counts = Readonly<Record<(typeof NAMES)[number], number>>;
 
-export type Reading = Pick<QueueReport, "name" | "ready" | "unacked" | "counters">;
+export type Reading = Pick<QueueReport, "name" | "ready" | "unacked" | "counters" | "waitingDeadLetters">;
 
 interface Series {
   /** The counts of the latest reading, which can fall. */
@@ -44,12 +44,12 @@ export class QueueHistory {
     for (const reading of readings) this.record(reading);
   }
 
-  record({ name, ready, unacked, counters }: Reading): void {
+  record({ name, ready, unacked, counters, waitingDeadLetters }: Reading): void {
     if (counters === undefined || Number.isNaN(ready)) return;
     const { at: time, delivered, acknowledged, redelivered, removed } = counters;
     // JetStream routes most messages, so no gateway sees them arrive. Each one is still in the queue or was removed.
     const raw = {
-      publish: ready + unacked + removed,
+      publish: ready + unacked + removed + (waitingDeadLetters?.count ?? 0),
       deliver_get: delivered,
       ack: acknowledged,
       redeliver: redelivered,

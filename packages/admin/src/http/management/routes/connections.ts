@@ -1,7 +1,8 @@
 import { MEMBER, OBSERVER } from "../access.ts";
 import { forbidden, NO_CONTENT } from "../answer.ts";
 import { named } from "../lists.ts";
-import { findConnection, listChannels, listConnections, listConsumers, ofEach } from "../reports/reports.ts";
+import { findConnection, listChannels, listConnections, listConsumers } from "../reports/connections.ts";
+import { ofEach } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import * as shown from "../responses.ts";
 import { list, type Route, route } from "../route.ts";

@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { readNamedFile } from "../../../input/named-file.ts";
 import { HEALTH, MEMBER } from "../access.ts";
 import { badRequest, ok } from "../answer.ts";
-import { listNodes } from "../reports/reports.ts";
+import { listNodes } from "../reports/overview.ts";
 import { type Handler, type Route, route } from "../route.ts";
 
 const DAY_MS = 86_400_000;

@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { fromVhostLimits, toVhostLimits, withUserLimits } from "../../../vhosts/limits.ts";
 import { ADMIN, OBSERVER } from "../access.ts";
 import { type Answer, badRequest, done, NO_CONTENT, notFound, ok } from "../answer.ts";
-import * as reports from "../reports/reports.ts";
+import { ofEach } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
 
@@ -14,7 +14,7 @@ type Change<Path> = RequestTo<Path> & { readonly body?: v.InferOutput<typeof Lim
 
 export const LIMIT_ROUTES: readonly Route[] = [
   route("GET vhost-limits/:vhost?", OBSERVER, async ({ session, vhost: only }) => {
-    const limits = await reports.ofEach(session, only, ({ settings }, vhost) => {
+    const limits = await ofEach(session, only, ({ settings }, vhost) => {
       const value = fromVhostLimits(settings?.metadata);
       return value === undefined ? [] : [{ vhost, value }];
     });

@@ -2,7 +2,7 @@ import { badRequest, MethodNotAllowed, notFound } from "../answer.ts";
 import type { Route } from "../route.ts";
 import { CONNECTION_ROUTES } from "./connections.ts";
 import { DEFINITIONS_ROUTES } from "./definitions.ts";
-import { DISCARD_ROUTE } from "./discards.ts";
+import { DISCARD_ROUTES } from "./discards.ts";
 import { QUEUE_EXPLORER_ROUTES } from "./explorer.ts";
 import { HEALTH_ROUTES } from "./health.ts";
 import { LIMIT_ROUTES } from "./limits.ts";
@@ -13,6 +13,7 @@ import { SETTINGS_ROUTES } from "./settings.ts";
 import { STATUS_ROUTES } from "./status.ts";
 import { TOPOLOGY_ROUTES } from "./topology.ts";
 import { USER_ROUTES } from "./users.ts";
+import { WARNING_ROUTES } from "./warnings.ts";
 
 export const ROUTES: readonly Route[] = [
   ...STATUS_ROUTES,
@@ -20,7 +21,8 @@ export const ROUTES: readonly Route[] = [
   ...TOPOLOGY_ROUTES,
   ...MESSAGE_ROUTES,
   ...QUEUE_EXPLORER_ROUTES,
-  DISCARD_ROUTE,
+  ...DISCARD_ROUTES,
+  ...WARNING_ROUTES,
   ...DEFINITIONS_ROUTES,
   ...SETTINGS_ROUTES,
   ...USER_ROUTES,

@@ -13,7 +13,8 @@ import { NO_VHOST_LIMITS } from "../../../vhosts/limits.ts";
 import { type Access, ADMIN, MEMBER, OBSERVER, POLICYMAKER } from "../access.ts";
 import { type Answer, badRequest, done, Failure, found, NO_CONTENT, ok, stored, unlessRefused } from "../answer.ts";
 import { named } from "../lists.ts";
-import * as reports from "../reports/reports.ts";
+import { listVhosts } from "../reports/overview.ts";
+import { type Item, ofEach } from "../reports/reports.ts";
 import { list, type RequestTo, type Route, route } from "../route.ts";
 import { grantCreator, revokeAll } from "./users.ts";
 
@@ -29,7 +30,7 @@ const FLAG_FIELDS = {
 };
 
 /** A policymaker sets the policies of its own virtual hosts, whatever its permissions there. */
-const POLICY_AUTHOR: Access = {
+export const POLICY_AUTHOR: Access = {
   ...POLICYMAKER,
   elevated: POLICYMAKER.tags,
   denial: ({ session: { record }, vhost = "" }) =>
@@ -39,12 +40,12 @@ const POLICY_AUTHOR: Access = {
 };
 
 function policyRoutes(path: "policies" | "operator-policies", part: PolicyKind, author: Access): readonly Route[] {
-  const all = ({ settings }: Management, vhost: string): readonly reports.Item[] =>
+  const all = ({ settings }: Management, vhost: string): readonly Item[] =>
     settings?.[part].map((policy) => ({ vhost, ...policy })) ?? [];
   const find = ({ management, vhost, name }: RequestTo<":vhost/:name">): object | undefined =>
     all(management, vhost).find((policy) => policy.name === name);
   return [
-    route(`GET ${path}/:vhost?`, MEMBER, async ({ session, vhost }) => ok(await reports.ofEach(session, vhost, all))),
+    route(`GET ${path}/:vhost?`, MEMBER, async ({ session, vhost }) => ok(await ofEach(session, vhost, all))),
     route(`GET ${path}/:vhost/:name`, author, (request) => ok(found(find(request)))),
     route(`PUT ${path}/:vhost/:name`, author, {
       body: Policy,
@@ -76,8 +77,8 @@ export const SETTINGS_ROUTES: readonly Route[] = [
     return NO_CONTENT;
   }),
 
-  list("GET vhosts", OBSERVER, ({ session }) => reports.listVhosts(session)),
-  route("GET vhosts/:name", ADMIN, async (request) => named(await reports.listVhosts(request.session), request)),
+  list("GET vhosts", OBSERVER, ({ session }) => listVhosts(session)),
+  route("GET vhosts/:name", ADMIN, async (request) => named(await listVhosts(request.session), request)),
   route("PUT vhosts/:name", ADMIN, {
     body: v.object({
       ...v.entriesFromList(["description", "tags", "default_queue_type", "metadata"], v.optional(v.unknown())),
@@ -135,6 +136,7 @@ export const SETTINGS_ROUTES: readonly Route[] = [
     await change(root, { part: "vhosts", remove: name });
     if (management) await empty(management);
     await management?.inspector.clearDiscards?.();
+    for (const mute of management?.inspector.mutes?.() ?? []) await management?.changeMute("clear", mute);
     // Its record stays, and an import that creates this name again would take the cleared values for an operator's choice.
     const merge = initialMetadata(name, {}, root.settings.metadata);
     if (management && Object.keys(merge).length > 0) await change(management, { part: "metadata", merge });

@@ -1,14 +1,14 @@
 /** The routes that report on the broker as a whole. */
 
 import { readLargest } from "../../../health/largest.ts";
-import { STORAGE_REMEDY, titleOf } from "../../../health/troubles.ts";
 import { hasTenants } from "../../../util/tenants.ts";
 import { readFreeStorage } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
 import { type Answer, found, ok } from "../answer.ts";
 import { named, toItem } from "../lists.ts";
 import { erlangMemory } from "../reports/neutral.ts";
-import * as reports from "../reports/reports.ts";
+import { overview, listNodes as reportNodes } from "../reports/overview.ts";
+import type { Item } from "../reports/reports.ts";
 import type { Api, ApiRequest } from "../request.ts";
 import * as shown from "../responses.ts";
 import { type Handler, list, type Route, route } from "../route.ts";
@@ -22,7 +22,7 @@ const CHECK: Access = {
   ...ADMIN,
   denial: (_, api) => (isShared(api) ? "this needs the tag administrator; or run amqp-gateway check" : undefined),
 };
-const STATUS: Access = {
+export const STATUS: Access = {
   ...MONITOR,
   isHealth: true,
   denial: (_, api) => (isShared(api) ? "tenants share the gateway: run amqp-gateway status" : undefined),
@@ -32,19 +32,19 @@ const STORAGE: Access = {
   denial: (_, { auth }) => (auth === "jwt" ? "tenants share the storage: use the metrics" : undefined),
 };
 
-const seesEntities = (request: ApiRequest, api: Api): boolean =>
+export const seesEntities = (request: ApiRequest, api: Api): boolean =>
   denialOf(SERVICE_BUS_MONITOR, request, api) === undefined;
 const tagsOf = ({ record }: Session): readonly string[] => record?.tags ?? ["administrator"];
 
-const listNodes: Handler<ApiRequest, readonly reports.Item[]> = async ({ session }, api) =>
-  reports.listNodes(session, isShared(api) ? undefined : await readFreeStorage(api.broker));
+const listNodes: Handler<ApiRequest, readonly Item[]> = async ({ session }, api) =>
+  reportNodes(session, isShared(api) ? undefined : await readFreeStorage(api.broker));
 
 export const STATUS_ROUTES: readonly Route[] = [
   route("GET overview", OBSERVER, {
     returns: shown.Overview,
     run: async ({ session, query }, { rates, about }) => {
       const clusterName = await clusterNameOf(session, about.clusterName);
-      return ok(toItem(await reports.overview(session, rates, { ...about, clusterName }), query));
+      return ok(toItem(await overview(session, rates, { ...about, clusterName }), query));
     },
   }),
   route("GET whoami", HEALTH, ({ session }, api) =>
@@ -77,22 +77,6 @@ export const STATUS_ROUTES: readonly Route[] = [
     summary: "Lists the findings of `amqp-gateway check`",
     returns: shown.listOf(shown.Finding),
     run: async (_, { check }) => ok((await check()) satisfies readonly shown.Finding[]),
-  }),
-  route("GET status", STATUS, {
-    summary: "Lists the health warnings of `amqp-gateway status`",
-    returns: shown.Status,
-    run: async (request, api) => {
-      const all = await api.health.all();
-      const isShown = ({ entity }: shown.Trouble["labels"]): boolean =>
-        entity === undefined || seesEntities(request, api);
-      const troubles = all
-        .filter(({ labels }) => isShown(labels))
-        .map((each) => ({ ...each, title: titleOf(each.kind) }))
-        .map((each) =>
-          each.causes?.every(isShown) === false ? { ...each, causes: [], remedy: STORAGE_REMEDY } : each,
-        );
-      return ok({ troubles } satisfies shown.Status);
-    },
   }),
   route("GET overview/history", OBSERVER, {
     summary: "Reports the totals and rates of the last day",

@@ -1,4 +1,5 @@
 /** The routes for queues, exchanges and bindings. Each change is the AMQP operation, with the same refusals. */
+
 import type { Management } from "@amqp/protocols";
 import * as v from "valibot";
 import { text } from "../../../input/fields.ts";
@@ -7,12 +8,20 @@ import { lackOfRoom } from "../../../vhosts/quota.ts";
 import { type Access, MEMBER, USER, userWith } from "../access.ts";
 import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
 import { toItem, toList } from "../lists.ts";
-import * as reports from "../reports/reports.ts";
+import {
+  bindingsBetween,
+  listBindings,
+  listExchanges,
+  propertiesKey,
+  showExchange,
+  toListedKey,
+} from "../reports/exchanges.ts";
+import { agesOf, listQueues as reportQueues, showQueue } from "../reports/queues.ts";
+import type { Item } from "../reports/reports.ts";
+import { exchangeNamed } from "../reports/reports.ts";
 import type { Api, ApiRequest } from "../request.ts";
 import * as shown from "../responses.ts";
 import { ListOptions, list, listed, type RequestTo, type Route, route } from "../route.ts";
-
-const { exchangeNamed, listBindings, propertiesKey, toListedKey } = reports;
 
 /** A condition that is not understood must not turn into an unconditional deletion. */
 const condition = v.pipe(
@@ -27,7 +36,7 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   route("GET queues/:vhost/:queue", MEMBER, {
     returns: shown.QueueDetails,
     run: async ({ session, vhost, queue, query }, { sampler }) =>
-      ok(toItem(await reports.showQueue(session, sampler, vhost, queue, query), query)),
+      ok(toItem(await showQueue(session, sampler, vhost, queue, query), query)),
   }),
   route("PUT queues/:vhost/:queue", userWith({ queue: "configure" }), {
     body: Queue,
@@ -50,16 +59,15 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
     summary: "Reports the depth and rates of the last hour",
     returns: shown.listOf(shown.Sample),
     run: async ({ session, vhost, queue }, { sampler }) => {
-      await reports.showQueue(session, sampler, vhost, queue);
+      await showQueue(session, sampler, vhost, queue);
       return ok((await sampler.of(session, vhost)).samples(queue));
     },
   }),
 
-  list("GET exchanges/:vhost?", MEMBER, ({ session, vhost }) => reports.listExchanges(session, vhost), shown.Exchange),
+  list("GET exchanges/:vhost?", MEMBER, ({ session, vhost }) => listExchanges(session, vhost), shown.Exchange),
   route("GET exchanges/:vhost/:exchange", MEMBER, {
     returns: shown.Exchange,
-    run: async ({ session, vhost, exchange, query }) =>
-      ok(toItem(await reports.showExchange(session, vhost, exchange), query)),
+    run: async ({ session, vhost, exchange, query }) => ok(toItem(await showExchange(session, vhost, exchange), query)),
   }),
   route("PUT exchanges/:vhost/:exchange", userWith({ exchange: "configure" }), {
     body: Exchange,
@@ -100,14 +108,12 @@ async function listQueues(
   { session, vhost, query }: Pick<ApiRequest, "session" | "query"> & { readonly vhost?: string },
   { sampler }: Api,
 ): Promise<Answer> {
-  const queues = (await reports.listQueues(session, sampler, vhost, query)).map((queue) =>
-    withAskedStats(queue, query),
-  );
-  return ok(await toList(queues, query, reports.agesOf(session, query)));
+  const queues = (await reportQueues(session, sampler, vhost, query)).map((queue) => withAskedStats(queue, query));
+  return ok(await toList(queues, query, agesOf(session, query)));
 }
 
 /** `disable_stats` leaves out the figures, and `enable_queue_totals` brings back the three counts of messages. */
-function withAskedStats(queue: reports.Item, query: URLSearchParams): reports.Item {
+function withAskedStats(queue: Item, query: URLSearchParams): Item {
   if (query.get("disable_stats") !== "true") return queue;
   const figures = query.get("enable_queue_totals") === "true" ? /^message(_stats|s.*_details)$/ : /^message/;
   return Object.fromEntries(Object.entries(queue).filter(([field]) => !figures.test(field)));
@@ -148,9 +154,7 @@ function changeBinding(verb: "bind" | "unbind", ends: RequestTo<BindingPath>, fi
 }
 
 function findBinding(ends: RequestTo<BindingPath>, key: string): BindingFields | undefined {
-  return reports
-    .bindingsBetween(ends.management, ends)
-    .find((each) => propertiesKey(each.routing_key, each.arguments) === key);
+  return bindingsBetween(ends.management, ends).find((each) => propertiesKey(each.routing_key, each.arguments) === key);
 }
 
 /** A full virtual host still accepts the declarations that it has. @throws Failure */

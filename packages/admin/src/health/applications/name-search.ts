@@ -1,8 +1,8 @@
 /** Finds similar names during one health check. Searches run one after another and in slices, so that clients are not paused. */
 import { nextTurn } from "@amqp/util";
 import leven from "leven";
-import { maxTypos } from "../input/nearest.ts";
-import { MAX_NAMED_QUEUES } from "./troubles.ts";
+import { MAX_NAMED_QUEUES } from "../troubles.ts";
+import type { Routes } from "./routes.ts";
 
 /** A step compares two letters. A million take a few milliseconds. */
 const STEPS_PER_TURN = 1_000_000;
@@ -14,9 +14,13 @@ export class NameSearch {
   #stepsAtPause = 0;
   #suggestions = 0;
 
-  /** Whether the word nearly equals one of the names. This decides about a warning, so it has no budget. */
-  async resembles(word: string, names: Iterable<string>): Promise<boolean> {
-    return (await this.#enqueue(() => this.#closest(word, names, maxTypos(word)))) !== undefined;
+  /** Names the binding that is most like the key. Returns a sentence with a leading space, or nothing. */
+  async describeNearest(exchange: string, key: string, routes: Routes): Promise<string> {
+    if (this.#suggestions >= MAX_NAMED_QUEUES) return "";
+    const bound = routes.boundKeysOf(exchange);
+    if (bound.length === 0) return " No permanent queue is bound to the exchange.";
+    if (routes.exchanges.get(exchange)?.kind === "headers") return " The exchange routes by headers.";
+    return describeBinding(exchange, await this.suggest(key, bound));
   }
 
   /** Finds the most similar name. Undefined for a warning that is not shown, or after the budget is spent. */
@@ -50,4 +54,9 @@ export class NameSearch {
     }
     return closest;
   }
+}
+
+/** Returns a sentence with a leading space, or nothing. */
+export function describeBinding(exchange: string, key: string | undefined): string {
+  return key === undefined ? "" : ` The nearest ${exchange === "" ? "queue name" : "binding"} is "${key}".`;
 }

@@ -1,6 +1,7 @@
 /** Explains a redelivery loop, and chooses its remedy by how the deliveries came back and by the type of the queue. */
 import type { ReturnCause } from "@amqp/broker";
-import type { Trouble } from "./troubles.ts";
+import type { Trouble } from "../troubles.ts";
+import type { Reading } from "./reading.ts";
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -37,7 +38,7 @@ export function explainCause(cause: ReturnCause | undefined): string {
 export function loopRemedy(
   { vhost = "/", queue = "", entity }: Trouble["labels"],
   cause: ReturnCause | undefined,
-  isQuorum: boolean,
+  { isQuorum, keepsDeadLetters }: Pick<Reading, "isQuorum" | "keepsDeadLetters">,
 ): string {
   const slow = cause && SLOW_CONSUMER_REMEDIES[cause];
   if (slow !== undefined) return slow;
@@ -46,7 +47,17 @@ export function loopRemedy(
       ? `${toShellWord(entity)} --servicebus`
       : `${toShellWord(queue)}${vhost === "/" ? "" : ` --vhost ${toShellWord(vhost)}`}`;
   const type = entity !== undefined ? "entity" : isQuorum ? "quorum" : "classic";
-  return `Find the message with \`amqp-gateway queue peek ${place} --looping\`, and move or discard it: \`queue move\` and \`queue discard\` take the same arguments and its --sequence. ${prevention(cause, type)}`;
+  const advice = type === "entity" || keepsDeadLetters === true ? prevention(cause, type) : safePrevention(type);
+  const first =
+    cause === "closed" ? "Find out why the consumer disconnects: a job may crash it, or block its heartbeats. " : "";
+  return `${first}If all messages fail, repair the consumer. Otherwise find the message with \`amqp-gateway queue peek ${place} --looping\`, and move it, or discard it for good: \`queue move\` and \`queue discard\` take the same arguments and its --sequence. ${advice}`;
+}
+
+/** Without a dead-letter exchange, a rejection or a delivery limit would drop the message. */
+function safePrevention(type: "quorum" | "classic"): string {
+  return type === "quorum"
+    ? "To prevent loops without losing messages, give the queue a dead-letter exchange and a retry delay."
+    : "To prevent loops, first give the queue a dead-letter exchange, and then let the consumer reject such messages without a requeue.";
 }
 
 function prevention(cause: ReturnCause | undefined, type: "entity" | "quorum" | "classic"): string {

@@ -1,0 +1,106 @@
+/** The muted health warnings, and the dialog that mutes one. */
+import type { JSX } from "preact";
+import { MUTABLE_KINDS } from "../../../../packages/admin/src/health/mutable.ts";
+import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
+import { useLive } from "../api/live.ts";
+import { Action } from "../dialogs/action.tsx";
+import { Field } from "../dialogs/fields.tsx";
+import { duration } from "../words.ts";
+import { type Column, Table } from "./table.tsx";
+
+const POLL_INTERVAL_MS = 10_000;
+const READER_TAGS = ["policymaker", "monitoring", "administrator"];
+
+export type MutedObject = Pick<Mute, "vhost" | "type" | "name">;
+
+/** The object for which a warning can be muted. A client comes first, because its error may name a queue that does not exist. */
+export function mutableObjectOf({ kind, labels }: Trouble): MutedObject | undefined {
+  for (const type of ["client", "queue", "exchange", "entity"] as const) {
+    const name = labels[type];
+    if (name !== undefined && MUTABLE_KINDS[type].includes(kind)) return { vhost: labels.vhost ?? "/", type, name };
+  }
+  return undefined;
+}
+
+export function MuteAction({
+  of: { vhost, type, name },
+  kind,
+}: {
+  readonly of: MutedObject;
+  readonly kind?: string;
+}): JSX.Element {
+  return (
+    <Action
+      label={kind === undefined ? "Mute a warning" : "Mute"}
+      title={`Mute a warning for the ${type} ${name}`}
+      verb="Mute"
+      tag="policymaker"
+      run={async (form) => {
+        const minutes = form.text("minutes");
+        await send("PUT", pathOf("mutes", vhost, type, name, form.text("kind")), {
+          after: minutes === "" ? null : 60 * Number(minutes),
+        });
+        return `Muted ${form.text("kind")} for the ${type} ${name}.`;
+      }}
+    >
+      <Field name="kind" label="Warning" value={kind} options={MUTABLE_KINDS[type]} />
+      <Field name="minutes" label="Still warn after (minutes)" type="number" hint="Leave it empty to never warn." />
+      <p>A muted warning raises no alert, and does not count for the status.</p>
+    </Action>
+  );
+}
+
+/** Lists the mutes of one object, or all mutes if there are any. */
+export function Mutes({ of }: { readonly of?: MutedObject }): JSX.Element | null {
+  const mayRead = useCapabilities().tags.some((tag) => READER_TAGS.includes(tag));
+  const { data = [] } = useLive<readonly Mute[]>(
+    mayRead ? pathOf("mutes", ...(of ? [of.vhost] : [])) : undefined,
+    POLL_INTERVAL_MS,
+  );
+  const items = data.filter(({ type, name }) => of === undefined || (type === of.type && name === of.name));
+  if (!mayRead || (of === undefined && items.length === 0)) return null;
+  return (
+    <section>
+      <h2>Muted warnings</h2>
+      {of && (
+        <div class="tools">
+          <MuteAction of={of} />
+        </div>
+      )}
+      <Table
+        caption="Muted warnings"
+        columns={of ? COLUMNS : [...PLACE, ...COLUMNS]}
+        items={items}
+        none="No warning is muted."
+      />
+    </section>
+  );
+}
+
+const PLACE: readonly Column<Mute>[] = [
+  { title: "Object", cell: ({ type, name }) => <span class="long">{`${type} ${name}`}</span> },
+  { title: "Virtual host", cell: ({ vhost }) => vhost },
+];
+
+const COLUMNS: readonly Column<Mute>[] = [
+  { title: "Warning", cell: ({ kind }) => kind },
+  { title: "Warns after", cell: ({ after }) => (after === null ? "never" : duration(1000 * after)) },
+  {
+    title: "Actions",
+    isAction: true,
+    cell: ({ vhost, type, name, kind }) => (
+      <Action
+        label="Unmute"
+        name={`Unmute ${kind} for the ${type} ${name}`}
+        title={`Unmute ${kind} for the ${type} ${name}`}
+        verb="Unmute"
+        tag="policymaker"
+        run={async () => {
+          await send("DELETE", pathOf("mutes", vhost, type, name, kind));
+          return `Unmuted ${kind} for the ${type} ${name}.`;
+        }}
+      />
+    ),
+  },
+];

@@ -1,0 +1,95 @@
+/** `amqp-gateway mute`: health warnings that are muted, or have a longer period, for one object. */
+import process from "node:process";
+import {
+  clearMute,
+  MAX_PERIOD_SECONDS,
+  MuteError,
+  type MuteTarget,
+  muteToJson,
+  readMutes,
+  setMute,
+} from "@amqp/admin/commands";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
+import { type Command, InvalidArgumentError } from "commander";
+import { printJson, printTable } from "./output.ts";
+import { addPlace, manage, visitEntities } from "./visit.ts";
+
+const TYPES = {
+  queue: "a queue",
+  exchange: "an exchange; the default exchange is amq.default",
+  entity: "a Service Bus queue, topic or subscription",
+  client: "a client, by the name that the warning gives it",
+};
+
+export function addMutes(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+  const group = line.command("mute").description("mute a health warning for one object, or lengthen its period");
+  const add = (usage: string, description: string, example: string): Command => {
+    const command = group
+      .command(usage)
+      .description(description)
+      .addHelpText("after", examples(`amqp-gateway mute ${example}`));
+    if (usage !== "list") for (const [type, about] of Object.entries(TYPES)) command.option(`--${type} <name>`, about);
+    return command;
+  };
+
+  const list = add("list", "print the muted warnings", "list").option("--json", "print JSON, the default in a pipe");
+  addPlace(list).action(({ vhost, json = !process.stdout.isTTY }: { vhost: string; json?: boolean }) =>
+    manage(
+      list,
+      machine,
+      async ({ inspector }) => {
+        const mutes = (await readMutes(inspector, undefined)).live.map((mute) => muteToJson(mute, vhost));
+        if (json) return printJson(mutes);
+        printTable(
+          ["warning", "type", "name", "warns after"],
+          mutes.map(({ kind, type, name, after }) => [kind, type, name, after === null ? "never" : `${after} s`]),
+        );
+      },
+      { mustExist: true },
+    ),
+  );
+
+  const set = add(
+    "set <kind>",
+    "mute a kind of warning for one object",
+    "set consumers-missing --queue reports --after 7200",
+  ).option("--after <seconds>", "still warn when the condition has lasted this long", toSeconds);
+  addPlace(set).action(async (kind: string, { after }: { after?: number }) => {
+    const target = targetOf(kind, set);
+    const createdAt =
+      target.type === "entity"
+        ? await visitEntities(set, machine, async (explorer) => explorer.createdAt?.(target.name))
+        : undefined;
+    await manage(
+      set,
+      machine,
+      (management) => setMute(management, { createdAt: async () => createdAt }, { ...target, after }).catch(explain),
+      { mustExist: true },
+    );
+  });
+
+  const remove = add("delete <kind>", "remove a mute", "delete consumers-missing --queue reports");
+  addPlace(remove).action((kind: string) => {
+    const target = targetOf(kind, remove);
+    return manage(remove, machine, (management) => clearMute(management, target).catch(explain));
+  });
+}
+
+function targetOf(kind: string, command: Command): MuteTarget {
+  const options = command.opts<Record<string, string | undefined>>();
+  const [type, other] = Object.keys(TYPES).filter((each) => options[each] !== undefined);
+  if (type === undefined || other !== undefined)
+    throw new BootError("a mute has exactly one object", "give one of --queue, --exchange, --entity and --client");
+  if (type === "entity" && options.vhost !== "/") throw new BootError("an entity has no vhost", "leave out --vhost");
+  return { kind, type, name: options[type] ?? "" };
+}
+
+function explain(error: unknown): never {
+  throw error instanceof MuteError ? new BootError(error.message) : error;
+}
+
+function toSeconds(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_PERIOD_SECONDS) return Number(text);
+  throw new InvalidArgumentError(`use 1 to ${MAX_PERIOD_SECONDS} seconds`);
+}

@@ -1,0 +1,107 @@
+/** Infers what each queue is for, from its settings, its bindings and the names that frameworks use. */
+import type { QueueReport } from "@amqp/broker";
+import { toName } from "@amqp/translator";
+import type { Role } from "./reading.ts";
+import type { Routes } from "./routes.ts";
+
+/** Frameworks copy failed messages to such queues themselves. The rest of the name is often that of the source. */
+const FAILURE_NAME =
+  /(^|[._:-])(errors?|skipped|failed|poison|dlq|dead([._-]?letters?)?|expired|parked|parking([._-]?lot)?)([._-]?queue)?$/i;
+const ARCHIVE_NAME = /(^|[._:-])(audit|archive)$/i;
+/** A longer lifetime is a safety net, and says nothing about the queue's purpose. */
+const MAX_SHORT_LIFE_MS = 3_600_000;
+
+export class Roles {
+  /** The queues in which failed messages end, each with the queues that they come from, as far as those are known. */
+  readonly sourcesOf: Map<string, QueueReport[]> = new Map();
+  readonly #routes: Routes;
+  readonly #byName: ReadonlyMap<string, QueueReport>;
+  readonly #wasConsumed: (queue: string) => boolean;
+  /** The queues that get the dead letters of a work queue. */
+  readonly #targets: Set<string> = new Set();
+  /** The queues whose dead letters are delivered again. */
+  readonly #retrying: Set<string> = new Set();
+  readonly #passing: Map<string, boolean> = new Map();
+
+  constructor(queues: readonly QueueReport[], routes: Routes, wasConsumed: (queue: string) => boolean) {
+    this.#routes = routes;
+    this.#byName = new Map(queues.map((queue) => [queue.name, queue]));
+    this.#wasConsumed = wasConsumed;
+    for (const queue of queues) if (!this.isDelay(queue)) this.#addSource(queue);
+    for (const queue of queues) {
+      if (!FAILURE_NAME.test(queue.name) || this.sourcesOf.has(queue.name) || this.#passesOn(queue)) continue;
+      const source = this.#byName.get(queue.name.replace(FAILURE_NAME, ""));
+      this.sourcesOf.set(queue.name, source === undefined ? [] : [source]);
+    }
+  }
+
+  of(queue: QueueReport): Role {
+    const { name, exclusive, autoDelete, counters, policy: { ttl, expires } = {} } = queue;
+    const isShort = (ms: number | undefined): boolean => ms !== undefined && ms <= MAX_SHORT_LIFE_MS;
+    if (this.sourcesOf.has(name) || this.isDelay(queue)) return "parking";
+    if (exclusive || isShort(expires) || (autoDelete && expires !== undefined)) return "temporary";
+    return isShort(ttl) || counters?.discards?.maxlen !== undefined || ARCHIVE_NAME.test(name) ? "buffer" : "work";
+  }
+
+  /** Whether messages wait in the queue until they expire and go on. Each may have its own time to live. */
+  isDelay(queue: QueueReport): boolean {
+    const { name, policy, counters } = queue;
+    if (policy?.deadLetter === undefined || this.#isConsumed(queue)) return false;
+    if (policy.ttl !== undefined || (counters?.deadLettered?.expired ?? counters?.discards?.expired) !== undefined)
+      return true;
+    return this.#targetsOf(queue).some(
+      (target) => target !== name && !FAILURE_NAME.test(target) && this.#isConsumed(this.#byName.get(target)),
+    );
+  }
+
+  /** Whether the queue gets the dead letters of a work queue. */
+  isTarget({ name }: QueueReport): boolean {
+    return this.#targets.has(name);
+  }
+
+  /** Whether the messages that the queue rejects are delivered again. */
+  retries({ name }: QueueReport): boolean {
+    return this.#retrying.has(name);
+  }
+
+  #addSource(queue: QueueReport): void {
+    const targets = this.#targetsOf(queue);
+    // Dead letters often keep their key, and a shared exchange has a queue for each source. The names then tell which.
+    const own = targets.length > 1 ? targets.filter((name) => name !== queue.name && name.includes(queue.name)) : [];
+    for (const name of targets) {
+      const target = this.#byName.get(name);
+      if (target === undefined) continue;
+      this.#targets.add(name);
+      const isOwn = own.length === 0 || own.includes(name);
+      if (target === queue ? this.#isConsumed(queue) : this.#passesOn(target)) {
+        if (isOwn) this.#retrying.add(queue.name);
+        continue;
+      }
+      const sources = this.sourcesOf.get(name) ?? [];
+      if (isOwn) sources.push(queue);
+      this.sourcesOf.set(name, sources);
+    }
+  }
+
+  #isConsumed(queue: QueueReport | undefined): boolean {
+    if (queue === undefined) return false;
+    const { name, consumers, counters } = queue;
+    const rejected = counters?.deadLettered?.rejected ?? counters?.discards?.rejected ?? 0;
+    return consumers + rejected + (counters?.acknowledged ?? 0) > 0 || this.#wasConsumed(name);
+  }
+
+  /** A policy for all queues also points the dead-letter queue at itself. */
+  #passesOn(queue: QueueReport): boolean {
+    const { name, policy } = queue;
+    if (policy?.deadLetter === undefined) return false;
+    const passesOn = this.#passing.get(name) ?? (policy.ttl !== undefined || !this.#targetsOf(queue).includes(name));
+    this.#passing.set(name, passesOn);
+    return passesOn;
+  }
+
+  #targetsOf({ name, policy }: QueueReport): readonly string[] {
+    if (policy?.deadLetter === undefined) return [];
+    const { exchange, key } = policy.deadLetter;
+    return exchange === "" ? [key ?? name] : this.#routes.queuesOf(toName(exchange), key);
+  }
+}

@@ -1,0 +1,106 @@
+/** Gathers from all gateways what the rules need to know of one virtual host. The virtual host `/` also has Service Bus. */
+import type { EntityStatus, EntityUse, QueueReport, RunningBroker } from "@amqp/broker";
+import type {
+  ChannelReport,
+  ConnectionReport,
+  ConsumerReport,
+  DiscardCount,
+  ExchangeTraffic,
+  GatewayReport,
+  Gathered,
+  HeldReport,
+  Inspector,
+  PublishedKey,
+} from "@amqp/core/ports";
+import { forEachConcurrently } from "@amqp/util";
+
+export const ENTITY_USES_TOPIC = "entity-uses";
+const COUNT_CONCURRENCY = 8;
+
+export interface Entity extends EntityStatus {
+  readonly deferred: number;
+  /** Undefined if the entity could not be read in this round. */
+  readonly uses: readonly EntityUse[] | undefined;
+}
+
+export interface Snapshot {
+  readonly vhost: string;
+  /** In milliseconds, by the monotonic clock. */
+  readonly at: number;
+  readonly queues: readonly QueueReport[];
+  readonly entities: readonly Entity[];
+  readonly gateways: readonly GatewayReport[];
+  readonly connections: readonly ConnectionReport[];
+  /** Only while deliveries are held. */
+  readonly channels: readonly ChannelReport[];
+  readonly consumers: readonly ConsumerReport[];
+  readonly held: readonly HeldReport[];
+  readonly discards: readonly DiscardCount[];
+  readonly publishes: readonly ExchangeTraffic[];
+  readonly keys: readonly PublishedKey[];
+  readonly limits: NonNullable<Inspector["limits"]>;
+}
+
+type Broker = Pick<RunningBroker, "entities" | "deferredIn">;
+
+async function itemsOf<T>(gathering: Promise<Gathered<T>> | undefined): Promise<readonly T[]> {
+  return (await gathering)?.items ?? [];
+}
+
+/** Reads a snapshot. Queues or entities whose stream does not answer are those of `previous`, without their counters. */
+export async function readSnapshot(
+  broker: Broker,
+  vhost: string,
+  inspector: Inspector,
+  previous: Pick<Snapshot, "queues" | "entities"> | undefined,
+): Promise<Snapshot> {
+  const [queues, entities] = await Promise.all([
+    itemsOf(inspector.queues({ allowUncounted: true, isSample: true })).catch(
+      (error: unknown) => previous?.queues.map((queue) => ({ ...queue, counters: undefined })) ?? Promise.reject(error),
+    ),
+    vhost === "/"
+      ? readEntities(broker, inspector).catch(
+          () => previous?.entities.map((entity) => ({ ...entity, uses: undefined })) ?? [],
+        )
+      : [],
+  ]);
+  const isHeld = queues.some(({ unacked }) => unacked > 0);
+  const [gateways, connections, channels, consumers, held, discards, publishes, keys] = await Promise.all([
+    itemsOf(inspector.gateways()),
+    itemsOf(inspector.connections()),
+    isHeld ? itemsOf(inspector.channels()) : [],
+    queues.some((queue) => queue.consumers > 0) ? itemsOf(inspector.consumers()) : [],
+    isHeld ? itemsOf(inspector.held?.()) : [],
+    itemsOf(inspector.discardCounts?.()),
+    itemsOf(inspector.publishes?.()),
+    itemsOf(inspector.takePublishedKeys?.()),
+  ]);
+  const clients = { gateways, connections, channels, consumers, held };
+  return {
+    vhost,
+    at: performance.now(),
+    queues,
+    entities,
+    ...clients,
+    discards,
+    publishes,
+    keys,
+    limits: inspector.limits ?? {},
+  };
+}
+
+async function readEntities(broker: Broker, inspector: Inspector): Promise<readonly Entity[]> {
+  const entities = await broker.entities();
+  if (entities.length === 0) return [];
+  const { items = [], missing = [] } = (await inspector.shared?.<EntityUse>(ENTITY_USES_TOPIC)) ?? {};
+  const uses = Map.groupBy(items, ({ path }) => path);
+  const deferred = new Map<string, number>();
+  await forEachConcurrently(entities, COUNT_CONCURRENCY, async ({ path, active }) => {
+    if (active > 0) deferred.set(path, Math.min(active, (await broker.deferredIn?.(path)) ?? 0));
+  });
+  return entities.map((entity) => ({
+    ...entity,
+    deferred: deferred.get(entity.path) ?? 0,
+    uses: missing.length > 0 ? undefined : (uses.get(entity.path) ?? []),
+  }));
+}

@@ -1,0 +1,21 @@
+/** The kinds of warning that can be muted, by the type of their object. The management page imports this file too. */
+
+const OF_WORK = [
+  "consumers-missing",
+  "consumers-stuck",
+  "backlog-growing",
+  "redelivery-loop",
+  "dead-letters-growing",
+  "publishers-blocked",
+  "clients-refused",
+] as const;
+
+export const MUTABLE_KINDS: Readonly<Record<"queue" | "exchange" | "entity" | "client", readonly string[]>> = {
+  queue: [...OF_WORK, "messages-dropped", "dead-letters-lost", "dead-letters-waiting", "due-message-late"],
+  exchange: ["messages-unroutable", "clients-refused", "due-message-late"],
+  entity: [...OF_WORK, "messages-unroutable", "due-message-late"],
+  client: ["clients-refused", "limit-near"],
+};
+
+/** The longest period that a warning can be given: 31 days. */
+export const MAX_PERIOD_SECONDS = 2_678_400;

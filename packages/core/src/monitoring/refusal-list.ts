@@ -1,0 +1,38 @@
+/** The recent errors of a virtual host's clients, with one entry for each client's name, object and reason. */
+import type { DiscardPlace } from "../ports/discards.ts";
+import type { RefusalReport } from "../ports/reports.ts";
+
+const MAX_ENTRIES = 50;
+
+export class RefusalList {
+  /** The newest last. */
+  readonly #entries: Map<string, RefusalReport> = new Map();
+
+  /** The newest first. */
+  get all(): readonly RefusalReport[] {
+    return [...this.#entries.values()].reverse();
+  }
+
+  add(refusal: RefusalReport): void {
+    const { user, client, name, isProbe, time, object = objectIn(refusal.text) } = refusal;
+    const key = JSON.stringify([user, client, name, isProbe === true, object]);
+    const { count = 0, firstTime = time } = this.#entries.get(key) ?? {};
+    this.#entries.delete(key);
+    this.#entries.set(key, { ...refusal, object, count: count + 1, firstTime });
+    if (this.#entries.size > MAX_ENTRIES) this.#shorten();
+  }
+
+  /** Drops the oldest entry of the most frequent error, so that a flood with changing names displaces no rare one. */
+  #shorten(): void {
+    let largest: readonly (readonly [string, RefusalReport])[] = [];
+    for (const group of Map.groupBy(this.#entries, ([, { name }]) => name).values())
+      if (group.length > largest.length) largest = group;
+    this.#entries.delete(largest[0]?.[0] ?? "");
+  }
+}
+
+/** Finds the object in a reply text, where RabbitMQ's wording fixes its place. */
+function objectIn(text: string): DiscardPlace | undefined {
+  const [, kind, name = ""] = /\b(queue|exchange) '(.*?)'(?=[ :]|$)/.exec(text) ?? [];
+  return kind === "queue" || kind === "exchange" ? { kind, name } : undefined;
+}
