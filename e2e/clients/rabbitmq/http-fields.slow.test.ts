@@ -14,7 +14,7 @@ const POLICY = { pattern: "^q$", definition: { "max-length": 99 } };
 const FREE_TABLES = /\.(arguments|value|cluster_state|socket_opts|ra_open_file_metrics|metrics_gc_queue_length)$/;
 /** What the gateway does not measure or record: docs/reference/http-api.md. */
 const ABSENT = [
-  /\.(message_stats(\.\w+)?|churn_rates|idle_since|incoming|outgoing|deliveries|consumer_timeout|(recv|send)_\w+)$/,
+  /\.(message_stats(\.\w+)?|idle_since|incoming|outgoing|deliveries|consumer_timeout|(recv|send)_\w+)$/,
   /^(overview|vhosts|nodes)\..*_details$|^queues\.\w+_details\.rate$/,
   /^nodes\.((connection|channel|queue)_(created|closed|declared|deleted))$/,
   /^connections\.(peer_cert|ssl)_\w+$|^channels\.\w+_uncommitted$/,
@@ -70,16 +70,15 @@ function differences(theirs: unknown, ours: unknown, path: string): readonly str
 describe.skipIf(missingRabbitMq() !== undefined)("the HTTP API beside RabbitMQ's", () => {
   let ours: Http;
   let theirs: Http;
+  let urls: readonly [string, string];
   beforeAll(async () => {
     const [port] = await freePorts(1);
     const gateway = await bootGateway({
       args: ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"],
     });
     ours = await prepare(gateway.url, new Http(managementUrl(gateway)));
-    theirs = await prepare(
-      await startRabbitMq(port, ["rabbitmq_shovel_management"]),
-      new Http(`http://127.0.0.1:${port}`),
-    );
+    urls = [gateway.url, await startRabbitMq(port, ["rabbitmq_shovel_management"])];
+    theirs = await prepare(urls[1], new Http(`http://127.0.0.1:${port}`));
   });
 
   it.each(
@@ -91,6 +90,37 @@ describe.skipIf(missingRabbitMq() !== undefined)("the HTTP API beside RabbitMQ's
   )("%s has RabbitMQ's fields", async (path) => {
     const found = differences(await theirs.get(path), await ours.get(path), path.replace(/\/.*/, ""));
     expect(found.filter((field) => !ABSENT.some((pattern) => pattern.test(field)))).toEqual([]);
+  });
+
+  it("counts a queue's deliveries as RabbitMQ does, in the fields that exporters read", async () => {
+    for (const url of urls) {
+      const channel = await (await connect(url)).on("error", () => undefined).createConfirmChannel();
+      await channel.assertQueue("counted");
+      const send = (count: number): Promise<void> => {
+        for (let index = 0; index < count; index++)
+          channel.sendToQueue("counted", Buffer.from("m"), { timestamp: 1_700_000_000 });
+        return channel.waitForConfirms();
+      };
+      await send(7);
+      let received = 0;
+      const { consumerTag } = await channel.consume("counted", () => received++, { noAck: true });
+      await expect.poll(() => received).toBe(7);
+      await channel.cancel(consumerTag);
+      await send(143);
+      for (const noAck of [true, false, false]) await channel.get("counted", { noAck });
+      channel.ackAll();
+      await channel.prefetch(103);
+      await channel.consume("counted", () => undefined);
+    }
+    for (const http of [theirs, ours])
+      await expect
+        .poll(async () => (await http.get("queues")).find(({ name }: { name: string }) => name === "counted"), {
+          interval: 500,
+        })
+        .toMatchObject({
+          ...{ messages_ready: 37, messages_unacknowledged: 103, consumers: 1, head_message_timestamp: 1_700_000_000 },
+          message_stats: { publish: 150, deliver: 103, deliver_no_ack: 7, get: 2, get_no_ack: 1, ack: 2, redeliver: 0 },
+        });
   });
 
   // After the lists, because RabbitMQ shows a shovel's connections among them.

@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
+import { freePort } from "../../harness/free-ports.ts";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
@@ -131,4 +132,22 @@ test("guest logs in by default, and the health checks follow readiness", async (
   process.kill(nats, "SIGSTOP");
   await expect.poll(() => status("rabbitmqctl status")).toBe(69);
   await gateway.crash();
+});
+
+test("a script starts the gateway detached, prepares it, and stops it", async () => {
+  const folder = temporaryFolder("detached");
+  const env = {
+    ...{ ...process.env, PATH: `${docker}/bin:${process.env.PATH}`, TMPDIR: folder, ETC_RABBITMQ: folder },
+    ...{ AMQP_OPS_PORT: `${await freePort()}`, AMQP_CONTROL_SOCKET: join(folder, "control") },
+  };
+  const script = `
+    for stop in stop shutdown; do
+      rabbitmq-server -detached --port 0 --nats-port 0 --management-port 0 --data-dir "$TMPDIR/data"
+      rabbitmqctl await_startup && rabbitmqctl -q enable_feature_flag all && echo enabled
+      rabbitmqctl -q $stop && echo stopped
+    done
+    rabbitmq-plugins list -e shovel
+    cat "$TMPDIR"/amqp-gateway-log.* | grep -c '"msg":"stopped"'`;
+  const { stdout, stderr } = spawnSync("sh", ["-c", script], { env, encoding: "utf8" });
+  expect(stdout, stderr).toBe(`${"ready\nenabled\nstopped\n".repeat(2)}[E*] rabbitmq_shovel\n2\n`);
 });

@@ -22,10 +22,6 @@ import { Messages } from "./messages.tsx";
 
 type Listed = Queue & { readonly message_age?: number };
 
-function age(seconds: number | null | undefined): string {
-  return typeof seconds === "number" ? duration(Date.now() - 1000 * seconds) : "";
-}
-
 export function Queues({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   const columns: readonly Column<Listed>[] = [
     {
@@ -104,7 +100,7 @@ export function QueuePage({ route, vhost, name }: { route: Route; vhost: string;
     ["Unacknowledged", count(data.messages_unacknowledged)],
     ["Consumers", count(data.consumers)],
     ["Size", sizeOf(data)],
-    ["Oldest message", age(data.head_message_timestamp) || "none"],
+    ["Oldest message", data.message_age === undefined ? "none" : duration(1000 * data.message_age)],
     ["Discarded", count(discardedOf(data))],
   ];
   const overview = (

@@ -176,7 +176,10 @@ export const HEALTHY: Readonly<Record<string, Story>> = {
     fill(b);
     visit(b, {});
   },
-  "a worker scales to zero for five minutes": (b) => { b.after(150, serve(b, ack).close); b.after(450, () => b.consume("work", 100, ack)); },
+  "a worker scales to zero for five minutes": (b) => {
+    b.after(150, serve(b, ack).close);
+    b.after(450, () => b.consume("work", 100, ack));
+  },
   "an import outruns its consumer for four minutes": (b) =>
     serve(b, takes(b, 2), { prefetch: 1, batch: 4, until: 240 }),
   "work arrives in waves": (b) => serve(b, takes(b, 2), { prefetch: 1, each: 150, batch: 70 }),

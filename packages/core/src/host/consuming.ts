@@ -92,6 +92,7 @@ export class Consuming {
     if (options.acknowledge && deliveries.unacked.memory.isExhausted)
       return refuse("too-much-unacked", { queue: queue.name });
     const { delivery, messages } = await localQueue.get(client.signal);
+    if (delivery !== undefined) deliveries.traffic[options.acknowledge ? "got" : "gotNoAck"]++;
     if (delivery !== undefined && !options.acknowledge && options.isWanted?.() !== false)
       deliveries.acknowledgeWritten(delivery);
     return { delivery, messages };

@@ -231,6 +231,7 @@ export class Replica {
     this.inspector = new ReplicaInspector(this.context, this.routing, this.clients, !this.#visits, sizeScan);
     this.leader = new Leader(this.context, options.trim, boot.flaggedUpTo);
     this.inspector.deadLetterUses = () => this.#deadLetters.uses();
+    this.inspector.timestampOf = ({ properties, format }) => codec.timestampOf?.(properties, format);
     this.inspector.streamHeldBy = () => this.leader.streamHeldBy;
     this.leaderClient = new LeaderClient({
       topology,

@@ -107,6 +107,7 @@ export class Clients {
   readonly refusals: RefusalList = new RefusalList();
   /** The latest sample of routing keys, which another gateway may read in several pages. */
   keySample: readonly PublishedKey[] = [];
+  connectionsOpened: number = 0;
   readonly #open: Map<string, OpenClient> = new Map<string, OpenClient>();
   readonly #closedTraffic: Traffic = new Traffic();
   /** By client and target, the newest last. */
@@ -128,6 +129,7 @@ export class Clients {
   open(connection?: DescribedConnection): OpenClient {
     const client = new OpenClient(this, connection);
     this.#open.set(client.id, client);
+    if (connection !== undefined) this.connectionsOpened++;
     return client;
   }
 

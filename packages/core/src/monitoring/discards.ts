@@ -191,7 +191,9 @@ function mayList(counter: Counter, now: number): boolean {
 function shortened(all: readonly Entry[]): Entry[] {
   const ranks = new Map<Entry, number>();
   // Each deleted queue has a counter of its own, but many of them are one flood.
-  for (const group of Map.groupBy(all, ({ counter, report }) => (report.reason === "deleted" ? counter.owner : counter)).values()) {
+  for (const group of Map.groupBy(all, ({ counter, report }) =>
+    report.reason === "deleted" ? counter.owner : counter,
+  ).values()) {
     // Within a group, the keys take turns, so that a rare one stays too.
     const newer = new Map<string | undefined, number>();
     const turns = group.reverse().map((entry) => {

@@ -11,7 +11,6 @@ import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost, forEachConcurrently } from "@amqp/util";
 import {
-  addCounts,
   type DiscardCount,
   type DiscardPlace,
   type DiscardQuery,
@@ -51,6 +50,8 @@ import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.
 import { flowOf, readFlow } from "../util/meter.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
+import { queueChurn } from "./queue-churn.ts";
+import { type LevelStates, sum, toReport, toStreamReport } from "./queue-reports.ts";
 import { QueueSizes } from "./queue-sizes.ts";
 import { knownReaderStates, readLevelState } from "./reader-counts.ts";
 import { processResources } from "./resources.ts";
@@ -78,14 +79,13 @@ type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `s
 /** An item's position in its gateway's list, which stays the same when other items come or go. */
 type Place = readonly [string | number, number];
 
+type Head = Pick<QueueDetails, "oldestTimestamp"> & { readonly oldest: number };
+
 interface Page {
   readonly items: readonly unknown[];
   /** Undefined on the last page. */
   readonly next?: Place;
 }
-
-/** The consumers of a queue and its priority levels. */
-type LevelStates = readonly (ConsumerState | undefined)[];
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
@@ -101,6 +101,7 @@ interface QueueNumbers {
 
 export class ReplicaInspector implements Inspector {
   streamHeldBy: () => string | undefined = () => undefined;
+  timestampOf: (message: WholeMessage) => number | undefined = () => undefined;
   deadLetterUses: () => readonly QueueUse[] = () => [];
   readonly queueSizes: QueueSizes;
   readonly #context: MonitoringContext;
@@ -120,14 +121,7 @@ export class ReplicaInspector implements Inspector {
     this.queueSizes = new QueueSizes(context, scan, async () => (await this.held()).items);
     // As topics, for which a gateway of an earlier release has no items instead of an error.
     this.share("held", (queue) => context.localQueues.holders(queue, queue === undefined ? 1 : MAX_LISTED_DELIVERIES));
-    this.share("publishes", () =>
-      [...clients.publishes].map(([word, { published, dropped, returned }]) => ({
-        exchange: toName(word),
-        ...published.read(),
-        dropped: dropped.read(),
-        returned: returned.read(),
-      })),
-    );
+    this.share("publishes", () => this.ownPublishes());
     this.share(
       "published-keys",
       () => clients.keySample,
@@ -273,11 +267,20 @@ export class ReplicaInspector implements Inspector {
     const own = uses.items.filter((use) => use.queue === word);
     const report = toReport(queue, states, sum(own).get(word), uses.missing.length === 0 ? Date.now() : undefined);
     const oldest = await this.#oldestAmong(levels, states);
-    return { ...report, oldest: oldest?.time, oldestBodyBytes: oldest?.body.length };
+    return {
+      ...report,
+      oldest: oldest?.time,
+      oldestTimestamp: oldest && this.timestampOf(oldest),
+      oldestBodyBytes: oldest?.body.length,
+    };
   }
 
   async oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>> {
-    const found = new Map<string, number>();
+    return new Map([...(await this.heads(queues))].map(([name, { oldest }]) => [name, oldest]));
+  }
+
+  async heads(queues: readonly string[]): Promise<ReadonlyMap<string, Head>> {
+    const found = new Map<string, Head>();
     await forEachConcurrently(queues, SEARCH_CONCURRENCY, async (name) => {
       const queue = this.#context.topology.queue(toWord("queue", name));
       // Nobody waits for the oldest message of a stream queue.
@@ -286,8 +289,8 @@ export class ReplicaInspector implements Inspector {
       const states = await Promise.all(
         levels.map((level) => (usesReader(level) ? this.#readState(level) : findConsumer(this.#context, level.name))),
       );
-      const time = (await this.#oldestAmong(levels, states))?.time;
-      if (time !== undefined) found.set(name, time);
+      const head = await this.#oldestAmong(levels, states);
+      if (head !== undefined) found.set(name, { oldest: head.time, oldestTimestamp: this.timestampOf(head) });
     });
     return found;
   }
@@ -306,6 +309,15 @@ export class ReplicaInspector implements Inspector {
 
   publishes(): Promise<Gathered<ExchangeTraffic>> {
     return this.shared("publishes");
+  }
+
+  ownPublishes(): readonly ExchangeTraffic[] {
+    return [...this.#clients.publishes].map(([word, { published, dropped, returned }]) => ({
+      exchange: toName(word),
+      ...published.read(),
+      dropped: dropped.read(),
+      returned: returned.read(),
+    }));
   }
 
   takePublishedKeys(): Promise<Gathered<PublishedKey>> {
@@ -529,6 +541,8 @@ export class ReplicaInspector implements Inspector {
       connections: connections.length,
       channels: count(({ connection }) => connection.channels()),
       consumers: count(({ connection }) => connection.consumers()) + this.#clients.consuming().length,
+      connectionsOpened: this.#clients.connectionsOpened,
+      queueChurn: { ...queueChurn },
       traffic: this.#clients.traffic(),
       ...this.#context.discards.sums,
       refusals: this.#clients.refusals.all,
@@ -646,73 +660,6 @@ export class ReplicaInspector implements Inspector {
     }
     return undefined;
   }
-}
-
-function toReport(queue: Queue, states: LevelStates, use: QueueUse | undefined, at?: number): QueueReport {
-  const { name, durable, exclusive, autoDelete, type, arguments: args, policy } = queue;
-  const pending = states.reduce((all, state) => all + (state?.pending ?? 0), 0);
-  const ackPending = states.reduce((all, state) => all + (state?.ackPending ?? 0), 0);
-  const unacked = use?.unacked ?? 0;
-  return {
-    name: toName(name),
-    durable,
-    exclusive: exclusive !== null,
-    autoDelete,
-    type,
-    arguments: args,
-    policy,
-    applied: queue.applied,
-    // An unacknowledged message that no client holds was requeued.
-    ready: Math.max(0, pending - (use?.repeats ?? 0)) + Math.max(0, ackPending - unacked),
-    unacked: Math.max(0, unacked - (use?.waitingDeadLetters?.count ?? 0)),
-    ...(use?.waitingDeadLetters && { waitingDeadLetters: use.waitingDeadLetters }),
-    consumers: use?.consumers ?? 0,
-    owner: exclusive?.connection,
-    gateway: use?.gateway,
-    counters: at === undefined ? undefined : { ...(use?.counters ?? NO_TRAFFIC), at },
-  };
-}
-
-function toStreamReport(queue: Queue, state: StreamState, use: QueueUse | undefined, at?: number): QueueReport {
-  const { counters, ...report } = toReport(queue, [], use, at);
-  // Unacknowledged messages are also ready. As for other queues, the three add up to the messages that have arrived.
-  const removed = state.lastSequence - state.messages - report.unacked;
-  return { ...report, ready: state.messages, streamBytes: state.bytes, counters: counters && { ...counters, removed } };
-}
-
-function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
-  const all = new Map<string, QueueUse>();
-  for (const {
-    queue,
-    consumers,
-    unacked,
-    counters: own = NO_TRAFFIC,
-    gateway = all.get(queue)?.gateway,
-    repeats = all.get(queue)?.repeats,
-    waitingDeadLetters = all.get(queue)?.waitingDeadLetters,
-  } of uses) {
-    const { consumers: others = 0, unacked: more = 0, counters: before = NO_TRAFFIC } = all.get(queue) ?? {};
-    const counters = {
-      delivered: before.delivered + own.delivered,
-      redelivered: before.redelivered + own.redelivered,
-      acknowledged: before.acknowledged + own.acknowledged,
-      removed: before.removed + own.removed,
-      looped: (before.looped ?? 0) + (own.looped ?? 0),
-      returns: addCounts(before.returns, own.returns),
-      discards: addCounts(before.discards, own.discards),
-      deadLettered: addCounts(before.deadLettered, own.deadLettered),
-    };
-    all.set(queue, {
-      queue,
-      consumers: consumers + others,
-      unacked: unacked + more,
-      counters,
-      gateway,
-      repeats,
-      waitingDeadLetters,
-    });
-  }
-  return all;
 }
 
 function toPage(entries: Iterable<readonly [Place, unknown]>, after: Place | undefined): Page {

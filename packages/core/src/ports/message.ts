@@ -88,6 +88,8 @@ export interface RoutingFields {
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
   messageIdOf?(properties: Properties, format: MessageFormat | undefined): string | undefined;
+  /** The time that the publisher gave the message, in seconds since the epoch. */
+  timestampOf?(properties: Properties, format: MessageFormat | undefined): number | undefined;
   /** The message group of JMS. */
   groupOf?(message: Published): string | undefined;
   /** For a valid message selector of JMS. */

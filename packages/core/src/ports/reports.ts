@@ -205,6 +205,10 @@ export interface GatewayReport {
   readonly connections: number;
   readonly channels: number;
   readonly consumers: number;
+  /** The connections that it has accepted. */
+  readonly connectionsOpened?: number;
+  /** The queues of all virtual hosts that its process has declared, created and deleted. */
+  readonly queueChurn?: Readonly<Record<"declared" | "created" | "deleted", number>>;
   /** Of all connections since it was started, closed ones included. */
   readonly traffic: TrafficCounts;
   /** The messages that were discarded for good, and those that became dead letters. */
@@ -234,6 +238,10 @@ export interface QueueCounters extends DiscardsByReason {
   readonly acknowledged: number;
   /** Messages that left the queue for any reason. */
   readonly removed: number;
+  /** Among the deliveries: those to consumers that do not acknowledge, and the gets with and without an acknowledgement. */
+  readonly deliveredNoAck?: number;
+  readonly got?: number;
+  readonly gotNoAck?: number;
   /** The failed deliveries of messages that had already come back many times. */
   readonly looped?: number;
   /** The deliveries that came back, by cause. */
@@ -263,6 +271,8 @@ export interface QueueReport extends Omit<QueueSpec, "policy"> {
 export interface QueueDetails extends QueueReport {
   /** When the oldest message that is ready or unacknowledged was published, milliseconds since the epoch. */
   readonly oldest: number | undefined;
+  /** That message's own timestamp property, in seconds since the epoch. */
+  readonly oldestTimestamp?: number | undefined;
   /** The size of that message's body. Absent for a stream queue. */
   readonly oldestBodyBytes?: number | undefined;
 }
@@ -373,6 +383,8 @@ export interface Inspector {
   queue(name: string): Promise<QueueDetails | undefined>;
   /** {@link QueueDetails.oldest} of these queues; those without messages are left out. */
   oldest(queues: readonly string[]): Promise<ReadonlyMap<string, number>>;
+  /** As {@link oldest}, with the timestamp property of each of those messages. */
+  heads?(queues: readonly string[]): Promise<ReadonlyMap<string, Pick<QueueDetails, "oldest" | "oldestTimestamp">>>;
   /** By name. A queue is left out until one of its messages has been measured. */
   sizes?(queues: readonly QueueLength[]): Promise<ReadonlyMap<string, QueueSize>>;
   /** On the topology leader: the ten that keep the most bytes in the message stream, the largest first. */
@@ -381,6 +393,8 @@ export interface Inspector {
   held?(queue?: string): Promise<Gathered<HeldReport>>;
   /** The publishes of AMQP clients, once for each exchange and gateway. */
   publishes?(): Promise<Gathered<ExchangeTraffic>>;
+  /** The publishes of this gateway alone. */
+  ownPublishes?(): readonly ExchangeTraffic[];
   /** Takes a sample of the routing keys since the previous call. Only the health check of the topology leader may call it. */
   takePublishedKeys?(): Promise<Gathered<PublishedKey>>;
   /** The discard counts of all gateways, for objects of all kinds or of one. */

@@ -1,4 +1,4 @@
-/** A message's id as text, read without its body. */
+/** A message's id and timestamp, read without its body. */
 import { peekProperty } from "@amqp/codec";
 import { type Composite, peekProperties } from "@amqp/codec10";
 import type { MessageFormat, Properties } from "@amqp/core/ports";
@@ -9,6 +9,19 @@ export function messageIdOf(properties: Properties, format: MessageFormat | unde
     return format === "amqp-1.0"
       ? idToText(peekProperties(properties)?.messageId)
       : peekProperty(properties, "messageId");
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads the timestamp or the creation time, in seconds since the epoch. Malformed properties count as absent. */
+export function timestampOf(properties: Properties, format: MessageFormat | undefined): number | undefined {
+  try {
+    const seconds =
+      format === "amqp-1.0"
+        ? Number(peekProperties(properties)?.creationTime) / 1000
+        : Number(peekProperty(properties, "timestamp"));
+    return Number.isNaN(seconds) ? undefined : Math.floor(seconds);
   } catch {
     return undefined;
   }

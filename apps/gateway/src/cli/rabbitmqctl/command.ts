@@ -21,7 +21,8 @@ export const OPTIONS = {
   ...{ description: TEXT, tags: TEXT, "default-queue-type": TEXT, "pre-hashed-password": FLAG },
   ...{ priority: TEXT, "apply-to": TEXT, user: TEXT, global: FLAG, format: TEXT, pid: { ...TEXT, short: "P" } },
   ...{ "if-empty": { ...FLAG, short: "e" }, "if-unused": { ...FLAG, short: "u" } },
-  ...{ offline: FLAG, online: FLAG },
+  ...{ offline: FLAG, online: FLAG, wait: FLAG },
+  ...{ enabled: { ...FLAG, short: "E" }, "implicitly-enabled": FLAG, minimal: { ...FLAG, short: "m" } },
 } as const;
 
 export type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"] & { readonly vhost: string };

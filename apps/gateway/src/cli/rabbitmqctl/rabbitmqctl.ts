@@ -7,9 +7,10 @@ import { CHANGES } from "./changes.ts";
 import { CHECKS } from "./checks.ts";
 import { COMMON_OPTIONS, type Command, OPTIONS, type Options } from "./command.ts";
 import { LISTS } from "./lists.ts";
+import { NODE } from "./node.ts";
 import { PLUGINS } from "./plugins.ts";
 
-const COMMANDS: readonly Command[] = [...CHANGES, ...LISTS, ...CHECKS, ...PLUGINS];
+const COMMANDS: readonly Command[] = [...CHANGES, ...LISTS, ...CHECKS, ...NODE, ...PLUGINS];
 const VALUES = [
   ["timeout", /^\d{1,6}$/, "a number of seconds"],
   ["priority", /^-?\d+$/, "a whole number"],

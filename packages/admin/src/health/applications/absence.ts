@@ -85,7 +85,8 @@ export class Absence {
     if (now.role === "temporary")
       return gain >= LARGE_BATCH || (isFilling && this.lastConsumer !== undefined) ? longMs : never;
     // A service that is being deployed, or was scaled to zero, comes back by itself.
-    if (this.lastConsumer === "service" && this.#stayedMs >= longMs) return gain >= LARGE_BATCH ? periodMs : Math.max(periodMs, doubtMs / 2);
+    if (this.lastConsumer === "service" && this.#stayedMs >= longMs)
+      return gain >= LARGE_BATCH ? periodMs : Math.max(periodMs, doubtMs / 2);
     if (this.lastConsumer !== undefined) return doubtMs;
     if (now.role === "buffer" || now.at - latest > doubtMs + UNREAD_REPORT_MS) return never;
     if (isFilling) return doubtMs;

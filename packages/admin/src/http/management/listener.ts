@@ -5,6 +5,7 @@
  * cannot abuse it. If no password is needed, a loopback port answers only to this machine's host names.
  */
 
+import cluster from "node:cluster";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type OAuthOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
 import { textIn } from "@amqp/core/ports";
@@ -250,6 +251,12 @@ export class ManagementListener {
       response.write(`${JSON.stringify(line)}\n`);
     };
     const isOperator = isControl && headers.authorization === undefined;
+    if (isOperator && method === "POST" && path === "shutdown") {
+      const pid = cluster.isWorker ? process.ppid : process.pid;
+      this.#log.info("rabbitmqctl has asked the gateway to stop");
+      response.once("close", () => process.kill(pid, "SIGTERM"));
+      return ok({ pid });
+    }
     const api = isOperator ? { ...this.#api, isReadOnly: false } : this.#api;
     let hasBegun = false;
     const work = async (login: Session): Promise<Answer> => {

@@ -196,6 +196,7 @@ export type Holder = Readonly<v.InferOutput<typeof Holder>>;
 export const QueueDetails = v.object({
   ...Queue.entries,
   head_message_timestamp: v.nullable(number),
+  message_age: v.optional(about(number, "The seconds since the oldest message was stored.")),
   consumer_details: listOf(Consumer),
   holders: about(listOf(Holder), "The consumers that have unacknowledged deliveries."),
 });

@@ -101,9 +101,29 @@ export function toText(reports: readonly Report[], { own, isReady, prefixes, ver
 
 /** The families of RabbitMQ's `/metrics/detailed` that have measured values here. */
 const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
-  ["queue_coarse_metrics", ["messages", "messages_ready", "messages_unacked"]],
-  ["queue_consumer_count", ["consumers"]],
-  ["queue_metrics", ["consumers", ...BYTES.map(([name]) => name)]],
+  ["queue_coarse_metrics", ["queue_messages", "queue_messages_ready", "queue_messages_unacked"]],
+  ["queue_consumer_count", ["queue_consumers"]],
+  ["queue_metrics", ["queue_consumers", ...BYTES.map(([name]) => `queue_${name}`)]],
+  [
+    "node_coarse_metrics",
+    ["process_open_fds", "process_open_tcp_sockets", "process_resident_memory_bytes", "disk_space_available_bytes"],
+  ],
+  [
+    "connection_churn_metrics",
+    [
+      "connections_opened",
+      "connections_closed",
+      "channels_opened",
+      "channels_closed",
+      "queues_declared",
+      "queues_created",
+      "queues_deleted",
+    ].map((name) => `${name}_total`),
+  ],
+  [
+    "channel_exchange_metrics",
+    ["published", "unroutable_dropped", "unroutable_returned"].map((name) => `channel_messages_${name}_total`),
+  ],
 ]);
 
 /** The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. */
@@ -112,15 +132,39 @@ export function toDetailedText(reports: readonly Report[], query: URLSearchParam
   const names = query
     .getAll("family")
     .flatMap((family) => FAMILIES.get(family) ?? [])
-    .map((name) => `${prefix}_queue_${name}`);
+    .map((name) => `${prefix}_${name}`);
   const isWanted = ({ labels }: MetricValue): boolean =>
-    ["vhost", "queue"].every((key) => !query.has(key) || query.has(key, `${labels[key]}`));
-  const queues = reports.map(({ virtualHosts }) =>
-    ofVirtualHosts(virtualHosts, prefix)
+    ["vhost", "queue"].every((key) => !query.has(key) || !(key in labels) || query.has(key, `${labels[key]}`));
+  const metrics = reports.map((report) =>
+    [
+      ...toMetrics(report, prefix).filter(({ name }) => !name.startsWith(`${prefix}_channel_messages_`)),
+      ...ofExchanges(report, prefix),
+      ...(report.process as Metric[]).map((metric) => ({ ...metric, name: `${prefix}_${metric.name}` })),
+    ]
       .filter(({ name }) => names.includes(name))
       .map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })),
   );
-  return aggregate([...queues, identity(reports, version, "rabbitmq", "detailed")]);
+  return aggregate([...metrics, identity(reports, version, "rabbitmq", "detailed")]);
+}
+
+/** RabbitMQ has these for each channel and exchange. Here an exchange's channels are summed. */
+function ofExchanges({ publishes = [] }: Report, prefix: string): readonly Metric[] {
+  const metric = (
+    name: string,
+    help: string,
+    read: (traffic: (typeof publishes)[number]) => number | undefined,
+  ): Metric => {
+    const values = publishes.map((each) => ({
+      value: read(each) ?? 0,
+      labels: { vhost: each.vhost, exchange: each.exchange },
+    }));
+    return many("counter", `${prefix}_channel_messages_${name}_total`, help, values);
+  };
+  return [
+    metric("published", "Messages published to an exchange", ({ count }) => count),
+    metric("unroutable_dropped", "Unroutable messages that were dropped", ({ dropped }) => dropped?.count),
+    metric("unroutable_returned", "Unroutable messages that were returned", ({ returned }) => returned?.count),
+  ];
 }
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {

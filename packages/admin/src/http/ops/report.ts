@@ -4,6 +4,7 @@ import type {
   BrokerStatistics,
   DiscardTotal,
   EntityStatus,
+  ExchangeTraffic,
   RunningBroker,
   StreamStatus,
   VirtualHostStatus,
@@ -49,6 +50,8 @@ export interface Report {
   readonly entities: readonly (EntityStatus & { readonly bytes?: number | undefined })[];
   /** The discards that this process has counted for each object; only for the detail `queues`. */
   readonly discards?: readonly (DiscardTotal & { readonly vhost: string; readonly name: string })[];
+  /** The publishes of this process to each exchange, likewise. */
+  readonly publishes?: readonly (ExchangeTraffic & { readonly vhost: string })[];
   /** The bytes that the message stream can still take; absent if no limit is known. */
   readonly freeBytes?: number | undefined;
   /** The part of `freeBytes` that publishers cannot use. */
@@ -141,7 +144,10 @@ async function read(broker: RunningBroker, detail: Detail, health: HealthWatch):
   const discards = (detail === "queues" ? [...inspectors] : []).flatMap(([vhost, inspector]) =>
     (inspector.ownDiscardCounts?.() ?? []).map((count) => ({ ...count, vhost })),
   );
-  return { troubles, streams, discards, virtualHosts, entities, ...storage, process: ofProcess };
+  const publishes = (detail === "queues" ? [...inspectors] : []).flatMap(([vhost, inspector]) =>
+    (inspector.ownPublishes?.() ?? []).map((traffic) => ({ ...traffic, vhost })),
+  );
+  return { troubles, streams, discards, publishes, virtualHosts, entities, ...storage, process: ofProcess };
 }
 
 async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined> {

@@ -67,6 +67,7 @@ export class Deliveries implements Settler {
     const delivery = this.accept(event, { staysPending: staysPending || !takesCredit }, options.accepts);
     if (delivery === undefined) return false;
     if (takesCredit) subscription.take();
+    if (!options.acknowledge) this.traffic.deliveredNoAck++;
     subscriber.deliver(delivery);
     if (!staysPending && (takesCredit || delivery.isPending)) this.acknowledgeWritten(delivery);
     return true;

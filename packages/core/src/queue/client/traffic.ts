@@ -12,6 +12,9 @@ export class QueueTraffic {
   redelivered: number = 0;
   acknowledged: number = 0;
   looped: number = 0;
+  deliveredNoAck: number = 0;
+  got: number = 0;
+  gotNoAck: number = 0;
   returns: Record<string, number> | undefined;
   readonly #extraFailures: number;
   /** By holder: how many messages it has acknowledged or rejected, and the highest sequence among them. */

@@ -25,6 +25,8 @@ interface Series {
   totals: Counts;
   time: number;
   readonly timeline: Timeline;
+  /** The kinds of delivery have no history, only their latest count, total and rate. */
+  modes: readonly { readonly name: string; readonly raw: number; readonly total: number; readonly rate: number }[];
 }
 
 const NAMES = ["publish", "deliver_get", "ack", "redeliver", "discard", "dead_letter"] as const;
@@ -56,17 +58,30 @@ export class QueueHistory {
       discard: totalOf(counters.discards),
       dead_letter: totalOf(counters.deadLettered),
     };
+    const { deliveredNoAck = 0, got = 0, gotNoAck = 0 } = counters;
+    const byMode: Readonly<Record<string, number>> = {
+      deliver: delivered - deliveredNoAck - got - gotNoAck,
+      deliver_no_ack: deliveredNoAck,
+      get: got,
+      get_no_ack: gotNoAck,
+    };
     const series = this.#series.get(name);
     if (series === undefined || time - series.time > KEPT_MS) {
       const timeline = new Timeline(SHAPE);
       timeline.add([time, ready, unacked, ...NAMES.map(() => Number.NaN)]);
-      this.#series.set(name, { raw, totals: raw, time, timeline });
+      const modes = Object.entries(byMode).map(([mode, count]) => ({ name: mode, raw: count, total: count, rate: 0 }));
+      this.#series.set(name, { raw, totals: raw, time, timeline, modes });
       return;
     }
     if (time - series.time < MIN_INTERVAL_MS) return;
     // A count falls when a gateway stops, or when a queue is purged.
     const rises = mapCounts((key) => Math.max(0, raw[key] - series.raw[key]));
     series.timeline.add([time, ready, unacked, ...NAMES.map((key) => (rises[key] * 1000) / (time - series.time))]);
+    series.modes = series.modes.map((mode) => {
+      const count = byMode[mode.name] ?? 0;
+      const rise = Math.max(0, count - mode.raw);
+      return { name: mode.name, raw: count, total: mode.total + rise, rate: (rise * 1000) / (time - series.time) };
+    });
     series.time = time;
     series.raw = raw;
     series.totals = mapCounts((key) => series.totals[key] + rises[key]);
@@ -108,7 +123,15 @@ export class QueueHistory {
     const series = this.#series.get(name);
     const rates = this.samples(name, 1)[0]?.rates;
     if (series === undefined || rates === undefined) return undefined;
-    return { ...series.totals, ...Object.fromEntries(NAMES.map((key) => [`${key}_details`, { rate: rates[key] }])) };
+    const modes = series.modes.flatMap(({ name: mode, total, rate }) => [
+      [mode, total],
+      [`${mode}_details`, { rate }],
+    ]);
+    return {
+      ...series.totals,
+      ...Object.fromEntries(modes),
+      ...Object.fromEntries(NAMES.map((key) => [`${key}_details`, { rate: rates[key] }])),
+    };
   }
 }
 

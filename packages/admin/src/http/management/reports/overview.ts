@@ -12,7 +12,7 @@ import { ERLANG_NODE, ERLANG_OVERVIEW } from "./neutral.ts";
 import { nodeNamesOf, ownNode, resourcesOf } from "./nodes.ts";
 import type { Rates } from "./rates.ts";
 import { ALLOW_UNCOUNTED, type Item, type Listed, ofEach, opened } from "./reports.ts";
-import { sumStats } from "./totals.ts";
+import { churnOf, sumStats } from "./totals.ts";
 
 /** The gateways of all virtual hosts that the user may use. A process that serves several counts once. */
 async function gateways(session: Session): Promise<readonly (GatewayReport & { readonly vhost: string })[]> {
@@ -92,7 +92,7 @@ export interface Listener {
 export async function overview(
   session: Session,
   rates: Rates,
-  { version, clusterName, listeners }: About,
+  { version, clusterName, listeners, isMonitor }: About & { readonly isMonitor: boolean },
 ): Promise<Item & shown.Overview> {
   const all = await opened(session, undefined);
   const managements = all.map(([, management]) => management);
@@ -103,7 +103,8 @@ export async function overview(
   const counts = sumStats(reports);
   const node = ownNode(await nodeNamesOf(session, reports));
   const hasProfile = managements[0]?.settings !== undefined;
-  const rising = rates.of(`${session.user}\0${all.map(([name]) => name).join("\0")}`, counts);
+  const churn = churnOf(reports);
+  const rising = rates.of(`${session.user}\0${all.map(([name]) => name).join("\0")}`, { ...counts, ...churn });
   const count = (of: "connections" | "channels" | "consumers"): number =>
     reports.reduce((sum, report) => sum + report[of], 0);
   return {
@@ -143,6 +144,7 @@ export async function overview(
     disable_stats: false,
     rates_mode: "basic",
     message_stats: withRates(counts, rising),
+    ...(isMonitor && { churn_rates: withRates(churn, rising) }),
     queue_totals: totalsOf(queues.flat()),
     object_totals: {
       channels: count("channels"),

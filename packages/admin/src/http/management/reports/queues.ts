@@ -1,4 +1,5 @@
 import { overruledSettings } from "@amqp/core";
+import type { QueueDetails } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
 import { type Management, queuePolicy } from "@amqp/protocols";
 import { toClient } from "../../../health/clients.ts";
@@ -54,7 +55,8 @@ export async function showQueue(
     ...history.depth(name, query),
     ...toByteFields((await management.inspector.sizes?.([queue]))?.get(name)),
     holders: queue.unacked === 0 ? [] : await listHolders(session, management, vhost, name),
-    head_message_timestamp: toSeconds(queue.oldest),
+    head_message_timestamp: queue.oldestTimestamp ?? toSeconds(queue.oldest),
+    message_age: queue.oldest && Math.max(0, Math.round((natsNow() - queue.oldest) / 1000)),
     consumer_details: consumers,
     exclusive_consumer_tag: consumers.find(({ exclusive }) => exclusive)?.consumer_tag ?? null,
     single_active_consumer_tag:
@@ -142,7 +144,7 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
 /** Message ages are looked up for at most this many queues: the longest ones. */
 const MAX_AGE_LOOKUPS = 500;
 
-/** When the oldest message was stored, and as `message_age` how long ago, both in seconds. An empty queue has no age. */
+/** The oldest message's timestamp or else its arrival, and as `message_age` how long it has waited, both in seconds. An empty queue has no age. */
 export function agesOf(session: Session, query: URLSearchParams): Costly {
   const add: Costly["add"] = async (queues, fields) => {
     const longest = queues
@@ -150,23 +152,27 @@ export function agesOf(session: Session, query: URLSearchParams): Costly {
       .sort((a, b) => Number(b.messages) - Number(a.messages))
       .slice(0, MAX_AGE_LOOKUPS);
     const now = natsNow();
-    const times = new Map<Item, number>();
+    const times = new Map<Item, Pick<QueueDetails, "oldest" | "oldestTimestamp">>();
     const ofVhost = async (vhost: string): Promise<readonly Item[]> => {
       const own = longest.filter((queue) => queue.vhost === vhost);
       const { inspector } = await session.manage(vhost);
-      const oldest = await inspector.oldest(own.map(({ name }) => String(name)));
+      const oldest = await inspector.heads?.(own.map(({ name }) => String(name)));
       for (const queue of own) {
-        const time = oldest.get(String(queue.name));
-        if (time !== undefined) times.set(queue, time);
+        const head = oldest?.get(String(queue.name));
+        if (head !== undefined) times.set(queue, head);
       }
       return own;
     };
     const vhosts = [...new Set(longest.map(({ vhost }) => String(vhost)))];
     await Promise.all(vhosts.map((vhost) => unlessDeleted(session, vhost, () => ofVhost(vhost))));
     return queues.map((queue) => {
-      const time = times.get(queue);
+      const { oldest: time, oldestTimestamp } = times.get(queue) ?? {};
       const age = time !== undefined && fields.includes("message_age") && Math.max(0, Math.round((now - time) / 1000));
-      return { ...queue, head_message_timestamp: toSeconds(time), ...(age !== false && { message_age: age }) };
+      return {
+        ...queue,
+        head_message_timestamp: oldestTimestamp ?? toSeconds(time),
+        ...(age !== false && { message_age: age }),
+      };
     });
   };
   const defaults = query.get("disable_stats") === "true" ? [] : ["head_message_timestamp"];

@@ -131,3 +131,18 @@ export function exchangeToStats(gateways: readonly ExchangeTraffic[]): MessageSt
     ...toRated("return_unroutable", returned),
   };
 }
+
+/** The counts of RabbitMQ's `churn_rates`. Those of queues cover all virtual hosts, so only monitors get them. */
+export function churnOf(reports: readonly GatewayReport[]): Point {
+  const clients = reports.map(({ connections, connectionsOpened = connections, traffic }) => ({
+    connection_created: connectionsOpened,
+    connection_closed: connectionsOpened - connections,
+    channel_created: traffic.channelsOpened,
+    channel_closed: traffic.channelsOpened - traffic.channels,
+  }));
+  const byProcess = new Map(reports.map(({ host, pid, queueChurn }) => [`${host} ${pid}`, queueChurn]));
+  const queues = [...byProcess.values()].flatMap((churn) =>
+    churn ? { queue_declared: churn.declared, queue_created: churn.created, queue_deleted: churn.deleted } : [],
+  );
+  return sumOf([...clients, ...queues]);
+}

@@ -42,9 +42,12 @@ const listNodes: Handler<ApiRequest, readonly Item[]> = async ({ session }, api)
 export const STATUS_ROUTES: readonly Route[] = [
   route("GET overview", OBSERVER, {
     returns: shown.Overview,
-    run: async ({ session, query }, { rates, about }) => {
+    run: async (request, api) => {
+      const { session, query } = request;
+      const { rates, about } = api;
+      const isMonitor = denialOf(STATUS, request, api) === undefined;
       const clusterName = await clusterNameOf(session, about.clusterName);
-      return ok(toItem(await overview(session, rates, { ...about, clusterName }), query));
+      return ok(toItem(await overview(session, rates, { ...about, clusterName, isMonitor }), query));
     },
   }),
   route("GET whoami", HEALTH, ({ session }, api) =>
