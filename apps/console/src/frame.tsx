@@ -1,4 +1,5 @@
 /** The frame around every view: the header, the sidebar, which folds into a menu on a phone, and the view's title. */
+import { MuteWarning } from "./dialogs/mutes.tsx";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Capabilities } from "./api/api.ts";
@@ -83,7 +84,7 @@ export function Frame(): JSX.Element {
           </h1>
           {hasVhost && vhosts !== undefined && <VhostMenu {...props} />}
         </div>
-        {capabilities.status && <Health health={health} here={place} />}
+        {capabilities.status && <Health health={health} here={place} Action={MuteWarning} />}
         {capabilities.status && hinted && <Hints key={place} of={hinted} />}
         <Trouble error={hasVhost ? error : undefined} />
         {vhost === undefined && hasVhost ? (

@@ -42,6 +42,7 @@ it.each([
   ["orderCreated", "order.created", true],
   ["order.eu.7", "orders.#", true],
   ["order.eu-west", "orders.*", true],
+  ["orders.create", "order.created", true],
   ["eu.payed", "*.paid", false],
   ["order.updated", "order.created", false],
   ["user.unsubscribed", "user.subscribed", false],

@@ -6,6 +6,7 @@ import type { Capabilities } from "./api.ts";
 export const NO_CAPABILITIES: Capabilities = {
   read_only: true,
   tags: [],
+  mutable_warnings: {},
   users: false,
   policies: false,
   storage: false,

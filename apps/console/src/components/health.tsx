@@ -6,7 +6,6 @@ import { type Live, useLive } from "../api/live.ts";
 import { linkTo } from "../route.ts";
 import { count, sentence } from "../words.ts";
 import { Icon } from "./icons.tsx";
-import { MuteAction, mutableObjectOf } from "./mutes.tsx";
 import { Trouble } from "./table.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
@@ -61,10 +60,12 @@ interface HealthProps {
   readonly health: Live<Status>;
   /** The view's address, without a tab. */
   readonly here: string;
+  /** A further button of each card. */
+  readonly Action: (props: { readonly trouble: Finding }) => JSX.Element | null;
 }
 
 /** The overview has all troubles. Another view has the critical ones, and those that link to it. */
-export function Health({ health: { data, error }, here }: HealthProps): JSX.Element | null {
+export function Health({ health: { data, error }, here, Action }: HealthProps): JSX.Element | null {
   const isOverview = here === linkTo("");
   if (error !== undefined) return isOverview ? <Trouble error={`The health check failed: ${error}`} /> : null;
   if (data === undefined) return null;
@@ -84,7 +85,7 @@ export function Health({ health: { data, error }, here }: HealthProps): JSX.Elem
       {kinds.map((kind) => {
         const cards = shown
           .filter((each) => each.kind === kind)
-          .map((each) => <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} />);
+          .map((each) => <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} Action={Action} />);
         const folded = cards.splice(MAX_OPEN_OF_KIND);
         return [
           cards,
@@ -120,9 +121,8 @@ export function Hints({ of }: { readonly of: Finding["labels"] }): JSX.Element |
   );
 }
 
-function Card({ trouble, here }: { readonly trouble: Finding; readonly here: string }): JSX.Element {
+function Card({ trouble, here, Action }: Omit<HealthProps, "health"> & { readonly trouble: Finding }): JSX.Element {
   const { severity, title, text, remedy, last_error: error } = trouble;
-  const object = mutableObjectOf(trouble);
   const links = linksOf(trouble).filter(([, address]) => address !== here && address !== location.hash);
   return (
     <article data-kind={trouble.kind} class={`card ${severity}`}>
@@ -146,7 +146,7 @@ function Card({ trouble, here }: { readonly trouble: Finding; readonly here: str
             {name}
           </a>
         ))}
-        {object && <MuteAction of={object} kind={trouble.kind} />}
+        <Action trouble={trouble} />
       </div>
     </article>
   );

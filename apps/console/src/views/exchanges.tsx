@@ -9,7 +9,7 @@ import { Delayed } from "../components/delayed.tsx";
 import { TroubleMarks } from "../components/health.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ExchangeLink, TargetExchange } from "../components/links.tsx";
-import { Mutes } from "../components/mutes.tsx";
+import { Mutes } from "../dialogs/mutes.tsx";
 import { RoutesDrawing } from "../components/routes-drawing.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";

@@ -10,7 +10,7 @@ import { TroubleMarks } from "../components/health.tsx";
 import { QueueHistory } from "../components/history.tsx";
 import { Holders } from "../components/holders.tsx";
 import { ConnectionLink, ExchangeLink, TargetExchange } from "../components/links.tsx";
-import { Mutes } from "../components/mutes.tsx";
+import { Mutes } from "../dialogs/mutes.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";
 import { Action } from "../dialogs/action.tsx";

@@ -16,7 +16,7 @@ import { failureOf, useLive } from "../api/live.ts";
 import { AGE, IN_AND_OUT, NameLink, SIZE, sizeOf } from "../components/columns.tsx";
 import { linkToPeer, TroubleMarks } from "../components/health.tsx";
 import { DepthAndRates } from "../components/history.tsx";
-import { Mutes } from "../components/mutes.tsx";
+import { Mutes } from "../dialogs/mutes.tsx";
 import { SEARCHES } from "../components/search.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";

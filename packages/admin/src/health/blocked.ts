@@ -1,5 +1,6 @@
 /** Reports the publishers of this gateway for whose messages there is no room. */
 import type { BlockedPublisher, RunningBroker } from "@amqp/broker";
+import type { Finding } from "./applications/finding.ts";
 import { describeClients, toClient } from "./clients.ts";
 import { nameOf, STORAGE_REMEDY, type Trouble, trouble } from "./troubles.ts";
 
@@ -8,6 +9,8 @@ type Broker = Pick<RunningBroker, "inspectors">;
 export class BlockedPublishers {
   readonly #broker: Broker;
   readonly #periodMs: number;
+  /** By target: the first refusal after a quiet period. */
+  #since: ReadonlyMap<string, number> = new Map();
 
   /** `periodMs`: how long a refusal is reported. */
   constructor(broker: Broker, periodMs: number) {
@@ -16,14 +19,23 @@ export class BlockedPublishers {
   }
 
   /** Reports the recent refusals of publishers. `isStorageFull`: without that, earlier refusals by the storage are over. */
-  troubles(isStorageFull: boolean): readonly Trouble[] {
+  findings(isStorageFull: boolean): readonly Finding[] {
+    const [before, starts] = [this.#since, new Map<string, number>()];
+    this.#since = starts;
     const oldest = performance.now() - this.#periodMs;
     return this.#broker.inspectors().flatMap(({ vhost, stream, inspector }) => {
       const recent = (inspector.blockedPublishers?.() ?? [])
         .filter(({ at, queue, entity }) => at > oldest && (isStorageFull || (queue ?? entity) !== undefined))
         .sort((one, other) => toClient(one.client).name.localeCompare(toClient(other.client).name));
-      const byTarget = Map.groupBy(recent, ({ queue, entity }) => JSON.stringify([queue, entity]));
-      return [...byTarget.values()].map((publishers) => ({ ...this.#report(vhost, publishers), stream }));
+      const byTarget = Map.groupBy(recent, ({ queue, entity }) => JSON.stringify([vhost, queue, entity]));
+      return [...byTarget].map(([target, publishers]) => {
+        const latest = Math.max(...publishers.map(({ at }) => at));
+        const since = before.get(target) ?? latest;
+        starts.set(target, since);
+        // A length limit is meant to hold back a burst.
+        const isHarm = publishers[0]?.queue === undefined || latest - since >= this.#periodMs;
+        return { ...this.#report(vhost, publishers), stream, isHarm, since };
+      });
     });
   }
 

@@ -1,4 +1,4 @@
-/** The kinds of warning that can be muted, by the type of their object. The management page imports this file too. */
+/** The kinds of warning that can be muted, by the type of their object. */
 
 const OF_WORK = [
   "consumers-missing",

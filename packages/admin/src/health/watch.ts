@@ -253,14 +253,8 @@ export class HealthWatch {
     const { fullStreams = [], alarms = [] } = this.#broker.statistics();
     const isStorageFull =
       fullStreams.length > 0 || ofDisk(this.#freeDiskBytes).some(({ kind }) => kind === "storage-full");
-    const own = [
-      ...alarms.map((alarm) => trouble(alarm.kind, describeAlarm(alarm), alarm.labels)),
-      ...this.#blocked.troubles(isStorageFull),
-    ];
-    return this.#applications.verdicts(
-      this.#broker,
-      own.map((each) => ({ ...each, isHarm: true })),
-    );
+    const raised = alarms.map((alarm) => ({ ...trouble(alarm.kind, describeAlarm(alarm), alarm.labels), isHarm: true }));
+    return this.#applications.verdicts(this.#broker, [...raised, ...this.#blocked.findings(isStorageFull)]);
   }
 
   #readCounters(): void {

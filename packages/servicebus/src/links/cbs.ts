@@ -14,6 +14,8 @@ export interface CbsContext {
   /** Whether a path, including its namespace, leads to any entity. */
   exists(path: string): Promise<boolean>;
   refused(reason: string): void;
+  /** Reports a valid token for an entity that does not exist. */
+  notFound(path: string): void;
 }
 
 export function openCbs(authorizations: Authorizations, context: CbsContext): RequestNode {
@@ -31,7 +33,7 @@ export function openCbs(authorizations: Authorizations, context: CbsContext): Re
 async function putToken(
   { operation, properties, body }: Request,
   authorizations: Authorizations,
-  { authorize, exists }: CbsContext,
+  { authorize, exists, notFound }: CbsContext,
 ): Promise<Answer> {
   if (operation !== "put-token") return refused(501, `$cbs has the operation put-token, not '${operation}'`);
   const audience = nameOf(properties);
@@ -48,6 +50,7 @@ async function putToken(
   const isFound =
     path === "" || (path === withoutNamespace(path) && (await exists(inNamespace(namespace, path)).catch(() => true)));
   if (!isFound) {
+    notFound(path);
     return {
       status: 404,
       description: `The messaging entity '${audience}' could not be found.`,

@@ -171,6 +171,7 @@ export class ServiceBusConnection implements ConnectionNodes {
       const { remote: peer } = this.#connection;
       const cbs = openCbs(this.#authorizations, {
         authorize: (token, audience) => this.#shared.authorize(token, peer, audience),
+        notFound: (entity) => this.#recordError(entity, errorOf(ErrorCondition.NOT_FOUND, missing(entity))),
         exists: async (audience) => {
           const { entities } = this.#shared;
           return (await entities.read(audience)) !== undefined || entities.hasBelow(audience);
@@ -221,11 +222,14 @@ export class ServiceBusConnection implements ConnectionNodes {
 
   /** Refuses a link to an entity that is missing, forbidden or disabled, and lists the error for the operator. */
   #deny(link: Receiver | Sender, path: string, error: ReturnType<typeof errorOf>): void {
-    const { condition: name, description = "" } = error;
+    this.#recordError(path, error);
+    link.refuse(error);
+  }
+
+  #recordError(path: string, { condition: name, description = "" }: ReturnType<typeof errorOf>): void {
     const object = { kind: "entity", name: path.slice(0, MAX_RECORDED_LENGTH) } as const;
     const code = name === ErrorCondition.NOT_FOUND ? 404 : 403;
     this.#connection.recordError({ name, code, text: description.slice(0, MAX_RECORDED_LENGTH), object });
-    link.refuse(error);
   }
 
   #find(path: string): Node | undefined {

@@ -46,7 +46,8 @@ export class Growth {
     return {
       kind: "backlog-growing",
       text: `has ${now.depth} messages, and has grown for ${toDuration(at - this.#since)}, now by ${toRate(this.perSecond)}; its consumers settle ${toRate(settledPerSecond)}`,
-      isHarm: lasting !== undefined,
+      // More consumers are no remedy while none settles anything.
+      isHarm: lasting !== undefined && settledPerSecond > 0,
       since: this.#since,
       culprits: [],
     };

@@ -10,15 +10,15 @@ const SEPARATOR = /[._:/ -]/;
 const wordsOf = (key: string): readonly string[] => key.toLowerCase().split(SEPARATOR);
 const lettersOf = (word: string): string => [...word].sort().join("");
 
-/** Whether the key differs from the binding key only in case, in separators, or by a slip in one word. */
+/** Whether the key differs from the binding key only in case, in separators, or by a slip in one or two words. */
 export function isMisspelling(key: string, bound: string): boolean {
   if (key === bound) return false;
   const words = wordsOf(key);
   const wanted = wordsOf(fillWildcards(bound.split("."), key.split(key.includes(".") ? "." : SEPARATOR)).join("."));
   if (words.join("") === wanted.join("")) return /[^*#.]/.test(bound);
   if (words.length !== wanted.length) return false;
-  const [wrong, another] = [...words.keys()].filter((index) => words[index] !== wanted[index]);
-  return wrong !== undefined && another === undefined && isSlip(words[wrong] ?? "", wanted[wrong] ?? "");
+  const wrong = [...words.keys()].filter((index) => words[index] !== wanted[index]);
+  return wrong.length <= 2 && wrong.every((index) => isSlip(words[index] ?? "", wanted[index] ?? ""));
 }
 
 function fillWildcards(pattern: readonly string[], words: readonly string[]): readonly string[] {

@@ -1,5 +1,6 @@
 /** The routes that report on the broker as a whole. */
 
+import { MUTABLE_KINDS } from "../../../health/mutable.ts";
 import { readLargest } from "../../../health/largest.ts";
 import { hasTenants } from "../../../util/tenants.ts";
 import { readFreeStorage } from "../../free-storage.ts";
@@ -98,6 +99,7 @@ function showCapabilities(request: ApiRequest, api: Api): Answer {
   const may = (access: Access): boolean => denialOf(access, request, api) === undefined;
   const { session } = request;
   return ok({
+    mutable_warnings: MUTABLE_KINDS,
     read_only: api.isReadOnly,
     tags: tagsOf(session),
     users: api.broker.users !== undefined,

@@ -1,35 +1,36 @@
 /** The muted health warnings, and the dialog that mutes one. */
 import type { JSX } from "preact";
-import { MUTABLE_KINDS } from "../../../../packages/admin/src/health/mutable.ts";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
-import { Action } from "../dialogs/action.tsx";
-import { Field } from "../dialogs/fields.tsx";
+import { Action } from "./action.tsx";
+import { Field } from "./fields.tsx";
 import { duration } from "../words.ts";
-import { type Column, Table } from "./table.tsx";
+import { type Column, Table } from "../components/table.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
 const READER_TAGS = ["policymaker", "monitoring", "administrator"];
 
 export type MutedObject = Pick<Mute, "vhost" | "type" | "name">;
 
-/** The object for which a warning can be muted. A client comes first, because its error may name a queue that does not exist. */
-export function mutableObjectOf({ kind, labels }: Trouble): MutedObject | undefined {
+/** The button that mutes a warning, if it can be muted. A client comes first, because its error may name a queue that does not exist. */
+export function MuteWarning({ trouble: { kind, labels } }: { readonly trouble: Trouble }): JSX.Element | null {
+  const { mutable_warnings: kinds } = useCapabilities();
   for (const type of ["client", "queue", "exchange", "entity"] as const) {
     const name = labels[type];
-    if (name !== undefined && MUTABLE_KINDS[type].includes(kind)) return { vhost: labels.vhost ?? "/", type, name };
+    if (name !== undefined && kinds[type]?.includes(kind)) return <MuteAction of={{ vhost: labels.vhost ?? "/", type, name }} kind={kind} />;
   }
-  return undefined;
+  return null;
 }
 
-export function MuteAction({
+function MuteAction({
   of: { vhost, type, name },
   kind,
 }: {
   readonly of: MutedObject;
   readonly kind?: string;
 }): JSX.Element {
+  const { mutable_warnings: kinds } = useCapabilities();
   return (
     <Action
       label={kind === undefined ? "Mute a warning" : "Mute"}
@@ -44,7 +45,7 @@ export function MuteAction({
         return `Muted ${form.text("kind")} for the ${type} ${name}.`;
       }}
     >
-      <Field name="kind" label="Warning" value={kind} options={MUTABLE_KINDS[type]} />
+      <Field name="kind" label="Warning" value={kind} options={kinds[type] ?? []} />
       <Field name="minutes" label="Still warn after (minutes)" type="number" hint="Leave it empty to never warn." />
       <p>A muted warning raises no alert, and does not count for the status.</p>
     </Action>
