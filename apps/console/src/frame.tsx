@@ -1,5 +1,5 @@
 /** The frame around every view: the header, the sidebar, which folds into a menu on a phone, and the view's title. */
-import { MuteWarning } from "./dialogs/mutes.tsx";
+
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Capabilities } from "./api/api.ts";
@@ -11,6 +11,7 @@ import { Health, HealthCount, Hints, TroublesContext, useHealth } from "./compon
 import { Icon } from "./components/icons.tsx";
 import { Trouble, Waiting } from "./components/table.tsx";
 import { Dialogs } from "./dialogs/action.tsx";
+import { MuteWarning } from "./dialogs/mutes.tsx";
 import { linkTo, type Route, useRoute } from "./route.ts";
 import { GROUPS, type View, viewOf } from "./views/views.tsx";
 

@@ -79,15 +79,6 @@ it.each(["queues", "queues/%2F", "queues/detailed"])("%s has the time of each ol
   await expect.poll(() => http.get(path)).toEqual(expect.arrayContaining(expected));
 });
 
-it("the detailed metrics have the node, the churn and each exchange", async () => {
-  await publish(await open(), "amq.direct", "nowhere", "m");
-  const families = ["node_coarse", "connection_churn", "channel_exchange"].map((name) => `family=${name}_metrics`);
-  const text = await (await fetch(`http://127.0.0.1:${opsPort}/metrics/detailed?${families.join("&")}`)).text();
-  expect(text).toMatch(/^rabbitmq_detailed_process_resident_memory_bytes [1-9]/m);
-  expect(text).toMatch(/^rabbitmq_detailed_connections_opened_total [1-9]/m);
-  expect(text).toMatch(/^rabbitmq_detailed_channel_messages_unroutable_dropped_total\{.*"amq.direct".*\} 1$/m);
-});
-
 it("a void argument is shown as RabbitMQ's word for it", async () => {
   const channel = await open();
   await channel.assertQueue("void", { arguments: { note: null } });
@@ -167,6 +158,15 @@ it("each series of RabbitMQ's published alerts and dashboard exists, or the manu
     rabbitmq_channel_messages_unroutable_dropped_total: 1,
     rabbitmq_alarms_free_disk_space_watermark: 0,
   });
+});
+
+it("the detailed metrics have the node, the churn and each exchange", async () => {
+  await publish(await open(), "amq.topic", "nowhere", "m");
+  const families = ["node_coarse", "connection_churn", "channel_exchange"].map((name) => `family=${name}_metrics`);
+  const text = await (await fetch(`http://127.0.0.1:${opsPort}/metrics/detailed?${families.join("&")}`)).text();
+  expect(text).toMatch(/^rabbitmq_detailed_process_resident_memory_bytes [1-9]/m);
+  expect(text).toMatch(/^rabbitmq_detailed_connections_opened_total [1-9]/m);
+  expect(text).toMatch(/^rabbitmq_detailed_channel_messages_unroutable_dropped_total\{.*"amq.topic".*\} 1$/m);
 });
 
 it("the disk's limit is the reserve at which publishers are refused", async () => {

@@ -56,6 +56,7 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
   await channel.bindQueue("dead", "later", "");
   channel.publish("later", "", Buffer.from("m"), { headers: { "x-delay": 3_600_000 } });
+  for (let count = 0; count < 3; count++) channel.publish("amq.topic", "unwanted", Buffer.from("m"));
   for (let count = 0; count < 4; count++)
     await check(
       "POST exchanges/{vhost}/{exchange}/publish",
@@ -75,7 +76,15 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   for (let count = 0; count < 3; count++) await check(`POST ${E}/send`, {}, { payload: "m" });
   await check(`POST ${E}/send`, { entity: "ordered" }, { payload: "m", properties: { session_id: "a" } });
 
+  const mute = { type: "queue", name: "dead", kind: "dead-letters-growing" };
+  await check("PUT mutes/{vhost}/{type}/{name}/{kind}", mute, { after: 600 });
+  await expect.poll(() => http.get("hints"), { interval: 250 }).not.toEqual([]);
+  for (const path of ["hints", "mutes", "mutes/{vhost}"]) await check(`GET ${path}`);
+  await check("DELETE mutes/{vhost}/{type}/{name}/{kind}", mute);
+
   const lists = [
+    "discard-groups",
+    "discard-groups/{vhost}",
     "nodes",
     "connections",
     "channels",

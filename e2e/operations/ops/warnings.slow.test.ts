@@ -66,7 +66,9 @@ it("names dropped and waiting messages, but neither a countdown nor a deferred m
   const session = await bus.acceptNextSession("deferred");
   for (const message of await session.receiveMessages(1)) await session.deferMessage(message);
   await expect(bus.createSender("typo").sendMessages({ body: "m" })).rejects.toThrow("could not be found");
-  expect((await http.get("overview")).refusals).toMatchObject([{ code: 404, object: { kind: "entity", name: "typo" } }]);
+  expect((await http.get("overview")).refusals).toMatchObject([
+    { code: 404, object: { kind: "entity", name: "typo" } },
+  ]);
   await bus.close();
 
   const keeping = { ...QUORUM, "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish" };

@@ -85,7 +85,9 @@ export function Health({ health: { data, error }, here, Action }: HealthProps): 
       {kinds.map((kind) => {
         const cards = shown
           .filter((each) => each.kind === kind)
-          .map((each) => <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} Action={Action} />);
+          .map((each) => (
+            <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} Action={Action} />
+          ));
         const folded = cards.splice(MAX_OPEN_OF_KIND);
         return [
           cards,

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
+import { type Column, Table } from "../components/table.tsx";
+import { duration } from "../words.ts";
 import { Action } from "./action.tsx";
 import { Field } from "./fields.tsx";
-import { duration } from "../words.ts";
-import { type Column, Table } from "../components/table.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
 const READER_TAGS = ["policymaker", "monitoring", "administrator"];
@@ -18,7 +18,8 @@ export function MuteWarning({ trouble: { kind, labels } }: { readonly trouble: T
   const { mutable_warnings: kinds } = useCapabilities();
   for (const type of ["client", "queue", "exchange", "entity"] as const) {
     const name = labels[type];
-    if (name !== undefined && kinds[type]?.includes(kind)) return <MuteAction of={{ vhost: labels.vhost ?? "/", type, name }} kind={kind} />;
+    if (name !== undefined && kinds[type]?.includes(kind))
+      return <MuteAction of={{ vhost: labels.vhost ?? "/", type, name }} kind={kind} />;
   }
   return null;
 }

@@ -7,8 +7,8 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { ratesOf } from "../components/columns.tsx";
 import { DEPTH, History, type Line, lastSpan, RATES, useSpan } from "../components/history.tsx";
-import { Mutes } from "../dialogs/mutes.tsx";
 import { type Column, Facts, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
+import { Mutes } from "../dialogs/mutes.tsx";
 import { count, duration, octets, yesOrNo } from "../words.ts";
 import { GetStarted } from "./get-started.tsx";
 

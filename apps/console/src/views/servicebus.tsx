@@ -16,12 +16,12 @@ import { failureOf, useLive } from "../api/live.ts";
 import { AGE, IN_AND_OUT, NameLink, SIZE, sizeOf } from "../components/columns.tsx";
 import { linkToPeer, TroubleMarks } from "../components/health.tsx";
 import { DepthAndRates } from "../components/history.tsx";
-import { Mutes } from "../dialogs/mutes.tsx";
 import { SEARCHES } from "../components/search.tsx";
 import { type Column, Facts, List, noneOf, Table, Totals, Trouble, Waiting } from "../components/table.tsx";
 import { Tabs } from "../components/tabs.tsx";
 import { Form } from "../dialogs/fields.tsx";
 import { ENTITY_PROPERTIES, SERVICE_BUS_PROPERTIES } from "../dialogs/keys.ts";
+import { Mutes } from "../dialogs/mutes.tsx";
 import {
   CreateEntity,
   describeProperty,

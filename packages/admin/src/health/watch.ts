@@ -253,7 +253,10 @@ export class HealthWatch {
     const { fullStreams = [], alarms = [] } = this.#broker.statistics();
     const isStorageFull =
       fullStreams.length > 0 || ofDisk(this.#freeDiskBytes).some(({ kind }) => kind === "storage-full");
-    const raised = alarms.map((alarm) => ({ ...trouble(alarm.kind, describeAlarm(alarm), alarm.labels), isHarm: true }));
+    const raised = alarms.map((alarm) => ({
+      ...trouble(alarm.kind, describeAlarm(alarm), alarm.labels),
+      isHarm: true,
+    }));
     return this.#applications.verdicts(this.#broker, [...raised, ...this.#blocked.findings(isStorageFull)]);
   }
 

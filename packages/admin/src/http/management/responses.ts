@@ -90,7 +90,10 @@ export const Finding = v.object({ state: v.picklist(["failed", "warning", "ok"])
 export type Finding = Readonly<v.InferOutput<typeof Finding>>;
 
 export const Capabilities = v.object({
-  mutable_warnings: about(v.record(text, listOf(text)), "The kinds of warning that can be muted, by the type of their object."),
+  mutable_warnings: about(
+    v.record(text, listOf(text)),
+    "The kinds of warning that can be muted, by the type of their object.",
+  ),
   tags: listOf(text),
   ...v.entriesFromList(["read_only", "users", "policies", "storage", "check", "status", "servicebus"], flag),
 });

@@ -1,7 +1,7 @@
 /** The routes that report on the broker as a whole. */
 
-import { MUTABLE_KINDS } from "../../../health/mutable.ts";
 import { readLargest } from "../../../health/largest.ts";
+import { MUTABLE_KINDS } from "../../../health/mutable.ts";
 import { hasTenants } from "../../../util/tenants.ts";
 import { readFreeStorage } from "../../free-storage.ts";
 import { type Access, ADMIN, denialOf, HEALTH, MONITOR, OBSERVER } from "../access.ts";
