@@ -148,7 +148,7 @@ it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a 
     channel.reject(await until(() => channel.get(name)), false);
   };
   const keeps = strategy === "at-least-once";
-  const unacked = async () => (await http().get(`queues/%2F/${name}`)).messages_unacknowledged;
+  const kept = async () => (await http().get(`queues/%2F/${name}`)).messages;
   await channel.assertQueue(name, { overflow, deadLetterExchange: name, arguments: args });
   await discard("early");
   if (keeps)
@@ -157,7 +157,7 @@ it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a 
         ({ msg, queue }) => msg.startsWith("dead letters wait") && queue === name,
       ),
     );
-  else await expect.poll(unacked).toBe(0);
+  else await expect.poll(kept).toBe(0);
   await channel.assertExchange(name, "fanout");
   await channel.assertQueue(free);
   await channel.bindQueue(free, name, "");
@@ -169,6 +169,6 @@ it.each(["at-least-once", "at-most-once"])("dead letters with a missing, then a 
   await discard("late");
   expect([await next(free), await next(full)]).toEqual(["late", "filler"]);
   if (keeps) expect(await next(full)).toBe("late");
-  await expect.poll(unacked).toBe(0);
+  await expect.poll(kept).toBe(0);
   expect([await drain(channel, free), await drain(channel, full)]).toEqual([[], []]);
 });
