@@ -10,6 +10,8 @@ const FAILURE_NAME =
 const ARCHIVE_NAME = /(^|[._:-])(audit|archive)$/i;
 /** A longer lifetime is a safety net, and says nothing about the queue's purpose. */
 const MAX_SHORT_LIFE_MS = 3_600_000;
+/** Comparing each source with more targets would take quadratic time. */
+const MAX_COMPARED_TARGETS = 50;
 
 export class Roles {
   /** The queues in which failed messages end, each with the queues that they come from, as far as those are known. */
@@ -21,6 +23,8 @@ export class Roles {
   readonly #targets: Set<string> = new Set();
   /** The queues whose dead letters are delivered again. */
   readonly #retrying: Set<string> = new Set();
+  /** The long lists of targets that were added already. Queues with the same settings share one. */
+  readonly #longLists: Set<readonly string[]> = new Set();
   readonly #passing: Map<string, boolean> = new Map();
 
   constructor(queues: readonly QueueReport[], routes: Routes, wasConsumed: (queue: string) => boolean) {
@@ -29,7 +33,7 @@ export class Roles {
     this.#wasConsumed = wasConsumed;
     for (const queue of queues) if (!this.isDelay(queue)) this.#addSource(queue);
     for (const queue of queues) {
-      if (!FAILURE_NAME.test(queue.name) || this.sourcesOf.has(queue.name) || this.#passesOn(queue)) continue;
+      if (!FAILURE_NAME.test(queue.name) || this.sourcesOf.get(queue.name)?.length || this.#passesOn(queue)) continue;
       const source = this.#byName.get(queue.name.replace(FAILURE_NAME, ""));
       this.sourcesOf.set(queue.name, source === undefined ? [] : [source]);
     }
@@ -49,9 +53,9 @@ export class Roles {
     if (policy?.deadLetter === undefined || this.#isConsumed(queue)) return false;
     if (policy.ttl !== undefined || (counters?.deadLettered?.expired ?? counters?.discards?.expired) !== undefined)
       return true;
-    return this.#targetsOf(queue).some(
-      (target) => target !== name && !FAILURE_NAME.test(target) && this.#isConsumed(this.#byName.get(target)),
-    );
+    return this.#targetsOf(queue)
+      .slice(0, MAX_COMPARED_TARGETS)
+      .some((target) => target !== name && !FAILURE_NAME.test(target) && this.#isConsumed(this.#byName.get(target)));
   }
 
   /** Whether the queue gets the dead letters of a work queue. */
@@ -66,13 +70,16 @@ export class Roles {
 
   #addSource(queue: QueueReport): void {
     const targets = this.#targetsOf(queue);
+    if (this.#longLists.has(targets)) return;
+    const isLong = targets.length > MAX_COMPARED_TARGETS;
+    if (isLong) this.#longLists.add(targets);
     // Dead letters often keep their key, and a shared exchange has a queue for each source. The names then tell which.
     const own = targets.length > 1 ? targets.filter((name) => name !== queue.name && name.includes(queue.name)) : [];
     for (const name of targets) {
       const target = this.#byName.get(name);
       if (target === undefined) continue;
       this.#targets.add(name);
-      const isOwn = own.length === 0 || own.includes(name);
+      const isOwn = !isLong && (own.length === 0 || own.includes(name));
       if (target === queue ? this.#isConsumed(queue) : this.#passesOn(target)) {
         if (isOwn) this.#retrying.add(queue.name);
         continue;

@@ -24,6 +24,9 @@ export class Routes {
   exchanges: ReadonlyMap<string, ExchangeReport> = new Map();
   #edges: ReadonlyMap<string, Edge> = new Map();
   #bySource: ReadonlyMap<string, readonly Edge[]> = new Map();
+  /** By source, and then by the only key that they match; patterns are under undefined. Filled on demand. */
+  readonly #byKey: Map<string, ReadonlyMap<string | undefined, readonly Edge[]>> = new Map();
+  readonly #boundKeys: Map<string, readonly string[]> = new Map();
   #hasFormer: boolean = false;
   /** Many queues share a dead-letter exchange. */
   readonly #reached: Map<string, readonly string[]> = new Map();
@@ -51,7 +54,7 @@ export class Routes {
     this.#edges = edges;
     this.#hasFormer = edges.size > present;
     this.#bySource = Map.groupBy(edges.values(), ({ source }) => source);
-    this.#reached.clear();
+    for (const cache of [this.#reached, this.#byKey, this.#boundKeys]) cache.clear();
   }
 
   /** The queues that the key may reach now; without a key, those that any key may reach. Headers count as matching. */
@@ -73,6 +76,19 @@ export class Routes {
 
   /** The binding keys on the ways from the exchange to permanent queues. */
   boundKeysOf(exchange: string): readonly string[] {
+    const keys = this.#boundKeys.get(exchange) ?? this.#findBoundKeys(exchange);
+    this.#boundKeys.set(exchange, keys);
+    return keys;
+  }
+
+  #candidates(source: string, routingKey: string): readonly Edge[] {
+    const onlyKey = ({ key }: Edge): string | undefined => (/[*#]/.test(key ?? "") ? undefined : key);
+    const byKey = this.#byKey.get(source) ?? Map.groupBy(this.#bySource.get(source) ?? [], onlyKey);
+    this.#byKey.set(source, byKey);
+    return [...(byKey.get(routingKey) ?? []), ...(byKey.get(undefined) ?? [])];
+  }
+
+  #findBoundKeys(exchange: string): readonly string[] {
     const edges = this.#walk(exchange, undefined);
     const feeding = new Set(edges.flatMap(({ to, source }) => (to === "permanent" ? source : [])));
     const into = Map.groupBy(
@@ -93,7 +109,7 @@ export class Routes {
       // A delayed exchange has any type, and a topic's rule covers the usual ones.
       const kind = declared === "x-delayed-message" ? "topic" : declared;
       const readsKey = key !== undefined && (kind === "direct" || kind === "topic");
-      for (const edge of this.#bySource.get(source) ?? []) {
+      for (const edge of readsKey ? this.#candidates(source, key) : (this.#bySource.get(source) ?? [])) {
         if (edge.goneAt !== undefined && !withFormer) continue;
         if (readsKey && edge.key !== undefined && !keyMatches(kind, edge.key, key)) continue;
         passed.push(edge);
