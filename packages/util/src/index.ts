@@ -26,6 +26,7 @@ export { makeFolder } from "./make-folder.ts";
 export { memoryLimit } from "./memory-limit.ts";
 export { type Backoff, backoffMs, type RetryOptions, retry } from "./retry.ts";
 export { size } from "./size.ts";
+export { OBJECT_COST, Slices } from "./slices.ts";
 export { UsualDuration } from "./usual-duration.ts";
 export { compareVersions, parseVersion } from "./version.ts";
 export { atMost, atMostUntil, nextTurn, settledOr, sleep, within } from "./wait.ts";

@@ -1,0 +1,88 @@
+/**
+ * Spreads work whose size a client chooses over several turns of the event loop, so that other clients are served and leases are
+ * renewed in between. Small work runs at once. All users of an instance share its budget, and take turns.
+ */
+import { Fifo } from "./fifo.ts";
+
+/** An item is a message, which takes some microseconds. A larger slice lengthens the pause of other clients, and saves few turns. */
+const SLICE_ITEMS = 4_096;
+
+/** The cost of an item that is a whole queue, binding or consumer, in messages. */
+export const OBJECT_COST = 16;
+
+/** The budget of items for one turn of the event loop, and the work that waits for a later turn. */
+export class Slices {
+  readonly #waiting: Fifo<() => void> = new Fifo();
+  #spent = 0;
+  #isScheduled: boolean = false;
+
+  /** Counts one item. Returns false if this slice is full: the caller then stops, and continues with {@link later}. */
+  admit(cost: number = 1): boolean {
+    this.#schedule();
+    if (this.#spent >= SLICE_ITEMS) return false;
+    this.#spent += cost;
+    return true;
+  }
+
+  /** Resolves when a slice has room for one item. */
+  async wait(cost: number): Promise<void> {
+    if (!this.admit(cost)) await new Promise((resolve) => this.later(() => resolve(this.admit(cost))));
+  }
+
+  /** Runs the task in a later slice that has room. Anything may have changed by then, including the lease. */
+  later(task: () => void): void {
+    this.#waiting.push(task);
+    this.#schedule();
+  }
+
+  /** Runs a generator to its end, and begins at once. Each of its steps is an item. */
+  run<Result>(steps: Iterator<unknown, Result>, cost?: number): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const runSlice = (): void => {
+        try {
+          let step: IteratorResult<unknown, Result> | undefined;
+          while (step?.done !== true && this.admit(cost)) step = steps.next();
+          if (step?.done === true) resolve(step.value);
+          else this.later(runSlice);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      runSlice();
+    });
+  }
+
+  /** Visits the items in order. */
+  forEach<T>(items: Iterable<T>, visit: (item: T) => void, cost?: number): Promise<void> {
+    return this.run(visiting(items, visit), cost);
+  }
+
+  /** As {@link forEach}, and collects the results. */
+  async map<T, U>(items: Iterable<T>, convert: (item: T) => U, cost?: number): Promise<U[]> {
+    const results: U[] = [];
+    await this.forEach(items, (item) => results.push(convert(item)), cost);
+    return results;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    this.#spent = 0;
+    try {
+      for (let left = this.#waiting.length; left > 0 && this.#spent < SLICE_ITEMS; left--) this.#waiting.shift()?.();
+    } finally {
+      // New work gets a budget of its own, so that it does not wait behind long work.
+      this.#spent = 0;
+      this.#isScheduled = false;
+      if (this.#waiting.length > 0) this.#schedule();
+    }
+  };
+}
+
+function* visiting<T>(items: Iterable<T>, visit: (item: T) => void): Generator<void, void> {
+  for (const item of items) yield visit(item);
+}

@@ -1,0 +1,32 @@
+import { expect, it } from "vitest";
+import { Slices } from "../src/slices.ts";
+import { nextTurn } from "../src/wait.ts";
+
+const LONG: readonly number[] = Array.from({ length: 50_000 }, (_, index) => index);
+
+it("runs short work at once, also beside long work, whose jobs share one slice a turn", async () => {
+  const slices = new Slices();
+  let visits = 0;
+  const count = (item: number): number => {
+    visits++;
+    return item;
+  };
+  const jobs = Promise.all([slices.map(LONG, count), slices.map(LONG, count)]);
+  while (visits < 2 * LONG.length) {
+    const before = visits;
+    await nextTurn();
+    expect(visits - before).toBeLessThan(5_000);
+    expect(slices.admit()).toBe(true);
+  }
+  expect((await jobs).map(String)).toEqual([`${LONG}`, `${LONG}`]);
+});
+
+it("rejects the job that throws in a later slice, and completes the others", async () => {
+  const slices = new Slices();
+  const failing = slices.forEach(LONG, (item) => {
+    if (item === 10_000) throw new Error("failed");
+  });
+  const other = slices.map(LONG, String);
+  await expect(failing).rejects.toThrow("failed");
+  expect((await other).length).toBe(LONG.length);
+});
