@@ -185,7 +185,7 @@ export class Bodies {
     this.#isReading = true;
     try {
       const messages = await Promise.all(
-        wanted.map((sequence) => requests.run(() => this.#jetstream.readMessage(sequence), priority)),
+        wanted.map((sequence) => requests.run(() => this.#sorter.read(sequence), priority)),
       );
       for (const message of messages) if (message !== undefined) this.#keep(toPulled(message));
       if (messages[0] === undefined)

@@ -1,8 +1,9 @@
 /**
  * One cursor, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody.
  *
- * The cursor has no filter, unless the lane is busy and most messages are for other gateways. A filter is dropped as soon as it could hide
- * a message from a feed, or keeps the position from reaching the stream's end. While the lane mostly lists large messages, it reads only their headers.
+ * The cursor has no filter, unless most messages are for other gateways. A filter is dropped as soon as it could hide a message from a
+ * feed. A filtered cursor does not show the stream's end, so the lane gets there by a search, or drops its filters if reading is cheaper.
+ * While the lane mostly lists large messages, it reads only their headers.
  */
 
 import type { Log } from "../logger.ts";
@@ -19,9 +20,7 @@ const KEPT_WINDOWS = 4;
 const BYTES_PER_MESSAGE = 4_096;
 /** The lane considers filters after this many unneeded messages. A lower value saves traffic, and replaces more cursors. */
 const FILTER_COST_MESSAGES = 2_000;
-/** If the feeds need a smaller share of the messages, a filtered lane would lag too far behind the stream's end. */
-const MIN_FILTERED_SHARE = 0.05;
-/** If they need a larger share, filters save too little traffic to be worth the matching in NATS. */
+/** If the feeds need a larger share of the messages, filters save too little traffic to be worth the matching in NATS. */
 const MAX_FILTERED_SHARE = 0.6;
 /** Dropped filters stay off this long. The pause costs traffic, but each change of the filters costs a new cursor. */
 const FILTER_PAUSE_TICKS = 3;
@@ -30,6 +29,9 @@ const FILTER_PAUSE_TICKS = 3;
 export function workOf(messages: number, bytes: number): number {
   return messages + bytes / BYTES_PER_MESSAGE;
 }
+
+/** Resolves to a sequence up to which no message after `above` matches the filters. `above` itself if a search does not pay. */
+export type GapSearch = (filters: readonly string[], above: number) => Promise<number>;
 
 export class Lane<Member> {
   readonly feeds: Set<Member> = new Set();
@@ -52,6 +54,7 @@ export class Lane<Member> {
   /** The cost of the recent messages that a feed has listed, and of those that no feed needed. */
   #useful = 0;
   #wasted = 0;
+  #skipping: Promise<void> | undefined;
   #positionAtTick: number | undefined;
 
   /** `sort` offers a message to the feeds, and records its use in {@link bodies}. It returns whether a feed has listed it. */
@@ -63,7 +66,9 @@ export class Lane<Member> {
       {
         openCursor: (position) =>
           jetstream.openCursor(this.#filters ?? [">"], position, /* isReplaced */ true, this.bodies.readsBodies),
-        nextAbove: (position) => jetstream.nextAbove(">", position),
+        // `skipOthers` notices a filtered cursor that has fallen silent.
+        nextAbove: async (position) =>
+          this.#filters === undefined ? await jetstream.nextAbove(">", position) : undefined,
         read: (sequence) => jetstream.readMessage(sequence).then((message) => message && toPulled(message)),
       },
       above,
@@ -72,13 +77,14 @@ export class Lane<Member> {
         message: (message) => {
           const { readsBodies } = this.bodies;
           // A feed that has missed only checkpoints can join at once, as thousands do after a gateway's crash.
-          if (!isCheckpointSubject(message.subject)) this.recent.add(message, readsBodies);
+          const isCheckpoint = isCheckpointSubject(message.subject);
+          if (!isCheckpoint) this.recent.add(message, readsBodies);
           const work = workOf(1, message.omittedBytes ?? message.body.length);
           this.work += work;
           this.#latest = message;
           if (this.#filters !== undefined) this.#filteredUpTo = message.sequence;
           if (sort(message)) this.#useful += work;
-          else this.#wasted += work;
+          else if (!isCheckpoint) this.#wasted += work;
           this.position = message.sequence;
           if (readsBodies !== this.bodies.readsBodies) this.#replaceCursor();
         },
@@ -107,6 +113,11 @@ export class Lane<Member> {
     return this.lag === 0 && this.#filters === undefined && this.reader.isListening;
   }
 
+  /** Whether the lane has filters, and no message has moved it since it last skipped. Waiting for its cursor is then futile. */
+  get isQuiet(): boolean {
+    return this.#filters !== undefined && this.position > (this.#latest?.sequence ?? 0);
+  }
+
   /** The lowest position from which a feed can join. The lane still has every message above it. */
   get start(): number {
     return Math.max(this.recent.above, this.#filteredUpTo);
@@ -122,7 +133,7 @@ export class Lane<Member> {
     this.#useful = 0;
     this.#wasted = 0;
     if (this.#filters !== undefined || this.#filterPauseTicks > 0) return;
-    if (share >= MIN_FILTERED_SHARE && share <= MAX_FILTERED_SHARE) this.#setFilters(choose(this));
+    if (share <= MAX_FILTERED_SHARE) this.#setFilters(choose(this));
   }
 
   dropFilters(): void {
@@ -130,12 +141,21 @@ export class Lane<Member> {
     this.#setFilters(undefined);
   }
 
-  /** Runs once a second. If the lane stands still, drops its filters and checks its cursor. */
-  tick(): void {
+  /** Moves a filtered lane past the messages of other gateways. If the search does not move it, the lane reads them. */
+  async skipOthers(search: GapSearch): Promise<void> {
+    if (this.#filters === undefined) return;
+    this.#skipping ??= this.#skip(this.#filters, search).finally(() => {
+      this.#skipping = undefined;
+    });
+    await this.#skipping;
+  }
+
+  /** Runs once a second. If the lane stands still, checks its cursor. */
+  tick(search: GapSearch): void {
     this.idleTicks = this.wanting.size > 0 ? 0 : this.idleTicks + 1;
     this.#filterPauseTicks--;
     if (this.position === this.#positionAtTick) {
-      this.#setFilters(undefined);
+      void this.skipOthers(search);
       this.reader.check();
     }
     this.#positionAtTick = this.position;
@@ -145,6 +165,18 @@ export class Lane<Member> {
   close(): void {
     this.reader.close();
     this.recent.dropUpTo(this.position);
+  }
+
+  async #skip(filters: readonly string[], search: GapSearch): Promise<void> {
+    const above = this.position;
+    const upTo = await search(filters, above).catch(() => above);
+    // A binding or a feed that was added meanwhile may have messages in the gap.
+    if (filters !== this.#filters) return;
+    if (upTo > this.position) {
+      this.position = upTo;
+      this.reader.position = upTo;
+      this.#filteredUpTo = upTo;
+    } else if (this.position === above) this.#setFilters(undefined);
   }
 
   #setFilters(filters: readonly string[] | undefined): void {

@@ -1,4 +1,5 @@
 /** Lets NATS search for the messages of a feed that is far behind, so that the gateway need not read other queues' backlogs. */
+import { FilterIndex } from "@amqp/translator";
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
@@ -42,6 +43,15 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   // The server that lists may lag.
   if (listed.length < count) await skipEmpty();
   return feed.position - above > listed.length * DENSE_SPACING;
+}
+
+/** Returns the filters on which the stream has any message. The trim leaves none on those of an idle queue. */
+export async function occupiedAmong(jetstream: JetStream, filters: readonly string[]): Promise<readonly string[]> {
+  const index = new FilterIndex<string>();
+  for (const filter of filters) index.add(filter, filter);
+  const occupied = new Set<string>();
+  for (const subject of await jetstream.subjectsOn(">")) index.collect(subject, occupied);
+  return [...occupied];
 }
 
 /** Returns the sequence before the filter's next message after `above`: infinity if there is none, and `above` if in doubt. */

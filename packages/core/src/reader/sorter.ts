@@ -8,11 +8,17 @@ import { antichain, FilterIndex } from "@amqp/translator";
 import { atMost, Lifetime, Limiter } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { ReaderPosition } from "../ports/checkpoint.ts";
-import { type JetStream, JetStreamUnavailable, type PulledMessage, type StoredMessage } from "../ports/jetstream.ts";
+import {
+  type JetStream,
+  JetStreamUnavailable,
+  type PulledMessage,
+  type StoredMessage,
+  type WholeMessage,
+} from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { Feed } from "./feed.ts";
-import { Lane, workOf } from "./lane.ts";
-import { DENSE_SPACING, isCheapToSearch, seek } from "./seek.ts";
+import { type GapSearch, Lane, workOf } from "./lane.ts";
+import { DENSE_SPACING, emptyUpTo, isCheapToSearch, occupiedAmong, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 /** More lanes let more backlogs advance independently, but each costs a cursor and reads the stream again. */
@@ -27,7 +33,7 @@ const SEEK_COST_MESSAGES = 500;
  */
 const MAX_BACKLOG_SEEKS = 2;
 /** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
-const MAX_LANE_FILTERS = 256;
+const MAX_LANE_FILTERS = 1_024;
 const TICK_MS = 1_000;
 /** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
 const MAX_IDLE_TICKS = 20;
@@ -41,7 +47,7 @@ const MIN_RUNS = 1_024;
 /** The backoff of `reach` while a lane stands still. Shorter pauses notice deleted messages sooner, and cost more requests. */
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 320;
-/** `reach` drops the filters of a lane that stands still this long. A longer wait keeps more filters, and delays counts. */
+/** `reach` makes a filtered lane skip when it has stood still this long. A longer wait saves searches, and delays counts. */
 const FILTERED_WAIT_MS = 30;
 /** How long a report waits for a lane to reach the stream's end. A longer wait gives fresher positions, and delays the trim. */
 const REPORT_WAIT_MS = 500;
@@ -77,6 +83,8 @@ export class Sorter {
   #lanes: Lane<Feed>[] = [];
   /** Caches the latest lookup in the index. */
   #matched: { readonly subject: string; readonly feeds: ReadonlySet<Feed> } | undefined;
+  /** The latest read by sequence, which is kept until the next tick. */
+  #latestRead: { readonly sequence: number; readonly message: Promise<WholeMessage | undefined> } | undefined;
   /** Ends with the last feed. */
   #lifetime: Lifetime | undefined;
   #isScheduled: boolean = false;
@@ -109,6 +117,7 @@ export class Sorter {
     this.#unplaced.delete(feed);
     this.#unindexed.delete(feed);
     this.#setFilters(feed, []);
+    this.#latestRead = undefined;
     if (this.feeds.size === 0) this.#lifetime?.end();
     this.#changed();
   }
@@ -152,6 +161,15 @@ export class Sorter {
     return undefined;
   }
 
+  /** Reads a message from the stream. The queues of a broadcast ask for the same one in turn, and share it. */
+  async read(sequence: number): Promise<WholeMessage | undefined> {
+    const shared = this.#latestRead?.sequence === sequence && (await this.#latestRead.message.catch(() => undefined));
+    if (shared) return shared;
+    const message = this.#jetstream.readMessage(sequence);
+    if (this.feeds.size > 0) this.#latestRead = { sequence, message };
+    return await message;
+  }
+
   /** Resolves when the feed has listed the messages up to `end` or is full, or as soon as `isEnough`. */
   async reach(feed: Feed, end: number, isEnough?: () => boolean): Promise<void> {
     const isOver = (): boolean =>
@@ -163,8 +181,9 @@ export class Sorter {
       for (let pauseMs = FIRST_PAUSE_MS; !isOver(); pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
         this.want(feed, feed.isWanted);
         const before = feed.lane?.position ?? feed.position;
+        if (feed.lane?.isQuiet === true) this.#skipOthers(feed.lane);
         await this.#until(isOver, pauseMs);
-        if (!isOver() && pauseMs > FILTERED_WAIT_MS && before === feed.lane?.position) feed.lane.dropFilters();
+        if (!isOver() && pauseMs > FILTERED_WAIT_MS && before === feed.lane?.position) this.#skipOthers(feed.lane);
         if (isOver() || before !== (feed.lane?.position ?? feed.position)) movedAt = performance.now();
         else if (performance.now() - movedAt < this.#jetstream.outageTimeoutMs)
           await this.facts.search(feed.position, end);
@@ -238,6 +257,24 @@ export class Sorter {
     const filters = [...feeds].flatMap(({ owner }) => owner.topology.filters(owner.name));
     return filters.length <= MAX_LANE_FILTERS ? antichain(filters) : undefined;
   }
+
+  #skipOthers(lane: Lane<Feed>): void {
+    void lane.skipOthers(this.#searchGap).then(() => this.#changed());
+  }
+
+  /** Reads the stream's end first, so that later bindings begin above it. */
+  readonly #searchGap: GapSearch = async (filters, above) => {
+    const { lastSequence, mayHaveDeposedLeader } = await this.facts.read();
+    const pays = (searches: number): boolean =>
+      SEEK_COST_MESSAGES + searches * REPORT_COST_MESSAGES < this.readCost(lastSequence - above);
+    if (!pays(0) || !this.#mayFilter || mayHaveDeposedLeader === true) return above;
+    const occupied = await occupiedAmong(this.#jetstream, filters);
+    if (!pays(occupied.length)) return above;
+    const searches = occupied.map((filter) =>
+      this.requests.run(() => emptyUpTo(this.#jetstream, filter, above), "high"),
+    );
+    return Math.min(lastSequence, ...(await Promise.all(searches)));
+  };
 
   #matching({ subject }: StoredMessage): ReadonlySet<Feed> {
     if (this.#unindexed.size > 0) {
@@ -421,10 +458,11 @@ export class Sorter {
 
   #tick(): void {
     this.facts.forgetGaps();
+    this.#latestRead = undefined;
     this.#firstSeeks >>= 1;
     for (const lane of this.#lanes) {
       if (!this.#mayFilter) lane.dropFilters();
-      lane.tick();
+      lane.tick(this.#searchGap);
       if (lane.idleTicks > MAX_IDLE_TICKS) this.#close(lane);
     }
     let runs = 0;
