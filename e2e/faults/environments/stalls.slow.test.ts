@@ -44,6 +44,10 @@ it.for([
   await until(() => texts.includes("after"));
   expect(texts).toEqual(["stall", "after"]);
   expect(gateway.lines.map(({ msg }) => msg)).toContain("the gateway's lease lapsed; acquiring a new one");
+  const lapse = gateway.lines.findIndex(({ after }) => `${after}`.startsWith("the gateway stood still for"));
+  const pause = gateway.lines.slice(0, Math.max(0, lapse)).findLast(({ pausedMs }) => pausedMs !== undefined);
+  expect(pause?.msg).toMatch(/^the gateway stood still for [\d.]+ s: it was suspended/);
+  expect(pause?.pausedMs).toBeGreaterThanOrEqual(5_000);
 });
 
 it("a no-ack consumer that closes during the stall gets its delivery before close-ok", async () => {

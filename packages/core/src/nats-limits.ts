@@ -1,6 +1,7 @@
 import { limitIn } from "@amqp/jetstream/internal";
 import { isJetStreamFailure } from "./ports/jetstream.ts";
 import { type Refusal, refuse } from "./refusals.ts";
+import { PauseWatch } from "./util/pause-watch.ts";
 
 export { limitIn } from "@amqp/jetstream/internal";
 
@@ -8,5 +9,8 @@ export { limitIn } from "@amqp/jetstream/internal";
 export function toRefusal(error: unknown): Refusal {
   const limit = error instanceof Error ? limitIn(error.message) : undefined;
   if (limit !== undefined) return refuse("jetstream-limit", { text: limit });
-  return refuse(isJetStreamFailure(error) ? "jetstream-silent" : "bug");
+  if (!isJetStreamFailure(error)) return refuse("bug");
+  const silent = refuse("jetstream-silent");
+  const pause = PauseWatch.recent();
+  return pause === undefined ? silent : { ...silent, text: silent.text.replace("JetStream did not answer", pause) };
 }

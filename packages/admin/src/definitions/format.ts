@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
 import type { JsonObject } from "@amqp/protocols";
+import { Slices } from "@amqp/util";
 import * as v from "valibot";
 import { describeIssue, text } from "../input/fields.ts";
 import { isObject } from "../input/named-file.ts";
@@ -79,7 +80,20 @@ const METADATA_KEYS: ReadonlySet<string> = new Set([
  * @throws BadDefinitions
  */
 export function parseDefinitions(source: string, vhost: string): Definitions {
-  const json = parseSections(source);
+  const steps = check(parseJson(source), vhost);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+/** As {@link parseDefinitions}, for a parsed request. It works in slices, because the gateway is serving clients. */
+export function checkDefinitions(value: unknown, vhost: string): Promise<Definitions> {
+  return new Slices().run(check({ value, duplicates: [], at: () => "", digits: () => undefined }, vhost));
+}
+
+/** Validates the file, and yields before each item. */
+function* check(json: JsonFile, vhost: string): Generator<void, Definitions> {
+  checkSectionNames(json);
   const file = json.value;
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
   if (!isObject(file) || ![...SECTIONS, "topic_permissions", "global_parameters"].some((part) => part in file)) {
@@ -92,15 +106,27 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
       throw new BadDefinitions([...problems, "the rest of the file was not checked"]);
     return [];
   };
-  const items = <T>(part: string, schema: ItemSchema<T>, list: unknown = file[part] ?? []): T[] => {
+  const items = function* <T>(
+    part: string,
+    schema: ItemSchema<T>,
+    list: unknown = file[part] ?? [],
+  ): Generator<void, T[]> {
     if (!Array.isArray(list)) return refuse(`${json.at(file, part)}${part} is not a list`);
-    return list.flatMap((item: unknown, at) => {
-      if (!isObject(item)) return refuse(`${part}[${at}] is not an object`);
-      ignored.push(...misspellings(item, Object.keys(schema.entries)));
+    const valid: T[] = [];
+    const names = Object.keys(schema.entries);
+    for (const [at, item] of list.entries()) {
+      yield;
+      if (!isObject(item)) {
+        refuse(`${part}[${at}] is not an object`);
+        continue;
+      }
+      ignored.push(...misspellings(item, names));
       const { success, output, issues } = v.safeParse(schema, item);
       const place = ({ path }: v.GenericIssue): string => `${json.at(item, String(path?.[0].key))}${part}[${at}]`;
-      return success ? [output] : refuse(...issues.map((issue) => `${place(issue)}.${describeIssue(issue, "is not")}`));
-    });
+      if (success) valid.push(output);
+      else refuse(...issues.map((issue) => `${place(issue)}.${describeIssue(issue, "is not")}`));
+    }
+    return valid;
   };
   const [inVhost, orEmpty, value] = [v.nullish(text, vhost), v.nullish(text, ""), v.optional(v.unknown())];
   const named = { vhost: inVhost, name: text };
@@ -112,18 +138,18 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
     .flat()
     .flatMap((item) => (isOperatorPolicy(item) ? { ...item, ...(item.value as object) } : []));
   const definitions = {
-    exchanges: items("exchanges", v.object({ ...named, ...Exchange.entries })),
-    queues: items("queues", v.object({ ...named, ...Queue.entries, type: orEmpty })).map(withType),
-    bindings: items("bindings", v.object({ vhost: inVhost, ...ends, ...Binding.entries })),
-    users: items("users", v.looseObject({ name: orEmpty })),
-    permissions: items("permissions", permission),
-    topic_permissions: items("topic_permissions", permission),
-    parameters: items("parameters", parameter).filter((item) => !isOperatorPolicy(item)),
-    global_parameters: items("global_parameters", v.object({ name: text, value })),
-    policies: items("policies", policy),
-    operatorPolicies: items("operator policies", policy, operatorPolicies),
+    exchanges: yield* items("exchanges", v.object({ ...named, ...Exchange.entries })),
+    queues: (yield* items("queues", v.object({ ...named, ...Queue.entries, type: orEmpty }))).map(withType),
+    bindings: yield* items("bindings", v.object({ vhost: inVhost, ...ends, ...Binding.entries })),
+    users: yield* items("users", v.looseObject({ name: orEmpty })),
+    permissions: yield* items("permissions", permission),
+    topic_permissions: yield* items("topic_permissions", permission),
+    parameters: (yield* items("parameters", parameter)).filter((item) => !isOperatorPolicy(item)),
+    global_parameters: yield* items("global_parameters", v.object({ name: text, value })),
+    policies: yield* items("policies", policy),
+    operatorPolicies: yield* items("operator policies", policy, operatorPolicies),
     // A file of one virtual host has its properties at the top.
-    vhosts: items("vhosts", v.looseObject({ name: text }), file.vhosts ?? [{ ...file, name: vhost }]),
+    vhosts: yield* items("vhosts", v.looseObject({ name: text }), file.vhosts ?? [{ ...file, name: vhost }]),
   };
   for (const part of ["exchanges", "queues"] as const)
     for (const problem of contradictions(part, definitions[part])) refuse(problem);
@@ -151,14 +177,16 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
 
 const SECTIONS = ["queues", "exchanges", "bindings", "policies", "parameters", "vhosts", "users", "permissions"];
 
-/** @throws BadDefinitions for invalid JSON or a misspelled section */
-function parseSections(source: string): JsonFile {
-  let json: JsonFile;
+function parseJson(source: string): JsonFile {
   try {
-    json = parseJsonFile(source);
+    return parseJsonFile(source);
   } catch (error) {
     throw error instanceof SyntaxError ? new BadDefinitions([error.message]) : error;
   }
+}
+
+/** @throws BadDefinitions for a misspelled section */
+function checkSectionNames(json: JsonFile): void {
   const file = isObject(json.value) ? json.value : {};
   const misspelled = Object.entries(file).flatMap(([key, value]) => {
     const meant = nearest(key.toLowerCase(), SECTIONS);
@@ -167,7 +195,6 @@ function parseSections(source: string): JsonFile {
     return `${json.at(file, key)}unknown section ${key}: did you mean ${meant}?`;
   });
   if (misspelled.length > 0) throw new BadDefinitions(misspelled);
-  return json;
 }
 
 function isNamedByClient({ name }: { readonly name: string }): boolean {
@@ -204,8 +231,10 @@ function countOthers(file: JsonObject, known: object): Map<string, number> {
 type ItemSchema<T> = v.GenericSchema<unknown, T> & { readonly entries: object };
 
 function misspellings(item: JsonObject, names: readonly string[]): readonly string[] {
+  const unknown = Object.keys(item).filter((key) => !names.includes(key));
+  if (unknown.length === 0) return [];
   return names.flatMap((name) => {
-    const alike = name in item ? undefined : Object.keys(item).find((key) => nearest(key.toLowerCase(), [name]));
+    const alike = name in item ? undefined : unknown.find((key) => nearest(key.toLowerCase(), [name]));
     return alike === undefined ? [] : `the key ${alike}, which should be ${name}`;
   });
 }

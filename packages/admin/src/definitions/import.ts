@@ -6,7 +6,7 @@
 import { isPlacementKey } from "@amqp/core";
 import { isRefusal } from "@amqp/core/ports";
 import type { JsonObject, Management, Preview, Users } from "@amqp/protocols";
-import { forEachConcurrently } from "@amqp/util";
+import { forEachConcurrently, OBJECT_COST, Slices } from "@amqp/util";
 import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
@@ -215,8 +215,11 @@ class VirtualHostPlan {
     const names = new Set(
       [...(await management.queues({ allowUncounted: true })).items, ...queues].map(({ name }) => name),
     );
+    const slices = new Slices();
+    const plan = <T>(items: readonly T[], step: (item: T) => Step): Promise<Step[]> =>
+      slices.map(items, step, OBJECT_COST);
     return {
-      exchanges: exchanges.map(({ vhost, name, type, ...definition }) => {
+      exchanges: await plan(exchanges, ({ vhost, name, type, ...definition }) => {
         const applied = this.#policies.ofExchange(vhost, name, definition.arguments);
         const declaration = {
           type,
@@ -233,7 +236,7 @@ class VirtualHostPlan {
           run: () => management.declareExchange(name, declaration),
         };
       }),
-      queues: queues.map(({ vhost, name, ...definition }) => {
+      queues: await plan(queues, ({ vhost, name, ...definition }) => {
         const applied = this.#policies.ofQueue(vhost, name, definition.arguments);
         const declaration = {
           durable: definition.durable,
@@ -252,7 +255,7 @@ class VirtualHostPlan {
           },
         };
       }),
-      bindings: bindings.map((definition) => {
+      bindings: await plan(bindings, (definition) => {
         const { source, destination, routing_key: key, arguments: args } = definition;
         const name = `binding ${source} → ${destination}${key === "" ? "" : `, key ${key}`}${this.#where}`;
         const binding = { exchange: source, queue: destination, key, arguments: args };

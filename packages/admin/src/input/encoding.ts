@@ -1,12 +1,12 @@
 /** Decodes users' files: UTF-8 or UTF-16, with or without a byte order mark. Other encodings are refused, never guessed. */
-import { parseJsonFile } from "@amqp/core/ports";
+import { parseJsonValue } from "@amqp/core/ports";
 
 const REPLACEMENT = "\uFFFD";
 
 /** Extracts the significant content of a file, without its comments. */
 export type Content = (text: string) => unknown;
 
-export const jsonContent: Content = (text) => parseJsonFile(text).value;
+export const jsonContent: Content = parseJsonValue;
 
 /**
  * Invalid bytes are accepted only outside the `content`.

@@ -4,6 +4,7 @@ import {
   isUnanswered,
   type JetStreamFailure,
   type Log,
+  PauseWatch,
   type Profile,
   type ReplicatedQueues,
   SettingsMismatch,
@@ -351,6 +352,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     server.isHurried = true;
   });
   const monitor = new Monitor(server, monitored, serviceBus);
+  const pauses = new PauseWatch(log);
   const clock = watchClock(log, () => monitor.streams());
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
@@ -380,6 +382,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     ...(serviceBus !== undefined && { serviceBus: serviceBus.administration }),
     close: async (reason = "the broker is stopping") => {
       clock.close();
+      pauses.close();
       await server.close(reason);
       await opened.close();
     },

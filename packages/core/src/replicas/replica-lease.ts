@@ -14,6 +14,7 @@ import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { isReplicated } from "../ports/specs.ts";
+import { PauseWatch } from "../util/pause-watch.ts";
 
 /** How long a lease lasts without a refresh, and so how long after a crash other replicas may take over. */
 export const LEASE_TTL_MS = 3000;
@@ -269,7 +270,10 @@ export class ReplicaLease {
     const from = Math.max(this.#lease?.revision ?? 0, this.#heldAtRevision);
     let until = from;
     let taken = this.#id;
-    this.#log.warn({ replica: this.#id }, "the gateway's lease lapsed; acquiring a new one");
+    this.#log.warn(
+      { replica: this.#id, after: PauseWatch.recent() },
+      "the gateway's lease lapsed; acquiring a new one",
+    );
     const task = {
       name: "lease",
       failure: "the gateway has not acquired a lease yet",

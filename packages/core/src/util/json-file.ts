@@ -95,6 +95,25 @@ export function parseJsonFile(text: string): JsonFile {
   return { value: top[0], duplicates, at, digits: (container, name) => digits.get(container)?.get(name) };
 }
 
+/** As {@link parseJsonFile}, for the value alone. Plain JSON takes a fraction of the time. */
+export function parseJsonValue(text: string): unknown {
+  try {
+    const value: unknown = JSON.parse(text);
+    if (!isDeeperThan(value, MAX_DEPTH)) return value;
+  } catch {
+    // The other parser accepts comments, and locates the error.
+  }
+  return parseJsonFile(text).value;
+}
+
+function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  if (levels === 0) return true;
+  if (Array.isArray(value)) return value.some((each) => isDeeperThan(each, levels - 1));
+  for (const key in value) if (isDeeperThan((value as Record<string, unknown>)[key], levels - 1)) return true;
+  return false;
+}
+
 /** Finds the line of each key of the object with which the text begins. The first line is 0. */
 function readKeyLines(text: string): ReadonlyMap<string, number> {
   const lines = new Map<string, number>();

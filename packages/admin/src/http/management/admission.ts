@@ -1,7 +1,9 @@
 /** Reads a request's body, but only after the user's rights allow the route, and only as much as the route can use. */
+
 import type { IncomingMessage } from "node:http";
 import type { Management } from "@amqp/protocols";
 import { checkRight } from "@amqp/protocols";
+import { Slices } from "@amqp/util";
 import { readBytes } from "../body.ts";
 import { Failure, unlessRefused } from "./answer.ts";
 import { type Body, parseBody, uploadedFile } from "./body.ts";
@@ -14,6 +16,7 @@ const MAX_ITEM_BYTES = 128 * 1024;
 const MAX_BODY_BYTES = 32 * 1024 * 1024;
 /** Parsed JSON needs memory for each value, however short it is. Real definitions of the largest size have fewer. */
 const MAX_DEFINITIONS_VALUES = 2_000_000;
+const BYTES_PER_SLICE_ITEM = 512;
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
 
 /** Opens the path's virtual host, and checks the rights that need no body. @throws Failure */
@@ -42,12 +45,15 @@ export async function readJson({ carries }: Route, request: IncomingMessage, tim
     return parseBody(bytes, { isFile: false });
   }
   const file = await uploadedFile(bytes, request.headers["content-type"]);
-  if (countValues(file) > MAX_DEFINITIONS_VALUES)
+  if ((await new Slices().run(countValues(file))) > MAX_DEFINITIONS_VALUES)
     throw tooLarge(`definitions may have at most ${MAX_DEFINITIONS_VALUES} values: import them in parts`);
   const body = parseBody(file, { isFile: true });
+  const slices = new Slices();
   for (const [section, items] of Object.entries(body))
-    if (Array.isArray(items) && items.some((item) => JSON.stringify(item).length > MAX_ITEM_BYTES))
-      throw tooLarge(`an item of ${section} may have at most ${MAX_ITEM_BYTES} bytes`);
+    await slices.forEach(Array.isArray(items) ? items : [], (item) => {
+      if (JSON.stringify(item).length > MAX_ITEM_BYTES)
+        throw tooLarge(`an item of ${section} may have at most ${MAX_ITEM_BYTES} bytes`);
+    });
   return body;
 }
 
@@ -64,10 +70,12 @@ function hasLargeStructure(json: Buffer): boolean {
 }
 
 /** An upper bound that also holds for files with comments or in UTF-16. */
-function countValues(json: Buffer): number {
+function* countValues(json: Buffer): Generator<void, number> {
   let count = 0;
-  for (let at = 0; at < json.length; at++)
+  for (let at = 0; at < json.length; at++) {
     if (json[at] === COMMA || json[at] === BRACKET || json[at] === BRACE) count++;
+    if (at % BYTES_PER_SLICE_ITEM === 0) yield;
+  }
   return count;
 }
 

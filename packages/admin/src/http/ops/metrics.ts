@@ -3,6 +3,7 @@
  * its own, so that dashboards for it work. Values that all gateways on a stream share are reported only by the topology leader,
  * so every metric can be summed over gateways or workers.
  */
+
 import { hostname } from "node:os";
 import type {
   BrokerStatistics,
@@ -13,6 +14,7 @@ import type {
   TrafficCounts,
 } from "@amqp/broker";
 import { processResources } from "@amqp/core";
+import { Slices } from "@amqp/util";
 import { ofDiscards } from "./discard-metrics.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
@@ -169,7 +171,14 @@ function ofExchanges({ publishes = [] }: Report, prefix: string): readonly Metri
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {
   const { AggregatorRegistry } = await import("prom-client");
-  return await AggregatorRegistry.aggregate(processes).metrics();
+  const slices = new Slices();
+  const texts: string[] = [];
+  // A metric may have a value for each of thousands of queues.
+  for (const family of Map.groupBy(processes.flat() as Metric[], ({ name }) => name).values()) {
+    await slices.wait(family.reduce((sum, { values }) => sum + values.length, 0));
+    texts.push(await AggregatorRegistry.aggregate([family]).metrics());
+  }
+  return texts.filter((text) => text !== "\n").join("\n");
 }
 
 function identity(

@@ -2,6 +2,7 @@ import { overruledSettings } from "@amqp/core";
 import type { QueueDetails } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
 import { type Management, queuePolicy } from "@amqp/protocols";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { toClient } from "../../../health/clients.ts";
 import { toByteFields } from "../../../vhosts/queue-bytes.ts";
 import type { Costly } from "../lists.ts";
@@ -29,11 +30,12 @@ export function listQueues(
     const history = await sampler.of(session, name);
     history.recordAll(items);
     const sizes = query?.get("disable_stats") === "true" ? undefined : await management.inspector.sizes?.(items);
-    return items.map((queue) => ({
+    const show = (queue: (typeof items)[number]): Item & shown.Queue => ({
       ...toQueue(queue, name, history, nodes),
       ...history.depth(queue.name, query),
       ...toByteFields(sizes?.get(queue.name)),
-    }));
+    });
+    return await new Slices().map(items, show, OBJECT_COST);
   });
 }
 

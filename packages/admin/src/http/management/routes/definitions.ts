@@ -3,7 +3,7 @@
 import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
 import { exportDefinitions, globalParameters } from "../../../definitions/export.ts";
-import { BadDefinitions, type Definitions, parseDefinitions } from "../../../definitions/format.ts";
+import { BadDefinitions, checkDefinitions, type Definitions } from "../../../definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
 import { exportUsers } from "../../../definitions/users.ts";
 import { oneOf, table } from "../../../input/fields.ts";
@@ -71,7 +71,7 @@ async function readDefinitions(
   { session, body, audit, vhostName: vhost = "/" }: Request & { readonly body: Body },
   { auth, log, broker, limits }: Api,
 ): Promise<Answer> {
-  const definitions = parse(body, vhost);
+  const definitions = await parse(body, vhost);
   const root = await session.manage("/");
   const present = await session.virtualHosts();
   const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");
@@ -122,9 +122,9 @@ async function readDefinitions(
 }
 
 /** @throws Failure */
-function parse(body: Body, vhost: string): Definitions {
+async function parse(body: Body, vhost: string): Promise<Definitions> {
   try {
-    return parseDefinitions(JSON.stringify(body), vhost);
+    return await checkDefinitions(body, vhost);
   } catch (error) {
     if (error instanceof BadDefinitions) throw badRequest(error.problems.join("; "));
     throw error;
