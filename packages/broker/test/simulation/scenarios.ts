@@ -12,6 +12,7 @@ import { prepare as prepareSite } from "./prepare.ts";
 import { PROOF_RULES } from "./proof-rules.ts";
 import { READER_RULES } from "./reader-rules.ts";
 import { Site } from "./site.ts";
+import { SLICE_RULES } from "./slice-rules.ts";
 import { setLimit } from "./source.ts";
 import { random, sleep } from "./time.ts";
 import { TTL_RULES } from "./ttl-rules.ts";
@@ -207,6 +208,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...OWNER_RULES,
   ...NEIGHBOUR_SCENARIOS,
   ...COST_RULES,
+  ...SLICE_RULES,
 
   "stop-unheard: a stop that began while NATS was down is no orderly one, although NATS returns before its end":
     async () => {

@@ -100,11 +100,12 @@ export class Consuming {
 
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
     // Deliveries that are requeued in one tick return in stream order.
+    const queues = new Set<string>();
     for (const delivery of deliveries) {
       delivery.returnCause ??= "closed";
       delivery.settle("requeue");
+      queues.add(delivery.queue);
     }
-    const queues = new Set(deliveries.map(({ queue }) => queue));
     await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
   }
 
@@ -117,6 +118,7 @@ export class Consuming {
   async #untilReturned(name: string): Promise<void> {
     const { localQueues, replicas } = this.#replica.context;
     const localQueue = localQueues.find(name);
+    if (localQueue?.deliveries.settling !== undefined) await localQueue.deliveries.settling;
     const retries = localQueue?.deliveries.retries;
     if (retries?.isOn === true) await atMost(REQUEUE_TIMEOUT_MS, retries.stored());
     // Later operations of this replica follow in order anyway.
@@ -132,6 +134,7 @@ export class Consuming {
   ): Promise<Refusal | Subscription> {
     const word = toWord("queue", queue);
     const subscribe = async (): Promise<Refusal | Subscription> => {
+      await this.#replica.context.localQueues.nextSlice();
       for (;;) {
         const subscription = await this.#subscribe(client, queue, subscriber, options);
         if (subscription !== "again") return subscription;
@@ -212,6 +215,7 @@ export class Consuming {
   /** Notifies the leader if the cancelled subscription was this replica's last on the queue. */
   async #cancelled(queue: Queue): Promise<void> {
     const { context, leaderClient, id } = this.#replica;
+    await context.localQueues.nextSlice();
     const present = context.topology.queue(queue.name);
     if (present?.state !== "ready" || present.id !== queue.id) return;
     if (context.localQueues.of(present).subscriptionCount === 0)

@@ -79,4 +79,4 @@ export interface ReplicaOptions {
   readonly keyPrefix?: string | undefined;
 }
 
-export type Budgets = Pick<QueueContext, "recoveries" | "checkpoints" | "steps">;
+export type Budgets = Pick<QueueContext, "recoveries" | "checkpoints" | "steps" | "slices">;

@@ -6,7 +6,7 @@
 
 import { type Bucket, type Fleet, isClosing, type Queue, type Topology, type TopologyListener } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
-import { atMost, KeyedMutex, Lifetime, settledOr } from "@amqp/util";
+import { atMost, KeyedMutex, Lifetime, Slices, settledOr } from "@amqp/util";
 import { Leader } from "../leader/leader.ts";
 import { Clients } from "../monitoring/clients.ts";
 import { Discards } from "../monitoring/discards.ts";
@@ -73,6 +73,7 @@ export function newBudgets(): Budgets {
     recoveries: new RecoveryBudget(SYSTEM_CLOCK),
     checkpoints: new CheckpointPace(SYSTEM_CLOCK),
     steps: new StepPace(SYSTEM_CLOCK),
+    slices: new Slices(),
   };
 }
 

@@ -72,15 +72,23 @@ export function isInQueue(
   return topology.isUndecided(queue, subject, sequence) ? "undecided" : "no";
 }
 
+/** Sorts the ranges in place, and returns them with the overlapping and adjacent ones joined. */
+export function joinRanges(ranges: Range[]): Range[] {
+  const joined: Range[] = [];
+  for (const range of ranges.sort((a, b) => a[0] - b[0])) {
+    const last = joined.at(-1);
+    if (last === undefined || range[0] > last[1]) joined.push(range);
+    else if (range[1] > last[1]) joined[joined.length - 1] = [last[0], range[1]];
+  }
+  return joined;
+}
+
 /** All that either knows. Their ranges may be in any order. */
 export function merged(one: Checkpoint, other: Checkpoint): Checkpoint {
-  const settled: [number, number][] = [];
-  for (const [above, until] of [...one.settled, ...other.settled].sort((a, b) => a[0] - b[0])) {
-    const last = settled.at(-1);
-    if (last === undefined || above > last[1]) settled.push([above, until]);
-    else last[1] = Math.max(last[1], until);
-  }
+  const settled = joinRanges(one.settled.concat(other.settled));
+  const seenUpTo = Math.max(one.seenUpTo, other.seenUpTo);
+  if (other.failures.size === 0) return { settled, seenUpTo, failures: one.failures };
   const failures = new Map(one.failures);
   for (const [sequence, count] of other.failures) failures.set(sequence, Math.max(count, failures.get(sequence) ?? 0));
-  return { settled, seenUpTo: Math.max(one.seenUpTo, other.seenUpTo), failures };
+  return { settled, seenUpTo, failures };
 }

@@ -173,8 +173,10 @@ export interface Delivery {
   readonly isPending: boolean;
   /** @deprecated Never set: a body may be shared, and only the garbage collector frees it. */
   readonly ownsBody?: boolean;
-  /** Why its settlement has had no effect: it `waits` for this replica's lease, or is `void` because the message was requeued meanwhile. */
+  /** Why its settlement has had no effect: it `waits` for this replica's lease or a later slice, or is `void` because the message was requeued meanwhile. */
   readonly lapse?: "waits" | "void" | undefined;
+  /** Set if so many deliveries were settled at once that this one waits for a later slice. Resolves after its queue's last slice. */
+  readonly settling?: Promise<void> | undefined;
   /**
    * Ends the delivery, once. Ignored for a delivery without acknowledgement, and after this replica's lease lapsed. `properties`
    * replace the message's own in this queue's later deliveries and in its dead letter.

@@ -1,5 +1,6 @@
 /** The LocalQueue of each queue that this replica has used. Passes on what happens to the records, the connection, the lease and the other replicas. */
 import type { Queue } from "@amqp/topology";
+import { OBJECT_COST } from "@amqp/util";
 import { needsWatching } from "../policies/effective.ts";
 import { type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { Held } from "../ports/jetstream.ts";
@@ -67,6 +68,11 @@ export class LocalQueues {
   wake(queue: Queue): void {
     const { claim } = this.of(queue);
     if (!claim.isClaiming) void claim.resolve().catch(() => undefined);
+  }
+
+  /** Resolves when the gateway has time to begin or end one more subscription. A connection may have thousands. */
+  nextSlice(): Promise<void> {
+    return this.#context.slices.wait(OBJECT_COST);
   }
 
   /** Counts as a pending use of the queue until `work` ends. */

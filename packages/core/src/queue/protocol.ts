@@ -156,6 +156,8 @@ export type GatewayEvent =
   | { readonly type: "cancel"; readonly consumer: number; readonly received: number }
   | { readonly type: "ack"; readonly sequences: number[] }
   | { readonly type: "request"; readonly id: number; readonly operation: Operation; readonly request: unknown }
+  /** The gateway sends its settlements in slices, and the queue delivers nothing meanwhile. An owner of an earlier release ignores this. */
+  | { readonly type: "slicing"; readonly isSlicing: boolean }
   | { readonly type: "release"; readonly id: number }
   /** The bytes of the session's deliveries that have arrived. */
   | { readonly type: "received"; readonly bytes: number };

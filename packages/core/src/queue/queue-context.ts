@@ -1,5 +1,7 @@
 /** What the queues need from their replica. */
+
 import type { Handover, Topology } from "@amqp/topology";
+import type { Slices } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { Range } from "../ports/checkpoint.ts";
@@ -32,6 +34,8 @@ export interface QueueContext {
   readonly checkpoints: CheckpointPace;
   /** Likewise. */
   readonly steps: StepPace;
+  /** Likewise. */
+  readonly slices: Slices;
   readonly log: Log;
   readonly discards?: DiscardRecorder;
   readonly codec: PropertyCodec;

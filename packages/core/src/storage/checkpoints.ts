@@ -55,8 +55,12 @@ export function encodeCheckpoint(
   wasCut?: () => void,
 ): Uint8Array {
   let { ahead } = checkpoint;
-  const bounds = checkpoint.settled.flat();
-  let settled = bounds.map((bound, index) => bound - (bounds[index - 1] ?? 0));
+  let settled: number[] = [];
+  let previous = 0;
+  for (const [above, until] of checkpoint.settled) {
+    settled.push(above - previous, until - above);
+    previous = until;
+  }
   let failures = [...checkpoint.failures];
   for (;;) {
     const text = JSON.stringify({ at, seenUpTo: checkpoint.seenUpTo, ahead, settled, failures } satisfies Content);

@@ -68,7 +68,7 @@ describe("credit", () => {
     await stage.site.publish(`amqp._.${other}`, 150);
     stage.subscribe(clients[0]);
     second.subscribe(clients[1], acknowledged(clients[1]));
-    await until(() => clients.every((client) => client.got.length >= 150));
+    await until(() => out === 0 && clients.every((client) => client.got.length >= 150));
     expect(most).toBe(3);
     for (const client of clients) {
       expect(client.numbers).toEqual(numbers(150));

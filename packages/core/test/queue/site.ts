@@ -5,6 +5,7 @@
 
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
+import { Slices } from "@amqp/util";
 import { expect } from "vitest";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
@@ -256,6 +257,7 @@ export class Cursor {
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),
       checkpoints: new CheckpointPace(SYSTEM_CLOCK),
       steps: new StepPace(SYSTEM_CLOCK),
+      slices: new Slices(),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
       deadLetters: { send: async () => true },

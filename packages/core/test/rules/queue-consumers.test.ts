@@ -168,7 +168,7 @@ describe("gateways", () => {
 
   it("counts the deliveries of a dead gateway as failed, and ends its consumers", () => {
     const queue = withRemoteConsumer().publish(1).get();
-    queue.state.sessions.evict(queue.remote);
+    Array.from(queue.state.sessions.evict(queue.remote));
     expect([queue.ready, queue.state.consumers.size, queue.remote.held]).toEqual([[1, 2, 3], 0, 0]);
     expect(queue.entry(1)).toMatchObject({ isSeen: true, failures: 1 });
   });

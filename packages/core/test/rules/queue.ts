@@ -140,7 +140,7 @@ export class TestQueue {
 
   join(report: Partial<JoinEvent>, gateway = this.remote): this {
     const empty = { consumers: [], held: [], acknowledged: [], settled: [], highest: [] };
-    this.state.sessions.join(gateway, { type: "join", origin: gateway.origin, ...empty, ...report });
+    Array.from(this.state.sessions.join(gateway, { type: "join", origin: gateway.origin, ...empty, ...report }));
     return this;
   }
 

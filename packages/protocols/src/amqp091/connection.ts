@@ -561,7 +561,8 @@ export class Connection
     if (this.#answered !== undefined && channels.some(({ unacked }) => unacked.size > 0)) {
       await atMost(this.limits.settling, this.#answered);
     }
-    const unacked: Delivery[] = channels.flatMap((channel) => channel.takeUnacked());
+    // `flatMap` takes ten times as long for a million deliveries.
+    const unacked = ([] as Delivery[]).concat(...channels.map((channel) => channel.takeUnacked()));
     this.traffic.channels -= this.#channels.size;
     this.#channels.clear();
     const client = this.#client;

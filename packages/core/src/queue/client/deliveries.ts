@@ -3,9 +3,11 @@
  * the owner. This is the hot path: no promise, no closure, one object a delivery.
  *
  * Nothing is settled without the lease, since the message may belong to another client by then.
+ * Many settlements at once are passed on in slices. Every front end settles here, so none has to slice them itself.
  */
 import type { Queue } from "@amqp/topology";
 import { fromSubject, toName } from "@amqp/translator";
+import { Fifo } from "@amqp/util";
 import { deathBy } from "../../policies/effective.ts";
 import type { Outcome } from "../../ports/message.ts";
 import type { DeliverEvent, Message } from "../protocol.ts";
@@ -22,6 +24,10 @@ interface Address {
   readonly routingKey: string;
 }
 
+interface SlicedSettlements extends PromiseWithResolvers<void> {
+  readonly deliveries: Fifo<UnackedDelivery>;
+}
+
 export class Deliveries implements Settler {
   readonly unacked: UnackedDeliveries;
   readonly traffic: QueueTraffic;
@@ -35,6 +41,8 @@ export class Deliveries implements Settler {
   readonly #isQuorum: boolean;
   /** Ended while the lease was lapsed. */
   #postponed: (readonly [UnackedDelivery, Outcome])[] = [];
+  /** The settlements that wait for a later slice. */
+  #sliced: SlicedSettlements | undefined;
   /** The deliveries without acknowledgement of this turn of the event loop. */
   #unwritten: UnackedDelivery[] | undefined;
   #written: Promise<void> | undefined;
@@ -57,6 +65,11 @@ export class Deliveries implements Settler {
   /** Resolves when the deliveries without acknowledgement until now are acknowledged; undefined if they are. */
   get written(): Promise<void> | undefined {
     return this.#written;
+  }
+
+  /** Resolves when no settlement waits for a later slice; undefined if none does. */
+  get settling(): Promise<void> | undefined {
+    return this.#sliced?.promise;
   }
 
   /** Passes a delivery to its subscription. False if the subscription does not accept the message, which is then removed. */
@@ -111,10 +124,7 @@ export class Deliveries implements Settler {
   }
 
   settled(delivery: UnackedDelivery, outcome: Outcome): void {
-    this.traffic.countSettlement(delivery, outcome);
-    const isReturned = outcome !== "complete" && outcome !== "discard";
-    if (isReturned && this.#isQuorum && this.retries.delay(delivery, outcome)) return;
-    this.#end(delivery, outcome);
+    this.#endInTurn(delivery, outcome);
   }
 
   /** There is a lease again after a lapse. `areVoid`: the deliveries may have gone to other clients meanwhile. */
@@ -128,7 +138,56 @@ export class Deliveries implements Settler {
 
   resume(): void {
     if (this.#postponed.length === 0 || !this.#context.peers.holdsLease) return;
-    for (const [delivery, outcome] of this.#postponed.splice(0)) this.#end(delivery, outcome);
+    for (const [delivery, outcome] of this.#postponed.splice(0)) {
+      delivery.wasPostponed = true;
+      this.#endInTurn(delivery, outcome);
+    }
+  }
+
+  /** Ends the delivery behind the earlier ones: now, or in a later slice. */
+  #endInTurn(delivery: UnackedDelivery, outcome: Outcome): void {
+    const { slices } = this.#context;
+    if (this.#sliced === undefined) {
+      if (slices.admit()) {
+        this.#countAndEnd(delivery, outcome);
+        return;
+      }
+      const sliced: SlicedSettlements = { ...Promise.withResolvers<void>(), deliveries: new Fifo() };
+      this.#sliced = sliced;
+      this.#owner.beginSlices();
+      slices.later(() => this.#endSlice(sliced));
+    }
+    delivery.lapse ??= "waits";
+    delivery.outcome = outcome;
+    delivery.settling = this.#sliced.promise;
+    this.#sliced.deliveries.push(delivery);
+  }
+
+  #endSlice(sliced: SlicedSettlements): void {
+    const { slices } = this.#context;
+    const { deliveries } = sliced;
+    // The lease may have lapsed and returned since the previous slice.
+    this.resume();
+    while (deliveries.length > 0 && slices.admit()) {
+      const delivery = deliveries.shift() as UnackedDelivery;
+      this.#countAndEnd(delivery, delivery.outcome as Outcome);
+    }
+    if (deliveries.length > 0) {
+      slices.later(() => this.#endSlice(sliced));
+      return;
+    }
+    this.#sliced = undefined;
+    this.#owner.endSlices();
+    sliced.resolve();
+  }
+
+  #countAndEnd(delivery: UnackedDelivery, outcome: Outcome): void {
+    if (!delivery.wasPostponed) {
+      this.traffic.countSettlement(delivery, outcome);
+      const isReturned = outcome !== "complete" && outcome !== "discard";
+      if (isReturned && this.#isQuorum && delivery.lapse !== "void" && this.retries.delay(delivery, outcome)) return;
+    }
+    this.#end(delivery, outcome);
   }
 
   #beginBatch(): void {

@@ -229,7 +229,7 @@ export class LocalQueue implements OwnerListener {
     const mayRest = this.claim.owner?.isDormant === true && this.#reservation === undefined;
     if (++this.#ticks % DORMANT_TICKS !== 0 && mayRest) return;
     this.deliveries.resume();
-    this.deliveries.unacked.compact();
+    this.deliveries.unacked.newMessages.compact(this.#context.slices);
     // A credit that shrinks wakes nobody.
     const mayReceive = !this.deliveries.unacked.memory.isExhausted;
     for (const subscription of this.#subscriptions.values())
@@ -271,6 +271,7 @@ export class LocalQueue implements OwnerListener {
     this.owner.abandonRequests();
     await this.deliveries.written;
     for (const delivery of [...this.deliveries.unacked.values()]) delivery.settle("requeue");
+    await this.deliveries.settling;
     if (this.owner.isUnconfirmed && this.#context.jetstream.isConnected)
       await within(this.#context.clock, STOP_TIMEOUT_MS, this.confirmed());
     this.#end();

@@ -68,6 +68,8 @@ export class OwnerClient {
   readonly #requests: Map<number, Pending> = new Map();
   #session: OpenSession | undefined;
   #outbox: GatewayEvent[] = [];
+  /** Set while settlements are sent in slices: the requests that must not overtake them. */
+  #heldBack: GatewayEvent[] | undefined;
   #isScheduled: boolean = false;
   #isJoining: boolean = false;
   #isClosed: boolean = false;
@@ -108,8 +110,22 @@ export class OwnerClient {
       this.#connect();
       return;
     }
-    this.#outbox.push(event);
+    if (event.type === "request" && this.#heldBack !== undefined) this.#heldBack.push(event);
+    else this.#outbox.push(event);
     this.#schedule();
+  }
+
+  /** Until {@link endSlices}, the owner delivers nothing and gets no request, so that many settlements take effect as one. */
+  beginSlices(): void {
+    this.#heldBack = [];
+    this.send({ type: "slicing", isSlicing: true });
+  }
+
+  endSlices(): void {
+    const requests = this.#heldBack ?? [];
+    this.#heldBack = undefined;
+    this.send({ type: "slicing", isSlicing: false });
+    for (const request of requests) this.send(request);
   }
 
   acknowledge(sequence: number): void {
@@ -301,11 +317,12 @@ export class OwnerClient {
     this.#silentTicks = 0;
     this.#changes++;
     this.#outbox = [this.#listener.join()];
+    if (this.#heldBack !== undefined) this.beginSlices();
     this.#flushCredit();
     this.#discardAborted();
     for (const pending of this.#requests.values()) {
       pending.deliveries = [];
-      this.#outbox.push(pending.event);
+      (this.#heldBack ?? this.#outbox).push(pending.event);
     }
     this.#schedule();
   }

@@ -2,7 +2,7 @@
 
 import type { Delivery, MessageFormat, Outcome, Properties } from "../../ports/message.ts";
 import type { HeldReport } from "../../ports/reports.ts";
-import { keepOwnBytes } from "../../util/own-bytes.ts";
+import { NewMessages } from "../../util/own-bytes.ts";
 import { type DeliverEvent, type DeliveryReport, type JoinEvent, type SettleEvent, toBase64 } from "../protocol.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import { DELIVERY_OVERHEAD_BYTES, MemoryShare } from "./memory-budget.ts";
@@ -11,6 +11,8 @@ import { UnstoredSettlements } from "./unstored.ts";
 
 /** The latest requeues and rejections that are remembered. An owner that misses an older requeue still redelivers its message. */
 const MAX_REMEMBERED_SETTLEMENTS = 4_096;
+/** Finding the oldest key of a map passes all deleted ones, so the map grows to this multiple before it is trimmed. */
+const TRIM_RATIO = 1.25;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -42,6 +44,11 @@ export class UnackedDelivery implements Delivery {
   memoryBytes: number;
   isAmended: boolean = false;
   lapse: Delivery["lapse"];
+  settling: Delivery["settling"];
+  /** Set while its settlement waits for a later slice. */
+  outcome: Outcome | undefined;
+  /** Its settlement has waited for a lease, and was counted before that. */
+  wasPostponed: boolean = false;
   holder: Delivery["holder"];
   returnCause: Delivery["returnCause"];
   readonly bodyBytes: number;
@@ -124,7 +131,7 @@ export class UnackedDeliveries {
   readonly #bySequence: Map<number, UnackedDelivery> = new Map();
   readonly #settled: Map<number, SettleEvent> = new Map();
   readonly #highest: Map<string, number> = new Map();
-  #mayHaveViews: boolean = false;
+  readonly newMessages: NewMessages<UnackedDelivery> = new NewMessages(this.#bySequence, (held) => held);
 
   constructor(acks: RecentAcks) {
     this.#acks = acks;
@@ -157,14 +164,7 @@ export class UnackedDeliveries {
     if (held.memoryBytes === 0) return;
     this.count++;
     this.memory.take(held.memoryBytes);
-    this.#mayHaveViews = true;
-  }
-
-  /** Makes the deliveries take no more memory than they are charged for. */
-  compact(): void {
-    if (!this.#mayHaveViews) return;
-    this.#mayHaveViews = false;
-    for (const held of this.values()) keepOwnBytes(held);
+    this.newMessages.add(held.sequence);
   }
 
   /** The delivery has dropped its content. */
@@ -188,7 +188,7 @@ export class UnackedDeliveries {
     const properties = held.isAmended ? toBase64(held.properties) : undefined;
     const event = { type: "settle", ...toReport(held), outcome, properties } as const;
     this.#settled.set(held.sequence, event);
-    if (this.#settled.size > MAX_REMEMBERED_SETTLEMENTS) this.#settled.delete(this.#settled.keys().next().value ?? 0);
+    if (this.#settled.size > MAX_REMEMBERED_SETTLEMENTS * TRIM_RATIO) this.#forgetOldSettlements();
     if (outcome === "discard") this.unstored.add(event);
     return event;
   }
@@ -208,17 +208,23 @@ export class UnackedDeliveries {
   byHolder(queue: string, listed: number, traffic: QueueTraffic): HeldReport[] {
     if (this.count === 0) return [];
     const now = Math.trunc(performance.now());
-    const pending = [...this.values()].filter(({ isPending }) => isPending);
-    return [...Map.groupBy(pending, ({ holder }) => holder)].map(([holder, held]) => ({
+    const groups = new Map<Delivery["holder"], { readonly held: UnackedDelivery[]; bytes: number }>();
+    for (const delivery of this.values()) {
+      if (!delivery.isPending) continue;
+      const group = groups.get(delivery.holder) ?? { held: [], bytes: 0 };
+      if (group.held.push(delivery) === 1) groups.set(delivery.holder, group);
+      group.bytes += delivery.bodyBytes;
+    }
+    return [...groups].map(([holder, { held, bytes }]) => ({
       queue,
       ...holder,
       ...traffic.progressOf(held),
       count: held.length,
-      bytes: held.reduce((all, { bodyBytes }) => all + bodyBytes, 0),
-      oldest: held.slice(0, listed).map(({ sequence, routingKey, bodyBytes: bytes, deliveredAt }) => ({
+      bytes,
+      oldest: held.slice(0, listed).map(({ sequence, routingKey, bodyBytes, deliveredAt }) => ({
         sequence,
         routingKey,
-        bytes,
+        bytes: bodyBytes,
         heldMs: now - deliveredAt,
       })),
     }));
@@ -230,6 +236,13 @@ export class UnackedDeliveries {
     this.#bySequence.clear();
     this.count = 0;
     this.memory.release();
+  }
+
+  #forgetOldSettlements(): void {
+    for (const sequence of this.#settled.keys()) {
+      if (this.#settled.size <= MAX_REMEMBERED_SETTLEMENTS) return;
+      this.#settled.delete(sequence);
+    }
   }
 
   #remove(held: UnackedDelivery): boolean {

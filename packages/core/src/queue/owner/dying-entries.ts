@@ -1,55 +1,86 @@
 /** Turns the messages that the state gives up into dead letters, and removes each when its dead letter is stored. */
 
 import { untilDone } from "@amqp/jetstream/util";
-import type { Queue } from "@amqp/topology";
+import type { DeadLetterPolicy, Queue } from "@amqp/topology";
 import { fromSubject } from "@amqp/translator";
+import { Fifo } from "@amqp/util";
 import type { DeathReason } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
+import { LOOK_AHEAD } from "../state/pull-policy.ts";
 import type { Entry } from "../state/view.ts";
-import type { QueueParts } from "./storage.ts";
+import { loadSome } from "./evicted.ts";
+import type { LevelStorage, QueueParts } from "./storage.ts";
 
 const RETRY_DELAY_MS = 1_000;
+/** The dead letters that are stored at once. The others wait in order, so a million rejections cause no pause. */
+const MAX_ATTEMPTS = 1_000;
 
 export class DyingEntries {
   readonly #parts: QueueParts;
   readonly #type: Queue["type"];
   /** Resolve when a dead letter is stored, or starts to wait for a target queue. */
   readonly #attempts: Set<Promise<void>> = new Set();
-  #loading: Promise<unknown> = Promise.resolve();
+  /** A function is called when the entries before it have begun their attempts. */
+  readonly #waiting: Fifo<Entry | (() => void)> = new Fifo();
+  /** As of the latest death, so that removing the policy does not drop the dead letters that wait. */
+  #policy: DeadLetterPolicy | undefined;
+  #isLoading: boolean = false;
 
   constructor(parts: QueueParts, type: Queue["type"]) {
     this.#parts = parts;
     this.#type = type;
   }
 
-  send(entry: Entry, reason: DeathReason): void {
-    const { promise: attempt, resolve } = Promise.withResolvers<void>();
-    const attempted = (): void => {
-      this.#attempts.delete(attempt);
-      resolve();
-    };
-    this.#attempts.add(attempt);
-    void this.#send(entry, reason, attempted).then(attempted);
+  send(entry: Entry): void {
+    this.#policy = this.#parts.state.policy?.deadLetter;
+    this.#waiting.push(entry);
+    this.#beginNext();
   }
 
   /** Resolves when the messages that were given up until now are removed or wait for a target queue, or after the timeout. */
   async sent(timeoutMs: number): Promise<void> {
-    if (this.#attempts.size > 0) await within(this.#parts.clock, timeoutMs, Promise.all(this.#attempts));
+    if (this.#attempts.size + this.#waiting.length === 0) return;
+    const attempted = new Promise((resolve) => this.#waiting.push(() => resolve(Promise.all(this.#attempts))));
+    this.#beginNext();
+    await within(this.#parts.clock, timeoutMs, attempted);
   }
 
-  async #send(entry: Entry, reason: DeathReason, parked: () => void): Promise<void> {
+  #isHeld(entry: Entry): boolean {
+    return this.#parts.state.ledger.has(entry) && !this.#parts.hasEnded();
+  }
+
+  #beginNext(): void {
+    while (this.#waiting.length > 0 && !this.#isLoading && this.#attempts.size < MAX_ATTEMPTS) {
+      const next = this.#waiting.peek() as Entry | (() => void);
+      if (typeof next === "object" && next.message === undefined && this.#isHeld(next)) {
+        void this.#load(next);
+        return;
+      }
+      this.#waiting.shift();
+      if (typeof next === "function") next();
+      else if (this.#isHeld(next)) this.#begin(next);
+    }
+  }
+
+  #begin(entry: Entry): void {
+    const { promise: attempt, resolve } = Promise.withResolvers<void>();
+    const attempted = (): void => {
+      this.#attempts.delete(attempt);
+      resolve();
+      this.#beginNext();
+    };
+    this.#attempts.add(attempt);
+    void this.#send(entry, attempted).then(attempted);
+  }
+
+  async #send(entry: Entry, parked: () => void): Promise<void> {
     const { state, topology, deadLetters, codec, acks } = this.#parts;
-    const isHeld = (): boolean => state.ledger.has(entry) && !this.#parts.hasEnded();
-    const policy = state.policy?.deadLetter;
-    const message = entry.message ?? (await this.#load(entry, isHeld));
-    if (!isHeld()) return;
-    if (message === undefined)
-      return this.#parts
-        .storages()
-        .find(({ level }) => level === entry.level)
-        ?.unreadable(entry);
+    const isHeld = (): boolean => this.#isHeld(entry);
+    const policy = this.#policy;
+    const message = entry.message as Message;
+    const reason = entry.death as DeathReason;
     const address = fromSubject(message.routed?.origin ?? message.subject, topology.root);
     if (address !== undefined && policy !== undefined) {
       const { format, body, routed } = message;
@@ -74,19 +105,30 @@ export class DyingEntries {
     this.#parts.changed();
   }
 
-  /** Reads an entry's message from the stream. Reads run one at a time, which keeps their order. */
-  #load({ sequence, level }: Entry, isWanted: () => boolean): Promise<Message | undefined> {
-    const { jetstream, log } = this.#parts;
+  /** Reads the messages of the first waiting entries from the stream. */
+  async #load(first: Entry): Promise<void> {
+    const { level } = first;
+    const { log } = this.#parts;
+    const storage = this.#parts.storages().find((each) => each.level === level) as LevelStorage;
     const task = {
       name: "dead-letter",
       failure: "a dead letter was not stored",
       fields: { queue: shownName(level.name) },
       log,
     };
-    const loading = this.#loading.then(() =>
-      untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted }, () => jetstream.readMessage(sequence)),
+    const entries: Entry[] = [];
+    let bytes = 0;
+    for (let index = 0; index < LOOK_AHEAD.messages && bytes < LOOK_AHEAD.bytes; index++) {
+      const entry = this.#waiting.peek(index);
+      if (typeof entry !== "object" || entry.level !== level || entry.message !== undefined) continue;
+      entries.push(entry);
+      bytes += entry.bodyBytes;
+    }
+    this.#isLoading = true;
+    await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: () => this.#isHeld(first) }, () =>
+      loadSome(this.#parts, storage, entries, () => true),
     );
-    this.#loading = loading;
-    return loading;
+    this.#isLoading = false;
+    this.#beginNext();
   }
 }

@@ -18,6 +18,8 @@ export class Session {
   /** Known from its first event. */
   gateway: Gateway | undefined;
   isOpen: boolean = true;
+  /** The gateway is sending its settlements in slices. */
+  isSlicing: boolean = false;
   /** Resolves when the latest get that took a message is answered. */
   latestGet: Promise<unknown> | undefined;
   readonly #send: (events: readonly OwnerEvent[]) => void;
@@ -58,6 +60,11 @@ export class Session {
     this.#receivedBytes = bytes;
   }
 
+  /** Tells the gateway that the owner is alive, although it does not answer yet. */
+  keepAlive(): void {
+    if (this.isOpen) this.#send([]);
+  }
+
   flush(): void {
     const events = this.#outbox;
     if (events.length === 0) return;
@@ -73,7 +80,7 @@ export class Gateways {
   readonly #queue: string;
   readonly #status: TaskStatus;
   readonly #isShared: boolean;
-  readonly #evicted: (gateway: Gateway, held: number) => void;
+  readonly #evicted: (gateway: Gateway) => void;
   /** Replicas that have joined, or have said that they have nothing to report. */
   readonly #reported: Set<string> = new Set();
   /** Another process has joined at some time. Most owners serve only their own. */
@@ -82,13 +89,19 @@ export class Gateways {
   #isEvicting: boolean = false;
 
   /** `isShared`: the clients of other replicas may have used the queue. */
-  constructor(parts: OwnerParts, queue: string, isShared: boolean, evicted: (gateway: Gateway, held: number) => void) {
+  constructor(parts: OwnerParts, queue: string, isShared: boolean, evicted: (gateway: Gateway) => void) {
     this.#parts = parts;
     this.#queue = queue;
     this.#isShared = isShared;
     this.#evicted = evicted;
     const failure = "recovering the messages of a stopped gateway failed";
     this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue: shownName(queue) }, log: parts.log });
+  }
+
+  /** Whether a gateway is in the middle of its settlements. A message that is delivered now could overtake requeued ones. */
+  get areSlicing(): boolean {
+    for (const { isSlicing } of this.sessions.values()) if (isSlicing) return true;
+    return false;
   }
 
   /** The session replaces any earlier one of that origin. */
@@ -133,18 +146,16 @@ export class Gateways {
   }
 
   async #evict(): Promise<void> {
-    const { peers, state } = this.#parts;
+    const { peers } = this.#parts;
     await peers.untilReturned();
     const dead = this.#dead();
     const areDead = (): boolean => dead.every((gateway) => this.#dead().includes(gateway));
     if (dead.some(({ held }) => held > 0) && !(await peers.disown(areDead))) return;
     if (!areDead() || this.#parts.hasEnded()) return;
     for (const gateway of dead) {
-      const { held } = gateway;
       (this.sessions.get(gateway) as Session).isOpen = false;
       this.sessions.delete(gateway);
-      state.sessions.evict(gateway);
-      this.#evicted(gateway, held);
+      this.#evicted(gateway);
     }
   }
 

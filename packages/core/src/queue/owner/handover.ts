@@ -9,6 +9,7 @@
 import type { Handover } from "@amqp/topology";
 import type { ConsumerState } from "../../ports/jetstream.ts";
 import { toBase64 } from "../protocol.ts";
+import { MAX_FAILURE_COUNTS } from "../state/progress.ts";
 import type { Mark } from "../state/queue-state.ts";
 import type { Level, StateView } from "../state/view.ts";
 
@@ -32,7 +33,8 @@ export function toHandover(
     if (time > 0 && death !== undefined) deaths.push([sequence, time, level.name, death]);
     if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
     if (time > 0 && properties !== undefined) marks.set(sequence, [sequence, time, failures, toBase64(properties)]);
-    else if (time > 0 && failures > 0) marks.set(sequence, [sequence, time, failures]);
+    else if (time > 0 && failures > 0 && marks.size < MAX_FAILURE_COUNTS)
+      marks.set(sequence, [sequence, time, failures]);
   }
   const levels = state.levels.map((level): Handover["levels"][number] => {
     const { name, progress, consumerCreated } = level;

@@ -113,6 +113,10 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.storages().map((storage) => reads.readAll(storage, end)));
       state.endPurge(parts.clock.now());
+      while (state.isInterrupted) {
+        await parts.serving();
+        state.endPurge(parts.clock.now());
+      }
       parts.discards?.record({ kind: "queue", name: parts.name, reason: "purged", messages: count + purged() });
       if (!(await settled()))
         throw new JetStreamUnavailable("NATS has no room to store the purge, which a restart may undo");
@@ -142,7 +146,8 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     },
     remove: async ({ sequence, isDiscard }) => {
       await parts.serving();
-      const message = state.ledger.entries.get(sequence)?.message;
+      const entry = state.ledger.entries.get(sequence);
+      const message = entry?.message ?? entry?.envelope;
       if (!state.sessions.remove(sequence)) return false;
       if (isDiscard) parts.discards?.record({ kind: "queue", name: parts.name, reason: "removed", message });
       parts.changed();

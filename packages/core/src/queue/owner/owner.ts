@@ -28,6 +28,7 @@ import { ConsumerStorage } from "./consumer/consumer-storage.ts";
 import { DyingEntries } from "./dying-entries.ts";
 import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
+import { Inbox } from "./inbox.ts";
 import { Limits } from "./limits.ts";
 import { type OperationParts, toOperations } from "./operations.ts";
 import { ReaderStorage } from "./reader/reader-storage.ts";
@@ -65,6 +66,7 @@ export class Owner {
   readonly #inheritance: Inheritance;
   readonly #parts: OperationParts;
   readonly #gateways: Gateways;
+  readonly #inbox: Inbox;
   readonly #storages: Map<Level, LevelStorage> = new Map();
   readonly #failed: (error: Error) => void;
   /** Its cached messages count in {@link PROCESS_CACHE} for as long. */
@@ -94,13 +96,17 @@ export class Owner {
       PROCESS_CACHE,
       inheritance.handovers.flatMap(({ deaths = [] }) => deaths),
     );
+    this.#inbox = new Inbox(context.slices, {
+      hasEnded: () => this.#hasEnded,
+      interruptionChanged: () => this.resync(),
+    });
     const parts: QueueParts = {
       ...context,
       state: this.state,
       acks: inheritance.acks,
       conditions: new Conditions(clock),
       storages: () => this.#ordered,
-      isActive: () => !this.#hasEnded && jetstream.isConnected && peers.holdsLease,
+      isActive: () => !this.#hasEnded && !this.#inbox.isInterrupted && jetstream.isConnected && peers.holdsLease,
       hasEnded: () => this.#hasEnded,
       changed: () => this.#changed(),
       serving: () => this.#serving(),
@@ -110,11 +116,9 @@ export class Owner {
     const limits = new Limits(parts, reads);
     const letters = new DyingEntries(parts, queue.type);
     this.#parts = { ...parts, name: queue.name, reads, limits, letters };
-    this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway, held) => {
-      limits.release(gateway);
-      // A transaction may have acknowledged some of them.
-      if (held > 0) this.resync();
-    });
+    this.#gateways = new Gateways(parts, queue.name, queue.exclusive === null, (gateway) =>
+      this.#inbox.add(this.#evict(gateway)),
+    );
     for (const record of [queue, ...topology.levelsOf(queue)]) this.recordChanged(record);
   }
 
@@ -186,14 +190,15 @@ export class Owner {
 
   receive(session: Session, events: readonly GatewayEvent[]): void {
     if (this.#hasEnded || !this.state.verify()) return;
-    for (const event of events) if (session.isOpen) this.#handle(session, event);
-    this.#changed();
+    this.#inbox.add(this.#handle(session, events));
   }
 
   /** Once a second. */
   tick(): void {
     this.#gateways.evictDead();
-    this.state.ledger.compact();
+    this.state.dropIdleBodies(this.#parts.clock.now());
+    this.state.ledger.newMessages.compact(this.#parts.slices);
+    if (this.#inbox.isInterrupted) for (const session of this.#gateways.sessions.values()) session.keepAlive();
     if (!this.#parts.isActive()) return;
     for (const storage of this.#ordered) storage.tick();
     this.#parts.limits.tick();
@@ -203,20 +208,27 @@ export class Owner {
       !this.state.needsBacklog &&
       this.#ordered.every(({ isDormant }) => isDormant);
     const round = (this.#ticks++ * PROGRESS_PARTS) / PROGRESS_TICKS;
-    if (!Number.isInteger(round) || round === 0) return;
-    for (const { sequence, ackSubject, level } of this.state.ledger.entries.values())
-      if (
-        sequence % PROGRESS_PARTS === round % PROGRESS_PARTS &&
-        ackSubject !== undefined &&
-        this.#storages.get(level)?.usesReader === false
-      )
-        this.#parts.jetstream.settle(ackSubject, "progress");
+    if (Number.isInteger(round) && round > 0) this.#reportProgress(round % PROGRESS_PARTS);
+  }
+
+  /** Restarts JetStream's ack wait for one part of the entries. */
+  #reportProgress(part: number): void {
+    const { slices, jetstream, isActive } = this.#parts;
+    const { ledger } = this.state;
+    for (const { level, usesReader } of this.#ordered) {
+      if (usesReader || ledger.entries.size === 0) continue;
+      void slices.forEach(ledger.entriesOf(level), (entry) => {
+        if (entry.sequence % PROGRESS_PARTS !== part || entry.ackSubject === undefined) return;
+        if (ledger.has(entry) && isActive()) jetstream.settle(entry.ackSubject, "progress");
+      });
+    }
   }
 
   /** Stops delivering, completes what is under way, and ends. Undefined if the previous handover still holds. */
   async stop(): Promise<Handover | undefined> {
     const { letters, clock, conditions } = this.#parts;
     this.#pauses++;
+    if (this.#inbox.isInterrupted) await conditions.until(() => !this.#inbox.isInterrupted, STOP_TIMEOUT_MS);
     const stoppedAt = new Map<Level, number | undefined>();
     const cutOff = new Set<Level>();
     const finish = async (storage: LevelStorage): Promise<void> => {
@@ -305,16 +317,28 @@ export class Owner {
     return level;
   }
 
-  #handle(session: Session, event: GatewayEvent): void {
-    if (event.type === "join") this.#join(session, event);
-    else if (session.gateway !== undefined) this.#apply(session, session.gateway, event);
+  *#handle(session: Session, events: readonly GatewayEvent[]): Generator<void> {
+    for (const event of events) {
+      if (!session.isOpen) break;
+      if (event.type === "join") yield* this.#join(session, event);
+      else if (session.gateway !== undefined) this.#apply(session, session.gateway, event);
+    }
+    this.#changed();
   }
 
-  #join(session: Session, event: JoinEvent): void {
+  *#evict(gateway: Gateway): Generator<void> {
+    const { held } = gateway;
+    yield* this.state.sessions.evict(gateway);
+    this.#parts.limits.release(gateway);
+    // A transaction may have acknowledged some of them.
+    if (held > 0) this.resync();
+  }
+
+  *#join(session: Session, event: JoinEvent): Generator<void> {
     const gateway = this.#gateways.join(session, event.origin);
     const isKnown = gateway.held + event.held.length + event.settled.length === 0;
     this.#parts.limits.release(gateway);
-    this.state.sessions.join(gateway, event);
+    yield* this.state.sessions.join(gateway, event);
     // A rebuilt consumer would count the messages that this gateway's clients have acknowledged.
     if (!isKnown || this.state.levels.some((level) => level.isSynced && level.highestDelivered > level.position))
       this.resync();
@@ -339,6 +363,9 @@ export class Owner {
         break;
       case "cancel":
         sessions.cancel(gateway, event.consumer, event.received);
+        break;
+      case "slicing":
+        session.isSlicing = event.isSlicing;
         break;
       case "release":
         this.#parts.limits.release(gateway, event.id);
@@ -374,9 +401,10 @@ export class Owner {
     const sessionOf = (gateway: Gateway): Session => this.#gateways.sessions.get(gateway) as Session;
     return {
       settle: (entry, how) => this.#storages.get(entry.level)?.settle(entry, how),
-      deadLetter: (entry, reason) => this.#parts.letters.send(entry, reason),
-      dropped: ({ message }, reason) =>
-        this.#parts.discards?.record({ kind: "queue", name: this.#queue.name, reason, message }),
+      deadLetter: (entry) => this.#parts.letters.send(entry),
+      mayDrop: () => this.#mayDrop(),
+      dropped: ({ message, envelope }, reason) =>
+        this.#parts.discards?.record({ kind: "queue", name: this.#queue.name, reason, message: message ?? envelope }),
       damaged: (error) => {
         this.#hasEnded = true;
         this.#parts.clock.soon(() => this.#failed(error));
@@ -404,7 +432,18 @@ export class Owner {
     };
   }
 
+  #mayDrop(): boolean {
+    const { slices } = this.#parts;
+    if (slices.admit()) return true;
+    slices.later(() => {
+      this.state.resume();
+      this.#step();
+    });
+    return false;
+  }
+
   get #isServing(): boolean {
+    if (this.state.isInterrupted || this.#gateways.areSlicing) return false;
     return this.#pauses === 0 && this.state.levels.every(({ isSynced }) => isSynced) && this.#parts.isActive();
   }
 
@@ -421,6 +460,7 @@ export class Owner {
       await conditions.until(() => this.#isServing || this.#hasEnded, REPAIR_WAIT_MS / 4);
     }
     this.#advance();
+    if (this.state.isInterrupted) await this.#serving();
   }
 
   async #whilePaused<T>(task: () => Promise<T>): Promise<T> {
@@ -455,6 +495,7 @@ export class Owner {
     const now = clock.now();
     const before = state.delivered + state.ledger.removed + state.ledger.dying;
     state.advance(now);
+    if (state.isInterrupted) return;
     for (const storage of this.#ordered) storage.request(now);
     if (state.awaited !== undefined && state.consumers.turns.wanted(1) > 0)
       for (const storage of this.#ordered.slice(0, -1))

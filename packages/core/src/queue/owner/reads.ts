@@ -104,8 +104,9 @@ export class Reads {
     if (state.isWatched && !isQuick) await this.#readHead(storage, end);
     for (;;) {
       const count = await storage.count(end, isQuick);
-      if (count !== "expired") return count;
-      await this.#readHead(storage, end);
+      if (count === "expired") await this.#readHead(storage, end);
+      else if (state.isInterrupted) await this.#parts.serving();
+      else return count;
     }
   }
 
@@ -142,9 +143,11 @@ export class Reads {
         if (!isWanted()) break;
         const result = state.take(level, gateway, consumer, { count: count - taken, request, now: clock.now() });
         taken += result.taken;
+        if (state.isInterrupted) continue;
         if (taken === count || result.isSpent || (isExhausted && result.blocker === undefined)) break;
         const skipped = level.ready.length;
-        if (state.delivered >= owedUpTo) reserve(skipped + count - taken);
+        // The body of a blocker is read only while a consumer or a reservation wants it.
+        if (state.delivered >= owedUpTo || result.blocker?.envelope !== undefined) reserve(skipped + count - taken);
         const isDue = (): boolean => level.ready.length > skipped || (reserved === 0 && state.delivered >= owedUpTo);
         if (result.blocker !== undefined) await this.#untilUnblocked(result.blocker);
         else isExhausted = !(await this.reach(storage, end, skipped * 2 + count - taken, isDue));

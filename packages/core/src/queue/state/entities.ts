@@ -1,5 +1,6 @@
 /** What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them. */
 import { Fifo } from "@amqp/util";
+import type { DiscardedMessage } from "../../ports/discards.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import type { ConsumerSpec, Message } from "../protocol.ts";
 import { Backlog } from "./backlog.ts";
@@ -17,6 +18,8 @@ export class Entry {
   ackSubject: string | undefined;
   /** Undefined before it has arrived, and above the memory budget. */
   message: Message | undefined;
+  /** Stands for {@link message} in an idle queue, which keeps no large bodies. */
+  envelope: DiscardedMessage | undefined;
   /** The part of the memory budget that {@link message} takes. */
   cachedBytes: number = 0;
   bodyBytes: number = 0;
@@ -51,6 +54,11 @@ export class Entry {
 
   get isReady(): boolean {
     return this.holder === undefined && this.death === undefined;
+  }
+
+  /** The memory budget has kept nothing of its message. */
+  get isEvicted(): boolean {
+    return this.message === undefined && this.envelope === undefined;
   }
 
   /** Later messages wait for one that is not. */

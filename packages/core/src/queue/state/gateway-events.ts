@@ -31,8 +31,8 @@ export class GatewayEvents {
     this.#parts = parts;
   }
 
-  /** The gateway's report replaces what was known of it. */
-  join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): void {
+  /** Replaces what was known of the gateway with its report. Yields between deliveries, where the caller may end a slice. */
+  *join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): Generator<void> {
     const { ledger, acks } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
     for (const spec of consumers) this.subscribe(gateway, spec);
@@ -56,9 +56,16 @@ export class GatewayEvents {
       if (isNew || event.outcome === "discard") this.#adopt(gateway, event);
       this.settle(gateway, event);
     }
-    const kept = new Set(held.map((report) => this.#adopt(gateway, report)));
-    for (const entry of this.#heldBy(gateway)) {
-      if (kept.has(entry)) continue;
+    const mayHaveLost = gateway.held > 0;
+    const kept = new Set<Entry | undefined>();
+    for (const report of held) {
+      const entry = this.#adopt(gateway, report);
+      if (mayHaveLost) kept.add(entry);
+      yield;
+    }
+    for (const entry of mayHaveLost ? ledger.entries.values() : []) {
+      yield;
+      if (entry.holder !== gateway || kept.has(entry)) continue;
       // It was lost on its way, or its client's settlement is void.
       entry.isSeen ||= entry.sequence <= (seenUpTo.get(entry.level.name) ?? 0);
       ledger.restore(entry);
@@ -123,20 +130,16 @@ export class GatewayEvents {
     if (entry.level.isSynced) effects.settle(entry, "nak");
   }
 
-  /** The gateway is dead: each of its deliveries counts as failed. */
-  evict(gateway: Gateway): void {
+  /** The gateway is dead: each of its deliveries counts as failed. Yields as {@link join} does. */
+  *evict(gateway: Gateway): Generator<void> {
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
-    for (const entry of this.#heldBy(gateway)) {
+    for (const entry of gateway.held > 0 ? this.#parts.ledger.entries.values() : []) {
+      if (entry.holder !== gateway) continue;
       failed(entry, entry.failures + 1);
       entry.isSeen = true;
       this.#parts.ledger.restore(entry);
+      yield;
     }
-  }
-
-  #heldBy(gateway: Gateway): Entry[] {
-    return gateway.held === 0
-      ? []
-      : [...this.#parts.ledger.entries.values()].filter(({ holder }) => holder === gateway);
   }
 
   #complete(entry: Entry): void {
@@ -153,14 +156,12 @@ export class GatewayEvents {
       if (level === undefined || acks.has(report.sequence)) return undefined;
       if (level.isSynced && report.sequence <= level.position) return undefined;
       entry = new Entry(level, report.sequence);
-      ledger.add(entry);
-    }
-    if (!entry.isReady && entry.holder !== gateway) return undefined;
-    ledger.withdraw(entry);
+    } else if (entry.isReady || entry.holder === gateway) ledger.withdraw(entry);
+    else return undefined;
     entry.failures = Math.max(entry.failures, report.failures);
     if (entry.properties === undefined) ledger.amend(entry, fromBase64(report.properties));
     entry.group ??= report.group;
-    ledger.hold(entry, gateway, gateway.consumers.get(report.consumer));
+    ledger.addHeld(entry, gateway, gateway.consumers.get(report.consumer));
     return entry;
   }
 

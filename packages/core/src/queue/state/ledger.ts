@@ -5,7 +5,7 @@
 import { Count } from "@amqp/util";
 import type { Settlement } from "../../ports/jetstream.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
-import { keepOwnBytes } from "../../util/own-bytes.ts";
+import { NewMessages } from "../../util/own-bytes.ts";
 import { bytesOf, type Message } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
 import type { Consumer, Entry, Gateway, Level } from "./entities.ts";
@@ -34,9 +34,12 @@ export interface SharedCache {
 
 export class Ledger {
   readonly entries: Map<number, Entry> = new Map();
+  readonly newMessages: NewMessages<Entry> = new NewMessages(this.entries, ({ message }) => message);
   /** Entries whose dead letters are not stored yet. */
   dying: number = 0;
   removed: number = 0;
+  /** The queue has more than one priority level. */
+  hasLevels: boolean = false;
   /** Some message has not fitted the memory budget. */
   hasEvicted: boolean = false;
   readonly #consumers: Consumers;
@@ -46,7 +49,6 @@ export class Ledger {
   #held = 0;
   #amendedBytes = 0;
   #cachedBytes = 0;
-  #mayHaveViews: boolean = false;
   #shared: SharedCache | undefined;
   /** Its part of the shared cache. */
   readonly #sharedBytes: Count = new Count("cached message bytes");
@@ -72,7 +74,8 @@ export class Ledger {
   }
 
   entriesOf(level: Level): Entry[] {
-    return [...this.entries.values()].filter((entry) => entry.level === level);
+    const entries = [...this.entries.values()];
+    return this.hasLevels ? entries.filter((entry) => entry.level === level) : entries;
   }
 
   has(entry: Entry): boolean {
@@ -88,16 +91,19 @@ export class Ledger {
     const maxBytes = (this.#shared?.bytes ?? 0) + bytes > MAX_SHARED_BYTES ? MIN_CACHED_BYTES : MAX_CACHED_BYTES;
     const fits = isDue || bytes === 0 || this.#cachedBytes + bytes <= maxBytes;
     this.hasEvicted ||= !fits;
+    if (fits && entry.message !== message) this.newMessages.add(entry.sequence);
     entry.message = fits ? message : undefined;
     if (fits) this.#charge(entry, bytes);
-    this.#mayHaveViews = true;
   }
 
-  /** Makes the cached messages take no more memory than they are charged for. */
-  compact(): void {
-    if (!this.#mayHaveViews) return;
-    this.#mayHaveViews = false;
-    for (const { message } of this.entries.values()) if (message !== undefined) keepOwnBytes(message);
+  /** Keeps only the fields that identify the entry's message in a discard. */
+  dropBody(entry: Entry): void {
+    if (entry.message === undefined) return;
+    const { subject, routed, format, properties } = entry.message;
+    entry.envelope = { subject, routed, format, properties: new Uint8Array(properties) };
+    entry.message = undefined;
+    this.#charge(entry, 0);
+    this.hasEvicted = true;
   }
 
   /** From now on, the cached bytes count there instead. */
@@ -124,6 +130,12 @@ export class Ledger {
       if (this.#amendedBytes <= MAX_AMENDED_BYTES) return;
       this.#unamend(oldest);
     }
+  }
+
+  /** A new or withdrawn entry is held by a gateway, which has reported it. */
+  addHeld(entry: Entry, gateway: Gateway, consumer: Consumer | undefined): void {
+    this.entries.set(entry.sequence, entry);
+    this.hold(entry, gateway, consumer);
   }
 
   /** The entry has left the ready list. */

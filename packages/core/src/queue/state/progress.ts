@@ -1,9 +1,20 @@
 /** What a replica knows of the settled messages of one priority level. It outlives the replica's owners of the queue. */
 import type { QueueRecord } from "@amqp/topology";
-import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, type Range, settledUpTo } from "../../ports/checkpoint.ts";
+import {
+  type Checkpoint,
+  isSettled,
+  joinRanges,
+  merged,
+  NO_CHECKPOINT,
+  type Range,
+  settledUpTo,
+} from "../../ports/checkpoint.ts";
 
 /** A checkpoint is void once either of these has changed. */
 type History = Pick<QueueRecord, "epoch" | "restoredAt">;
+
+/** No checkpoint or handover has room for the failures of more messages. Those nearest to the head are kept. */
+export const MAX_FAILURE_COUNTS = 100_000;
 
 export interface Unsettled {
   readonly sequence: number;
@@ -81,13 +92,14 @@ export class Progress {
 
   /** In that range, exactly these messages are unsettled. Outside it, the checkpoint stays as it was. */
   reach([start, position]: Range, unsettled: Unsettled[], seenUpTo: number): void {
-    this.learn({});
+    if (this.#settledSingly.length > 0) this.learn({});
     const before = this.checkpoint;
     const settled: Range[] = [];
-    const failures = new Map([...before.failures].filter(([sequence]) => sequence > position));
+    const failures = new Map<number, number>();
+    for (const [sequence, count] of before.failures) if (sequence > position) failures.set(sequence, count);
     let above = start;
-    for (const { sequence, follows, failures: count } of unsettled.sort((a, b) => a.sequence - b.sequence)) {
-      if (count > 0) failures.set(sequence, count);
+    for (const { sequence, follows, failures: count } of ascending(unsettled)) {
+      if (count > 0 && failures.size < MAX_FAILURE_COUNTS) failures.set(sequence, count);
       if (sequence <= start || sequence > position) continue;
       // Between two neighbours there are only other queues' messages, which need no range.
       if (sequence - 1 > above && (above === 0 || follows !== above)) settled.push([above, sequence - 1]);
@@ -98,6 +110,16 @@ export class Progress {
       if (from < start) settled.push([from, Math.min(until, start)]);
       if (until > position) settled.push([Math.max(from, position), until]);
     }
-    this.checkpoint = merged({ settled, seenUpTo, failures }, NO_CHECKPOINT);
+    this.checkpoint = { settled: joinRanges(settled), seenUpTo, failures };
   }
+}
+
+/** Messages usually arrive in order, and checking that is much faster than a sort. */
+function ascending(unsettled: Unsettled[]): readonly Unsettled[] {
+  let previous = 0;
+  for (const { sequence } of unsettled) {
+    if (sequence < previous) return unsettled.sort((a, b) => a.sequence - b.sequence);
+    previous = sequence;
+  }
+  return unsettled;
 }

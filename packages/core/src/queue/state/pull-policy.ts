@@ -60,7 +60,7 @@ export class PullPolicy {
   demand(level: Level, outstanding: number, now: number): number {
     const { ready } = level;
     // JetStream delivers the requeued messages first, and with them the bodies that were not kept.
-    const supply = ready.at(0)?.message === undefined ? 0 : ready.length;
+    const supply = ready.at(0)?.isEvicted === true ? 0 : ready.length;
     const doomed =
       Math.max(level.purgeUpTo, this.#queue.isCongested ? 0 : level.overflowUpTo) >
       Math.max(level.position, level.skippedUpTo);

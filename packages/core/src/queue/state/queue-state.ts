@@ -17,6 +17,7 @@ import { type CreditEvent, fromBase64, type Message, type Size } from "../protoc
 import { type ConsumerRules, Consumers } from "./consumers.ts";
 import { type Consumer, Entry, type Gateway, Level } from "./entities.ts";
 import { GatewayEvents } from "./gateway-events.ts";
+import { IdleBodies } from "./idle-bodies.ts";
 import { Ledger, type SharedCache, type StorageEffects } from "./ledger.ts";
 import type { Progress } from "./progress.ts";
 import { LOOK_AHEAD, PullPolicy } from "./pull-policy.ts";
@@ -34,6 +35,8 @@ export interface Effects extends StorageEffects {
   activated(consumer: Consumer, isActive: boolean): void;
   /** An expired or overflowing message is about to be removed without a dead letter. */
   dropped?(entry: Entry, reason: DeathReason): void;
+  /** Asked before each removal of a ready message. After false, the state `isInterrupted` until its owner calls `resume`. */
+  mayDrop?(): boolean;
   /** An assertion has failed. Called once. */
   damaged?(error: Error): void;
 }
@@ -78,6 +81,10 @@ export class QueueState {
   #creditSince: number = Number.POSITIVE_INFINITY;
   /** Consumers have credit, and take none of the ready messages. */
   isSearching: boolean = false;
+  /** Expired, purged or overflowing messages are left for a later slice. Nothing is delivered meanwhile. */
+  isInterrupted: boolean = false;
+  readonly #undecided: Set<Entry> = new Set();
+  readonly #idleBodies: IdleBodies = new IdleBodies();
   #isDamaged: boolean = false;
   readonly #pulls: PullPolicy = new PullPolicy(this);
 
@@ -194,9 +201,10 @@ export class QueueState {
     level.isSynced = true;
   }
 
-  /** The message of a ready entry was read from the stream again. */
+  /** The message of a ready or dying entry was read from the stream again. */
   loaded(entry: Entry, message: Message): void {
     this.ledger.cache(entry, message, { isDue: true });
+    this.#idleBodies.cached(entry.bodyBytes);
   }
 
   /** The stream did not return the message of a ready or dying entry. The next takeover brings it again if it exists. */
@@ -229,12 +237,18 @@ export class QueueState {
   addLevel(name: string, priority: number, progress?: Progress): Level {
     const level = new Level(name, priority, progress);
     this.levels = [...this.levels, level].sort((a, b) => b.priority - a.priority);
+    this.ledger.hasLevels = this.levels.length > 1;
     return level;
   }
 
   /** Whether a consumer would take the next message. */
   get hasCredit(): boolean {
     return !this.isSearching && this.consumers.turns.wanted(1) > 0;
+  }
+
+  /** Whether a consumer or a get may take messages. */
+  get hasTakers(): boolean {
+    return this.consumers.size > 0 || this.levels.some(({ reserved }) => reserved > 0);
   }
 
   get isCongested(): boolean {
@@ -295,6 +309,7 @@ export class QueueState {
     }
     if (entry.message === undefined)
       this.ledger.cache(entry, message, { isDue: sequence <= (level.ready.at(0)?.sequence ?? sequence) });
+    this.#idleBodies.cached(message.body.length);
     if (!isFirst) return undefined;
     entry.time = message.time;
     entry.lifetimeMs = this.#inspection.lifetimeOf(message);
@@ -303,6 +318,7 @@ export class QueueState {
     this.#recall(entry, message, known !== undefined);
     if (known === undefined) {
       entry.isUndecided = !isInside;
+      if (!isInside) this.#undecided.add(entry);
       if (sequence <= level.purgeUpTo) entry.fate = "purged";
       else if (sequence <= level.overflowUpTo) entry.fate = "maxlen";
       this.ledger.add(entry);
@@ -321,6 +337,7 @@ export class QueueState {
   /** The bindings are known now. A message that none holds was never in the queue. */
   decided(entry: Entry, { isInside }: { isInside: boolean }): void {
     entry.isUndecided = false;
+    this.#undecided.delete(entry);
     if (isInside || !this.ledger.has(entry) || !entry.isReady) return;
     entry.level.dropped++;
     this.ledger.withdraw(entry);
@@ -348,12 +365,12 @@ export class QueueState {
       if (entry.death === "expired" && entry.sequence <= upTo) this.ledger.remove(entry, "term");
   }
 
-  /** Ends a purge. Its messages wait neither for a binding that is being undone, nor behind one that was requeued meanwhile. */
+  /** Ends a purge. Its messages wait neither for a binding that is being undone, nor behind one that was requeued meanwhile. To be repeated if it is interrupted. */
   endPurge(now: number): void {
-    for (const entry of this.ledger.entries.values()) if (entry.fate === "purged") entry.isUndecided = false;
+    for (const entry of this.#undecided) if (entry.fate === "purged") entry.isUndecided = false;
     for (const level of this.levels) {
       this.#dropDeadHead(level, now);
-      for (let index = 1; index < level.ready.countUpTo(level.purgeUpTo); index++)
+      for (let index = 1; !this.isInterrupted && index < level.ready.countUpTo(level.purgeUpTo); index++)
         if (level.ready.at(index)?.fate === "purged") this.#dropDeadAndPeek(level, index, now);
     }
   }
@@ -368,6 +385,14 @@ export class QueueState {
     level.skippedUpTo = upTo;
   }
 
+  resume(): void {
+    this.isInterrupted = false;
+  }
+
+  dropIdleBodies(now: number): void {
+    if (this.isWatched && !this.hasTakers) this.#idleBodies.drop(this.ledger, this.levels, now);
+  }
+
   /** To be called only while all levels are synced. */
   advance(now: number): void {
     this.consumers.elect();
@@ -380,6 +405,7 @@ export class QueueState {
     for (const level of this.levels) this.#dropDeadHead(level, now);
     const limit = dropHeadLimit(this.policy);
     if (limit !== undefined && !this.hasCredit) this.#trim(limit, now);
+    this.dropIdleBodies(now);
   }
 
   /**
@@ -397,7 +423,7 @@ export class QueueState {
     let bytes = 0;
     let entry = this.#dropDeadAndPeek(level, 0, now);
     while (taken < count && entry?.isDeliverable === true) {
-      if (!isWithinReach(index, bytes)) break;
+      if (!isWithinReach(index, bytes) || this.isInterrupted) break;
       if (consumer === undefined || this.consumers.accepts(consumer, this.#withGroup(entry))) {
         this.#deliver(entry, index, gateway, consumer, request);
         taken++;
@@ -408,6 +434,7 @@ export class QueueState {
       entry = this.#dropDeadAndPeek(level, index, now);
     }
     this.#pulls.stepped(taken, now);
+    this.#idleBodies.used(now);
     const isSpent = !isWithinReach(index, bytes);
     return { taken, blocker: !isSpent && entry?.isDeliverable === false ? entry : undefined, isSpent };
   }
@@ -419,14 +446,15 @@ export class QueueState {
     return count;
   }
 
-  /** The first ready entries that lack their messages. */
+  /** The first ready entries that lack their messages. Without takers, an envelope is enough. */
   unloaded(level: Level, count: number): Entry[] {
     const found: Entry[] = [];
+    const { hasTakers } = this;
     const reach = this.consumers.areSelective ? LOOK_AHEAD.messages : count;
     for (let index = 0, bytes = 0; index < reach && found.length < count && isWithinReach(index, bytes); index++) {
       const entry = level.ready.at(index);
       if (entry === undefined) break;
-      if (entry.message === undefined) found.push(entry);
+      if (hasTakers ? entry.message === undefined : entry.isEvicted) found.push(entry);
       bytes += entry.bodyBytes;
     }
     return found;
@@ -440,6 +468,7 @@ export class QueueState {
     let bytes = 0;
     while (isWithinReach(index, bytes)) {
       const entry = this.#dropDeadAndPeek(level, index, now);
+      if (this.isInterrupted) return false;
       if (entry === undefined && level.hasMore && level !== this.levels[this.levels.length - 1]) this.awaited = level;
       if (entry === undefined) return !level.hasMore;
       if (!entry.isDeliverable || this.isCongested || level.ready.length <= level.reserved) return false;
@@ -481,9 +510,16 @@ export class QueueState {
       if (entry === undefined || entry.isUndecided || entry.ackSubject === undefined) return entry;
       const isExpired = this.#isExpired(entry, now);
       if (!isExpired && entry.fate === undefined) return entry;
+      if (!this.#mayDrop(now)) return entry;
       if (entry.fate === "purged" && !isExpired) level.purged++;
       this.#drop(level, index, entry.fate === "purged" ? undefined : isExpired ? "expired" : "maxlen");
     }
+  }
+
+  #mayDrop(now: number): boolean {
+    this.#idleBodies.used(now);
+    this.isInterrupted ||= this.#effects.mayDrop?.() === false;
+    return !this.isInterrupted;
   }
 
   #drop(level: Level, index: number, reason: DeathReason | undefined): void {
@@ -497,13 +533,14 @@ export class QueueState {
 
   /** The size without the messages that may be repeats; undefined while a binding is undecided. */
   get #certainSize(): Size | undefined {
+    // A message that turns out not to be in the queue must displace none.
+    for (const entry of this.#undecided)
+      if (entry.isUndecided && entry.isReady && this.ledger.has(entry)) return undefined;
     let { messages, bytes } = this.size;
     for (const level of this.levels) {
       for (let index = 0; index < level.ready.length; index++) {
-        const { isUndecided, sequence, bodyBytes } = level.ready.at(index) as Entry;
-        // A message that turns out not to be in the queue must displace none.
-        if (isUndecided) return undefined;
-        if (sequence > level.suspectUpTo) continue;
+        const { sequence, bodyBytes } = level.ready.at(index) as Entry;
+        if (sequence > level.suspectUpTo) break;
         messages--;
         bytes -= bodyBytes;
       }
@@ -513,6 +550,7 @@ export class QueueState {
 
   /** As in RabbitMQ, the head of the queue is dropped, which has the highest priority. */
   #trim(limit: Size, now: number): void {
+    if (this.isInterrupted) return;
     const { size } = this;
     const certain = size.messages <= limit.messages && size.bytes <= limit.bytes ? undefined : this.#certainSize;
     if (certain === undefined) return;
@@ -529,7 +567,7 @@ export class QueueState {
         if (messages <= limit.messages && bytes <= limit.bytes) return;
         const before = ready.bytes + backlog.bytes;
         if (head === undefined) level.overflowUpTo = backlog.shift() as number;
-        else if (this.isCongested) return;
+        else if (this.isCongested || !this.#mayDrop(now)) return;
         else this.#drop(level, 0, this.#isExpired(head, now) ? "expired" : "maxlen");
         messages--;
         bytes -= before - ready.bytes - backlog.bytes;

@@ -5,8 +5,6 @@ interface Listed {
   readonly bodyBytes: number;
 }
 
-/** Beyond this distance from the head, an insertion sorts the list instead of moving the entries before it. */
-const MAX_MOVED_ENTRIES = 256;
 const MIN_COMPACTED_ENTRIES = 1_024;
 
 /** Entries by ascending sequence. New ones are appended, and requeued ones return near the head. */
@@ -14,17 +12,19 @@ export class ReadyList<Entry extends Listed> {
   bytes: number = 0;
   #entries: (Entry | undefined)[] = [];
   #head = 0;
-  /** Set while the list is not sorted: its lowest entry. Each arrival reads the head, and must not cause a sort. */
+  /** Entries that were added out of order. They are merged together, when one behind the head is needed. */
+  #unmerged: Entry[] = [];
+  /** The lowest entry of all, while some are unmerged. Each arrival reads the head, and must not cause a merge. */
   #lowest: Entry | undefined;
 
   get length(): number {
-    return this.#entries.length - this.#head;
+    return this.#entries.length - this.#head + this.#unmerged.length;
   }
 
   at(index: number): Entry | undefined {
     if (this.#lowest !== undefined) {
       if (index === 0) return this.#lowest;
-      this.#sort();
+      this.#merge();
     }
     return this.#entries[this.#head + index];
   }
@@ -32,28 +32,23 @@ export class ReadyList<Entry extends Listed> {
   add(entry: Entry): void {
     this.bytes += entry.bodyBytes;
     const entries = this.#entries;
-    const isLast = this.length === 0 || (entries[entries.length - 1] as Entry).sequence < entry.sequence;
-    const bound = entries[Math.min(entries.length - 1, this.#head + MAX_MOVED_ENTRIES)] as Entry;
-    if (isLast || this.#lowest !== undefined || this.#head === 0 || bound.sequence < entry.sequence) {
-      if (!isLast) {
-        const first = this.at(0) as Entry;
-        this.#lowest = first.sequence < entry.sequence ? first : entry;
-      }
+    if (entries.length === 0 || (entries[entries.length - 1] as Entry).sequence < entry.sequence) {
       entries.push(entry);
       return;
     }
-    let at = --this.#head;
-    while ((entries[at + 1] as Entry).sequence < entry.sequence) {
-      entries[at] = entries[at + 1];
-      at++;
-    }
-    entries[at] = entry;
+    const first = this.at(0) as Entry;
+    this.#lowest = first.sequence < entry.sequence ? first : entry;
+    this.#unmerged.push(entry);
   }
 
   removeAt(index: number): void {
-    if (this.#lowest !== undefined) this.#sort();
+    if (this.#lowest !== undefined) this.#merge();
     this.bytes -= (this.at(index) as Entry).bodyBytes;
     const entries = this.#entries;
+    if (index * 2 > this.length) {
+      entries.splice(this.#head + index, 1);
+      return;
+    }
     for (let at = this.#head + index; at > this.#head; at--) entries[at] = entries[at - 1];
     entries[this.#head++] = undefined;
     if (this.#head === entries.length) entries.length = 0;
@@ -77,9 +72,41 @@ export class ReadyList<Entry extends Listed> {
     return low;
   }
 
-  #sort(): void {
-    this.#entries = (this.#entries.slice(this.#head) as Entry[]).sort((a, b) => a.sequence - b.sequence);
-    this.#head = 0;
+  /** Merges from the nearer end, so that the cost does not depend on the entries beyond the added ones. */
+  #merge(): void {
+    const added = this.#unmerged.sort((a, b) => a.sequence - b.sequence);
+    this.#unmerged = [];
     this.#lowest = undefined;
+    const before = this.countUpTo((added.at(-1) as Entry).sequence);
+    const behind = this.length - this.countUpTo((added[0] as Entry).sequence);
+    if (before < behind) this.#mergeAtHead(added);
+    else this.#mergeAtTail(added);
+  }
+
+  #mergeAtHead(added: readonly Entry[]): void {
+    if (this.#head < added.length) {
+      const room = added.length + (this.length >> 2);
+      this.#entries = new Array<Entry | undefined>(room).fill(undefined).concat(this.#entries);
+      this.#head += room;
+    }
+    const entries = this.#entries;
+    let from = this.#head;
+    this.#head -= added.length;
+    let to = this.#head;
+    for (const entry of added) {
+      while ((entries[from] as Entry).sequence < entry.sequence) entries[to++] = entries[from++];
+      entries[to++] = entry;
+    }
+  }
+
+  #mergeAtTail(added: readonly Entry[]): void {
+    const entries = this.#entries;
+    let from = entries.length - 1;
+    for (const entry of added) entries.push(entry);
+    let to = entries.length - 1;
+    for (const entry of added.toReversed()) {
+      while (from >= this.#head && (entries[from] as Entry).sequence > entry.sequence) entries[to--] = entries[from--];
+      entries[to--] = entry;
+    }
   }
 }

@@ -10,7 +10,7 @@ export type Consumer = Readonly<entities.Consumer>;
 
 export interface StateView extends Readonly<Omit<QueueState, "levels" | "ledger">> {
   readonly levels: readonly Level[];
-  readonly ledger: Readonly<Pick<Ledger, "has" | "compact" | "dying" | "removed" | "hasEvicted">> & {
+  readonly ledger: Readonly<Pick<Ledger, "has" | "newMessages" | "dying" | "removed" | "hasEvicted">> & {
     readonly entries: ReadonlyMap<number, Entry>;
     entriesOf(level: Level): Entry[];
   };

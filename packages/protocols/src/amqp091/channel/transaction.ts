@@ -11,23 +11,39 @@ const PUBLISH_OVERHEAD_BYTES = 512;
 
 export interface TransactionWork {
   readonly publishes: { readonly fields: FieldsOf<"basic.publish">; readonly content: Content }[];
-  /** By delivery tag. The deliveries stay unacknowledged on the channel until the commit. */
-  readonly settlements: Map<number, Outcome>;
+  /** In the client's order. The deliveries stay unacknowledged on the channel until the commit. */
+  readonly settlements: TagSettlement[];
+}
+
+export interface TagSettlement {
+  readonly tag: number;
+  /** It also covers the lower tags that no earlier settlement covers. */
+  readonly multiple: boolean;
+  readonly outcome: Outcome;
 }
 
 export class Transaction {
   /** Why a publish of the running commit was not stored. */
   failure: PublishOutcome | undefined;
   readonly #inbound: InboundLimits;
-  #work: TransactionWork = { publishes: [], settlements: new Map() };
+  #work: TransactionWork = { publishes: [], settlements: [] };
+  readonly #singleTags: Set<number> = new Set();
+  #settledUpTo = 0;
   #bytes = 0;
 
   constructor(inbound: InboundLimits) {
     this.#inbound = inbound;
   }
 
-  get settlements(): Map<number, Outcome> {
-    return this.#work.settlements;
+  hasSettled(tag: number): boolean {
+    return tag <= this.#settledUpTo || this.#singleTags.has(tag);
+  }
+
+  settle(settlement: TagSettlement): void {
+    if (settlement.tag <= this.#settledUpTo) return;
+    if (settlement.multiple) this.#settledUpTo = settlement.tag;
+    else this.#singleTags.add(settlement.tag);
+    this.#work.settlements.push(settlement);
   }
 
   /** Buffered messages count towards the connection's limit of incomplete ones. */
@@ -47,7 +63,9 @@ export class Transaction {
   /** Starts the next transaction. */
   take(): TransactionWork {
     const work = this.#work;
-    this.#work = { publishes: [], settlements: new Map() };
+    this.#work = { publishes: [], settlements: [] };
+    this.#singleTags.clear();
+    this.#settledUpTo = 0;
     this.#inbound.assembled(this.#bytes);
     this.#bytes = 0;
     return work;

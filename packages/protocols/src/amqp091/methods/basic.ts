@@ -16,7 +16,7 @@ import { checkConsumerArguments, consumerArguments } from "../../arguments/argum
 import { tableToJson } from "../../message/json.ts";
 import { byFilterValue } from "../../message/stream-filter.ts";
 import type { Channel } from "../channel/channel.ts";
-import type { Content } from "../channel/command-queue.ts";
+import type { Content, Outcome } from "../channel/command-queue.ts";
 import { Consumer, type UnackedDelivery } from "../channel/consumer.ts";
 import { consumeReplies } from "../channel/replies.ts";
 import type { Handlers } from "./handlers.ts";
@@ -138,26 +138,39 @@ export const BASIC: Handlers<"basic"> = {
   "basic.reject": (channel, { deliveryTag, requeue }) =>
     settleTag(channel, deliveryTag, requeue ? "requeue" : "discard", { multiple: false }),
 
-  "basic.recover": (channel, { requeue }) => {
-    const refusal = recover(channel, requeue);
-    if (refusal === undefined) channel.reply("basic.recover-ok", {});
-    return refusal;
-  },
+  "basic.recover": (channel, { requeue }) => recover(channel, { requeue }, () => channel.reply("basic.recover-ok", {})),
 
   "basic.recover-async": (channel, { requeue }) =>
-    serves(channel.virtualHost.profile, "recover-async") ? recover(channel, requeue) : refuse("recover-async"),
+    serves(channel.virtualHost.profile, "recover-async") ? recover(channel, { requeue }) : refuse("recover-async"),
 };
 
 /** Everything outstanding goes back, whatever `requeue` says (HIP §3). RabbitMQ refuses `requeue=false`. */
-function recover(channel: Channel, requeue: boolean): Refusal | undefined {
+function recover(channel: Channel, { requeue }: { requeue: boolean }, reply?: () => void): Outcome {
   if (!requeue && serves(channel.virtualHost.profile, "strict-settlements")) return refuse("recover-in-place");
   const { unacked, transaction } = channel;
-  const tags = unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction?.settlements.has(tag));
-  settle(
-    channel,
-    tags.flatMap((tag) => unacked.take(tag) ?? []),
-    nackOutcome(channel),
-  );
+  const held =
+    transaction === undefined
+      ? unacked.takeAll()
+      : takeTags(
+          channel,
+          unacked.tagsUpTo(unacked.lastTag).filter((tag) => !transaction.hasSettled(tag)),
+        );
+  return afterSlices(settle(channel, held, nackOutcome(channel)), reply);
+}
+
+export function takeTags({ unacked }: Channel, tags: readonly number[]): UnackedDelivery[] {
+  const taken: UnackedDelivery[] = [];
+  for (const tag of tags) {
+    const held = unacked.take(tag);
+    if (held !== undefined) taken.push(held);
+  }
+  return taken;
+}
+
+/** Makes the reply and the channel's next command wait for the result of {@link settle}. */
+function afterSlices(settling: Iterable<Promise<void>> | undefined, reply?: () => void): Outcome {
+  if (settling !== undefined) return Promise.all(settling).then(() => void reply?.());
+  reply?.();
   return undefined;
 }
 
@@ -195,22 +208,19 @@ function settleTag(
   deliveryTag: bigint,
   how: SettleOutcome,
   { multiple }: { multiple: boolean },
-): Refusal | undefined {
+): Outcome {
   const { unacked, transaction } = channel;
   const tag = Number(deliveryTag);
   if (multiple && tag !== 0 && serves(channel.virtualHost.profile, "strict-settlements"))
-    if (!unacked.has(tag) || transaction?.settlements.has(tag)) return refuse("unknown-tag", { tag: `${deliveryTag}` });
+    if (!unacked.has(tag) || transaction?.hasSettled(tag)) return refuse("unknown-tag", { tag: `${deliveryTag}` });
   if (transaction !== undefined) {
-    const { settlements } = transaction;
-    const isKnown = multiple ? tag <= unacked.lastTag : unacked.has(tag) && !settlements.has(tag);
+    const isKnown = multiple ? tag <= unacked.lastTag : unacked.has(tag) && !transaction.hasSettled(tag);
     if (!isKnown) return refuse("unknown-tag", { tag: `${deliveryTag}` });
-    for (const each of multiple ? unacked.tagsUpTo(tag || unacked.lastTag) : [tag])
-      if (!settlements.has(each)) settlements.set(each, how);
+    transaction.settle({ tag: tag || unacked.lastTag, multiple, outcome: how });
     return undefined;
   }
   if (multiple && (tag <= unacked.lastTag || unacked.size === 0)) {
-    settle(channel, tag === 0 ? unacked.takeAll() : unacked.takeUpTo(tag), how);
-    return undefined;
+    return afterSlices(settle(channel, tag === 0 ? unacked.takeAll() : unacked.takeUpTo(tag), how));
   }
   const held = unacked.take(tag);
   if (held === undefined) return refuse("unknown-tag", { tag: `${deliveryTag}` });
@@ -220,11 +230,19 @@ function settleTag(
 
 /**
  * Settles deliveries already removed from the channel's unacked ones. The queue is told before credit is granted, so that the
- * next deliveries follow any requeued ones.
+ * next deliveries follow any requeued ones. Returns a promise for each queue that needs further slices.
  */
-export function settle(channel: Channel, unacked: readonly UnackedDelivery[], how: SettleOutcome): void {
-  for (const { delivery } of unacked) delivery.settle(how);
-  if (how === "complete" || how === "discard") for (const { delivery } of unacked) channel.ackProof.settled(delivery);
+export function settle(
+  channel: Channel,
+  unacked: readonly UnackedDelivery[],
+  how: SettleOutcome,
+): ReadonlySet<Promise<void>> | undefined {
+  let settling: Set<Promise<void>> | undefined;
+  for (const { delivery } of unacked) {
+    delivery.settle(how);
+    if (how === "complete" || how === "discard") channel.ackProof.settled(delivery);
+    if (delivery.settling !== undefined) settling = (settling ?? new Set()).add(delivery.settling);
+  }
   if (how === "complete") {
     channel.traffic.acknowledged += unacked.length;
     channel.flow.acknowledged.add(unacked.length);
@@ -244,4 +262,5 @@ export function settle(channel: Channel, unacked: readonly UnackedDelivery[], ho
   }
   consumer?.prefetch.settled(together);
   if (consumed > 0) channel.prefetch.settled(consumed);
+  return settling;
 }

@@ -2,7 +2,7 @@
 import { type Refusal, refuse, serves } from "@amqp/core/ports";
 import type { Channel } from "../channel/channel.ts";
 import { Transaction } from "../channel/transaction.ts";
-import { settle } from "./basic.ts";
+import { settle, takeTags } from "./basic.ts";
 import type { Handlers } from "./handlers.ts";
 
 export const TX: Handlers<"tx"> = {
@@ -29,10 +29,12 @@ export const TX: Handlers<"tx"> = {
     if (!channel.isOpen) return undefined;
     if (transaction.failure !== undefined)
       return refuse("transaction", { text: `partial tx completion (a publish was answered "${transaction.failure}")` });
-    for (const [tag, outcome] of settlements) {
-      const held = channel.unacked.take(tag);
-      if (held !== undefined) settle(channel, [held], outcome);
+    const settling = new Set<Promise<void>>();
+    for (const { tag, multiple, outcome } of settlements) {
+      const held = multiple ? channel.unacked.takeUpTo(tag) : takeTags(channel, [tag]);
+      for (const slices of settle(channel, held, outcome) ?? []) settling.add(slices);
     }
+    if (settling.size > 0) await Promise.all(settling);
     channel.reply("tx.commit-ok", {});
     return undefined;
   },

@@ -110,7 +110,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
     loadEvicted(this.#parts, this);
     const head = level.ready.at(0);
     const demand = this.#parts.state.startPull(level, 0, now);
-    this.#demand = head !== undefined && head.message === undefined ? 0 : demand;
+    this.#demand = head?.isEvicted === true ? 0 : demand;
     if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
     else this.#updateInterest();
   }
