@@ -10,18 +10,20 @@ let probes = 0;
 
 export class Bystander {
   readonly #channel: ConfirmChannel;
+  readonly #queues: number;
   readonly #sentAt: Map<string, number> = new Map();
   #longestMs = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(channel: ConfirmChannel) {
+  constructor(channel: ConfirmChannel, queues: number = HEALTHY) {
+    this.#queues = queues;
     this.#channel = channel;
   }
 
   /** Resolves when each queue has delivered. */
   async start(): Promise<void> {
     await this.#channel.prefetch(20);
-    for (let index = 0; index < HEALTHY; index++)
+    for (let index = 0; index < this.#queues; index++)
       await this.#channel.consume(`healthy${index}`, (message) => {
         if (message === null) return;
         this.#channel.ack(message);
@@ -32,7 +34,7 @@ export class Bystander {
         );
         this.#sentAt.delete(id);
       });
-    for (let index = 0; index < HEALTHY; index++) this.#probe();
+    for (let index = 0; index < this.#queues; index++) this.#probe();
     while (this.#sentAt.size > 0) await sleep(10);
     this.#timer = setInterval(() => this.#probe(), PROBE_INTERVAL_MS);
   }
@@ -51,6 +53,8 @@ export class Bystander {
 
   #probe(): void {
     this.#sentAt.set(`${++probes}`, performance.now());
-    this.#channel.publish(EXCHANGE, `order.eu.step${probes % HEALTHY}`, Buffer.from(`${probes}`), { persistent: true });
+    this.#channel.publish(EXCHANGE, `order.eu.step${probes % this.#queues}`, Buffer.from(`${probes}`), {
+      persistent: true,
+    });
   }
 }

@@ -80,7 +80,7 @@ async function openSender(connection: Connection | Session, address: string): Pr
   return sender;
 }
 
-async function putToken(connection: Connection, port: number): Promise<void> {
+export async function putToken(connection: Connection, port: number): Promise<void> {
   const { audience: name, token: body } = tokenFor(port);
   let status: unknown;
   connection.open_receiver("$cbs").on("message", ({ message }: EventContext) => {
