@@ -75,6 +75,7 @@ export function localEndpoint(
     if (lack !== undefined) throw new Error(lack);
   };
   let cancel: (() => Promise<void>) | undefined;
+  let isClosed = false;
   return {
     ensureQueue: async (name, args) => {
       const queue = await management.queue(name);
@@ -92,9 +93,11 @@ export function localEndpoint(
     },
     consume: async (queue, options, receiver) => {
       cancel = await relay.consume(queue, options, receiver);
+      if (isClosed) await cancel();
     },
     store: (messages, stored) => relay.store(messages, stored),
     close: async () => {
+      isClosed = true;
       await cancel?.().catch(() => undefined);
       await management.close().finally(closed);
     },
