@@ -1,27 +1,36 @@
-// Whole replicas on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME]
+// Whole replicas on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME] [--servicebus]
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
+import { PLANTED_IN_SERVICE_BUS } from "./servicebus/planted.ts";
 import { drawLimits, prepareSource } from "./source.ts";
 import { installVirtualTime, runVirtually } from "./time.ts";
 
 const LIMIT_MS = 400_000;
+/** An outage has to outlast the shortest AutoDeleteOnIdle. */
+const SERVICE_BUS_LIMIT_MS = 1_000_000;
 
 const {
   positionals,
-  values: { trace, scenario, plant },
+  values: { trace, scenario, plant, servicebus },
 } = parseArgs({
   allowPositionals: true,
-  options: { trace: { type: "boolean" }, scenario: { type: "string" }, plant: { type: "string" } },
+  options: {
+    trace: { type: "boolean" },
+    scenario: { type: "string" },
+    plant: { type: "string" },
+    servicebus: { type: "boolean" },
+  },
 });
 const [first = 1, count = 1] = positionals.map(Number);
-const patches = plant === undefined ? [] : PLANTED[plant];
-if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(PLANTED).join("; ")}`);
+const planted = servicebus ? PLANTED_IN_SERVICE_BUS : PLANTED;
+const patches = plant === undefined ? [] : planted[plant];
+if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(planted).join("; ")}`);
 if (!Number.isInteger(first) || !(count > 0)) throw new Error("the seed and the count are whole numbers");
 
 installVirtualTime();
 const checkPatches = prepareSource(patches);
 const { record, violate } = await import("./site.ts");
-const { randomRun } = await import("./run.ts");
+const { randomRun } = await (servicebus ? import("./servicebus/run.ts") : import("./run.ts"));
 const { SCENARIOS } = await import("./scenarios.ts");
 checkPatches();
 const runs =
@@ -44,7 +53,7 @@ for (let seed = first; seed < first + count && (plant === undefined || failed ==
   for (const [name, run] of runs) {
     Object.assign(record, { lines: [], violations: [] });
     drawLimits(0);
-    await runVirtually(seed, LIMIT_MS, run).catch(crashed);
+    await runVirtually(seed, servicebus ? SERVICE_BUS_LIMIT_MS : LIMIT_MS, run).catch(crashed);
     const [violation] = record.violations;
     if (trace) console.log(record.lines.join("\n"));
     if (violation === undefined) {

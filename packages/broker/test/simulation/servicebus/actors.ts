@@ -1,0 +1,246 @@
+// The applications: senders, workers that renew, settle and defer through any gateway, and workers on sessions.
+import {
+  arrayOf,
+  type Entries,
+  elements,
+  fields,
+  lookup,
+  Message,
+  type Outcome,
+  typed,
+} from "../../../../codec10/src/index.ts";
+import type { IncomingDelivery } from "../../../../engine10/src/index.ts";
+import { LOCKED_UNTIL, SESSION_FILTER } from "../../../../servicebus/src/links/properties.ts";
+import { LOCK_LOST, SESSION_LOST, sequenceOf, uuidOf } from "../../../../servicebus/src/queue/locks.ts";
+import { FAILED } from "../../../../servicebus/src/queue/settlement.ts";
+import { note } from "../site.ts";
+import { random, sleep, time } from "../time.ts";
+import { Client, Failure, plain } from "./client.ts";
+import type { Entry, Ledger, Lock } from "./ledger.ts";
+import type { BusSite } from "./site.ts";
+
+const RETRY_DELAY_MS = 1_000;
+/** From the year 1, at which .NET's ticks begin. */
+const TICKS_EPOCH_MS = 62_135_596_800_000;
+const OUTCOMES = {
+  completed: { type: "accepted" },
+  abandoned: FAILED,
+  defered: { ...FAILED, undeliverableHere: true } as Outcome,
+  suspended: { type: "rejected", error: undefined },
+} as const satisfies Record<string, Outcome>;
+
+/** What the actors of a run share. */
+export interface World {
+  readonly site: BusSite;
+  readonly ledger: Ledger;
+  readonly lockMs: number;
+  /** Afterwards nothing is sent, and the workers complete each message at once. */
+  haveFaultsEnded: boolean;
+  lastNumber: number;
+}
+
+const toVirtual = (timestamp: unknown) => Number(plain(timestamp)) - performance.timeOrigin;
+
+class Actor {
+  protected readonly world: World;
+  protected readonly name: string;
+  protected client: Client | undefined;
+
+  constructor(world: World) {
+    this.world = world;
+    this.name = `c${++world.lastNumber}`;
+  }
+
+  /** Runs an operation, on a new connection if necessary. Resolves to the reason of its failure, if any. */
+  protected async attempt(operation: (client: Client) => Promise<unknown>): Promise<string | undefined> {
+    try {
+      if (this.client?.isOpen !== true) {
+        while (this.world.site.serving.length === 0) await sleep(RETRY_DELAY_MS);
+        this.client = await Client.connect(random.pick(this.world.site.serving));
+        note(`${this.name} connects to g${this.client.gateway.replica.number}`);
+      }
+      await operation(this.client);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      note(`${this.name} fails: ${error.message}`);
+      if (error.message === "amqp:internal-error" && random.chance(0.7)) this.client?.close();
+      return error.message;
+    }
+  }
+
+  /** Works on a message for a random time, and renews its lock meanwhile. Resolves to false if the lock has ended. */
+  protected async hold(lock: Lock, renew: () => Promise<boolean>): Promise<boolean> {
+    const { world } = this;
+    const end = time.now + random.next() * random.pick([100, 3_000, 3 * world.lockMs]);
+    while (time.now < end && !world.haveFaultsEnded) {
+      await sleep(Math.min(end - time.now, 1_000));
+      if (time.now >= lock.until) return false;
+      if (lock.until - time.now < world.lockMs * 0.6 && !(await renew())) return false;
+    }
+    return true;
+  }
+}
+
+export class Producer extends Actor {
+  /** Sends one message, which `entities` are to receive. Resolves to whether it was accepted. */
+  async send(
+    address: string,
+    {
+      entities = [address],
+      delayMs = 0,
+      bytes = 0,
+      session,
+    }: { entities?: readonly string[]; delayMs?: number; bytes?: number; session?: string } = {},
+  ) {
+    const id = `<${++this.world.lastNumber}>`;
+    const entries = entities.map((entity) =>
+      this.world.ledger.sending({ entity, id, session, hiddenUntil: time.now + delayMs }),
+    );
+    const schedule = fields({ "x-opt-scheduled-enqueue-time": typed("timestamp", BigInt(Date.now() + delayMs)) });
+    const message = {
+      properties: { messageId: id, groupId: session },
+      ...(delayMs > 0 && { messageAnnotations: schedule }),
+      body: Buffer.alloc(bytes),
+    };
+    const isAccepted = (await this.attempt((client) => client.send(address, message))) === undefined;
+    note(`${this.name} ${isAccepted ? "has sent" : "may have sent"} ${address} ${id} ${session ?? ""}`);
+    // A send without an answer may be stored after later ones.
+    for (const entry of entries) Object.assign(entry, isAccepted ? { isAccepted } : { session: undefined });
+    return isAccepted;
+  }
+}
+
+export class Worker extends Actor {
+  readonly #entity: string;
+
+  constructor(world: World, entity: string) {
+    super(world);
+    this.#entity = entity;
+  }
+
+  async work() {
+    for (;;) {
+      const failure = await this.attempt(async (client) => {
+        const delivery = await client.receive(await client.receiver(this.#entity), Number.POSITIVE_INFINITY);
+        await this.#handle(delivery.message, Buffer.from(delivery.tag), delivery);
+      });
+      if (failure !== undefined) await sleep(RETRY_DELAY_MS);
+    }
+  }
+
+  /** Receives a message that may be deferred by its sequence number, until it has left the stream. */
+  async #collect(sequence: number) {
+    const request = { "sequence-numbers": arrayOf("long", [BigInt(sequence)]), "receiver-settle-mode": 1 };
+    while (this.world.site.nats.stream.messages.has(sequence)) {
+      await sleep(3 * RETRY_DELAY_MS);
+      await this.attempt(async (client) => {
+        const [found] = plain<unknown[]>(
+          lookup(await client.manage(this.#entity, "receive-by-sequence-number", request), "messages"),
+        );
+        const token = plain<string>(lookup(plain<Entries>(found), "lock-token")).replaceAll("-", "");
+        await this.#handle(plain(lookup(plain<Entries>(found), "message")), Buffer.from(token, "hex"));
+      });
+    }
+    this.client?.close();
+  }
+
+  async #handle(octets: Uint8Array, token: Buffer, delivery?: IncomingDelivery) {
+    const { world } = this;
+    const { properties, messageAnnotations } = new Message(octets);
+    const id = `${properties?.messageId}`;
+    const lock = world.ledger.locked(
+      `${this.#entity} ${id}`,
+      this.name,
+      toVirtual(lookup(messageAnnotations, "x-opt-locked-until")),
+    );
+    const entry = world.ledger.received(this.#entity, id, lock);
+    const tokens = { "lock-tokens": arrayOf("uuid", [uuidOf(token)]) };
+    const renew = async () => {
+      if (random.chance(0.3)) this.client?.close();
+      const failure = await this.attempt(async (client) => {
+        const answer = await client.manage(this.#entity, "renew-lock", tokens);
+        world.ledger.renewed(lock, toVirtual(elements(plain(lookup(answer, "expirations")))[0]));
+      });
+      if (failure === LOCK_LOST) world.ledger.lost(lock);
+      return failure !== LOCK_LOST;
+    };
+    // A worker sometimes forgets its message, as a prefetched one is forgotten with its connection.
+    if (!(await this.hold(lock, renew)) || (!world.haveFaultsEnded && random.chance(0.05))) return;
+    const status =
+      world.haveFaultsEnded || random.chance(0.5)
+        ? "completed"
+        : random.pick(["abandoned", "abandoned", "defered", "suspended"] as const);
+    if (status === "defered" && delivery !== undefined)
+      void new Worker(world, this.#entity).#collect(sequenceOf(token));
+    await this.#settle(entry, lock, status, (client) =>
+      delivery?.link.attached
+        ? client.settle(delivery, OUTCOMES[status])
+        : client.manage(this.#entity, "update-disposition", { ...tokens, "disposition-status": status }),
+    );
+  }
+
+  async #settle(entry: Entry, lock: Lock, status: keyof typeof OUTCOMES, settle: (client: Client) => Promise<unknown>) {
+    note(`${this.name} settles ${lock.name}: ${status}`);
+    if (status === "completed") entry.completion ??= "unknown";
+    lock.mayPass = () => true;
+    for (;;) {
+      const failure = await this.attempt(settle);
+      if (failure === undefined && status === "completed") entry.completion = "confirmed";
+      if (failure === LOCK_LOST) this.world.ledger.lost(lock);
+      else if (failure !== undefined && status === "completed") entry.mayCompleteLate = true;
+      // The attempt may have taken effect.
+      lock.isPromised = false;
+      if (failure === undefined || failure === LOCK_LOST || time.now > lock.until) return;
+      await sleep(RETRY_DELAY_MS);
+    }
+  }
+}
+
+export class SessionWorker extends Actor {
+  async work(entity: string) {
+    for (;;)
+      if ((await this.attempt((client) => this.#serveSession(client, entity))) !== undefined)
+        await sleep(RETRY_DELAY_MS / 4);
+  }
+
+  /** Accepts any session, and handles its messages until none arrives for a second. */
+  async #serveSession(client: Client, entity: string) {
+    const { ledger } = this.world;
+    const link = await client.receiver(entity, fields({ [SESSION_FILTER]: null }));
+    const session = plain<string>(lookup(link.peer?.source?.filter, SESSION_FILTER));
+    const until = toVirtual(plain<bigint>(lookup(link.peer?.properties, LOCKED_UNTIL)) / 10_000n) - TICKS_EPOCH_MS;
+    const lock = ledger.locked(`session ${session}`, this.name, until);
+    let hasJob = false;
+    // A stopping gateway frees a session whose client only waits.
+    lock.mayPass = () => !hasJob && client.gateway.hasEnded;
+    // A session ends with its link, unless a stop or crash interrupts a job.
+    client.onDetach = () => {
+      lock.isPromised &&= hasJob && client.gateway.hasEnded;
+    };
+    const renew = async () => {
+      const answer = await client.manage(entity, "renew-session-lock", { "session-id": session });
+      ledger.renewed(lock, toVirtual(lookup(answer, "expiration")));
+      return true;
+    };
+    try {
+      do {
+        const delivery = await client.receive(link, 1_000);
+        const entry = ledger.received(entity, `${new Message(delivery.message).properties?.messageId}`, lock);
+        hasJob = true;
+        if (!(await this.hold(lock, renew)) || !link.attached) break;
+        hasJob = false;
+        const completes = this.world.haveFaultsEnded || random.chance(0.8);
+        if (completes) entry.completion ??= "unknown";
+        await client.settle(delivery, completes ? OUTCOMES.completed : OUTCOMES.abandoned);
+        if (completes) entry.completion = "confirmed";
+      } while (random.chance(0.8));
+    } catch (error) {
+      if (error instanceof Failure && error.message === SESSION_LOST) ledger.lost(lock);
+      throw error;
+    } finally {
+      if (link.attached) lock.isPromised = false;
+      link.detach();
+    }
+  }
+}

@@ -1,0 +1,15 @@
+// Known faults of Service Bus, as changes of the source that take their remedies out. Random runs have to find each.
+import type { Patch } from "../source.ts";
+
+export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> = {
+  "outage-idle": [
+    [
+      "replicas/verdicts.ts",
+      "watch.time.since(Math.max(usedAt, this.#reopenedAt, replicas.latestAbsenceAt))",
+      "performance.now() - usedAt",
+    ],
+  ],
+  "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", ', ""]],
+  "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
+  "stop-unlocks": [["src/entity-stream.ts", "if (this.store.isAlone) return;", "return;"]],
+};

@@ -1,0 +1,123 @@
+// One random run of Service Bus: the seed chooses the entities' settings, the applications and the faults.
+import { ACK_WAIT_MARGIN_MS } from "../../../../servicebus/src/queue/settlement.ts";
+import { note, record, violate } from "../site.ts";
+import { random, sleep, time } from "../time.ts";
+import { Producer, SessionWorker, Worker, type World } from "./actors.ts";
+import { Ledger } from "./ledger.ts";
+import { type BusGateway, BusSite, STORAGE_LIMIT_BYTES } from "./site.ts";
+
+const FAULTS_FOR_MS = 25_000;
+/** Longer than the shortest AutoDeleteOnIdle and the interval of its check. */
+const LONG_OUTAGE_MS = 400_000;
+const SUBSCRIPTIONS = ["a", "b", "c", "d", "e"];
+
+async function replace(world: World, end: () => unknown, ms: number) {
+  const isLast = world.site.running.length === 1;
+  await end();
+  if (isLast) world.ledger.lastGatewayEnded();
+  await sleep(Math.min(ms, 4_000));
+  await world.site.start();
+}
+
+function cut(gateways: readonly BusGateway[], ms: number) {
+  for (const { replica } of gateways) replica.link.disconnect(ms);
+  // The reconnect takes a moment.
+  return sleep(ms + 100);
+}
+
+const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => Promise<unknown>> = {
+  stop: (world, gateway, ms) => replace(world, () => world.site.stop(gateway), ms),
+  crash: (world, gateway, ms) => replace(world, () => world.site.crash(gateway), ms),
+  pause: (_, { replica }, ms) => replica.freeze(ms),
+  stall: (_, { replica }, ms) => {
+    replica.link.stalledUntil = time.now + ms;
+    return sleep(ms);
+  },
+  cut: (_, gateway, ms) => cut([gateway], ms),
+  outage: ({ site }, _, ms) => cut(site.running, ms),
+};
+
+async function injure(world: World, { hasLongOutage }: { hasLongOutage: boolean }) {
+  const kinds = Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS)));
+  for (const end = time.now + FAULTS_FOR_MS; time.now < end; ) {
+    await sleep(random.next() * random.pick([500, 5_000]));
+    const [kind, gateway] = [random.pick(kinds), random.pick(world.site.running)];
+    const ms = random.chance(0.03) ? random.pick([40_000, 130_000]) : random.pick([50, 1_000, 4_000, 12_000]);
+    note(`FAULT ${kind}: g${gateway.replica.number}, ${ms} ms`);
+    await FAULTS[kind]?.(world, gateway, ms);
+  }
+  if (!hasLongOutage) return;
+  // The gateways first note when each entity was used.
+  await sleep(60_000);
+  note(`FAULT outage: ${LONG_OUTAGE_MS} ms`);
+  await cut(world.site.running, LONG_OUTAGE_MS);
+}
+
+async function produce(world: World, send: (producer: Producer) => Promise<unknown>) {
+  const producer = new Producer(world);
+  for (let count = 0; count < 12 && !world.haveFaultsEnded; count++) {
+    await send(producer);
+    await sleep(random.next() * random.pick([100, 8_000]));
+  }
+}
+
+/** Each starts an application, and resolves to the entities that get their workers only after the faults. */
+const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>> = {
+  async jobs(world) {
+    void produce(world, (producer) => producer.send("jobs", { delayMs: random.pick([0, 0, 3_000]) }));
+    for (let count = random.integer(2, 5); count > 0; count--) void new Worker(world, "jobs").work();
+    return [];
+  },
+  async sessions(world) {
+    void produce(world, (producer) => producer.send("carts", { session: random.pick(["x", "y"]) }));
+    for (let count = 0; count < 3; count++) void new SessionWorker(world).work("carts");
+    return [];
+  },
+  /** Fills the storage with schedules for a topic whose subscribers are down. */
+  async schedules(world) {
+    const producer = new Producer(world);
+    const entities = SUBSCRIPTIONS.map((name) => `events/subscriptions/${name}`);
+    await producer.send("ballast", { entities: [], bytes: 1_000_000 });
+    const delayMs = random.integer(2_000, FAULTS_FOR_MS);
+    for (let count = 0; count < 15; count++) await producer.send("events", { entities, delayMs, bytes: 4_000 });
+    return entities;
+  },
+};
+
+export async function randomRun() {
+  const lockMs = random.pick([10_000, 20_000, 20_000, 60_000]);
+  const names = random.pick([["jobs"], ["jobs"], ["jobs"], ["sessions"], ["jobs", "sessions"], ["jobs", "schedules"]]);
+  const LockDuration = `PT${lockMs / 1_000}S`;
+  const jobs = {
+    LockDuration,
+    MaxDeliveryCount: random.pick([1, 3, 100]),
+    ...(names.includes("jobs") && { AutoDeleteOnIdle: "PT5M" }),
+    ...(random.chance(0.3) && { DefaultMessageTimeToLive: "PT8S", DeadLetteringOnMessageExpiration: true }),
+  };
+  const site = new BusSite({
+    Queues: [
+      { Name: "jobs", Properties: jobs },
+      { Name: "carts", Properties: { LockDuration, RequiresSession: true, MaxDeliveryCount: 100 } },
+      { Name: "ballast" },
+    ],
+    Topics: names.includes("schedules")
+      ? [{ Name: "events", Subscriptions: SUBSCRIPTIONS.map((Name) => ({ Name, Properties: { LockDuration } })) }]
+      : [],
+  });
+  const world = { site, ledger: new Ledger(site.nats.stream), lockMs, haveFaultsEnded: false, lastNumber: 0 };
+  note(`${names} ${JSON.stringify(jobs)}`);
+  for (let count = random.pick([1, 2, 2, 2, 3]); count > 0; count--) await site.start();
+  const unattended = await Promise.all(names.map((name) => APPLICATIONS[name]?.(world) ?? []));
+  await injure(world, { hasLongOutage: random.chance(0.04) });
+  const faultsEnd = time.now;
+  note("the faults have ended");
+  // The jobs go on for a while, because a fault can end a lock much later.
+  await sleep(random.pick([0, 10_000]));
+  world.haveFaultsEnded = true;
+  for (const entity of unattended.flat()) void new Worker(world, entity).work();
+  const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 1_000];
+  do await sleep(1_000);
+  while (world.ledger.checkRemaining(receiversWait, unseenLocksEnd) && record.violations.length === 0);
+  if (site.nats.peakBytes > STORAGE_LIMIT_BYTES)
+    violate(`storage stays within its limit: it has held ${site.nats.peakBytes} bytes`);
+}

@@ -1,0 +1,127 @@
+// Gateways that serve Service Bus over AMQP 1.0, on the replicas of ../site.ts.
+import { AnonymousAuthenticator, amqp10 } from "@amqp/protocols";
+import { type NamespaceStreamsOptions, parseEntityFile, ServiceBus } from "@amqp/servicebus";
+import { ConnectionRegistry } from "../../../../protocols/src/server/connection-registry.ts";
+import { Connections } from "../../../../protocols/src/server/connections.ts";
+import { JobWait } from "../../../../protocols/src/server/job-wait.ts";
+import { DEFAULT_LIMITS } from "../../../../protocols/src/server/limits.ts";
+import { LoginRateLimiter } from "../../../../protocols/src/server/login-rate-limiter.ts";
+import type { OpenVirtualHost } from "../../../src/boot/open-virtual-host.ts";
+import { Connection, type Link, NATS_TIMEOUT_MS } from "../nats/link.ts";
+import { bucketOf } from "../nats/peers.ts";
+import { type Gateway, note, reportBug, Site, violate } from "../site.ts";
+import { ModelClient } from "./nats/client.ts";
+import { ModelServer } from "./nats/server.ts";
+
+export const STORAGE_LIMIT_BYTES = 1_200_000;
+const STREAM = "AMQP_SB";
+/** The default of AMQP_SHUTDOWN_TIMEOUT. */
+const SHUTDOWN_TIMEOUT_MS = 5_000;
+
+export interface BusGateway {
+  readonly replica: Gateway;
+  readonly serviceBus: ServiceBus;
+  readonly connections: Connections;
+  /** Each ends a client's socket, when the process dies. */
+  readonly sockets: Set<() => void>;
+  /** It has crashed, or has begun to stop. */
+  hasEnded: boolean;
+}
+
+export class BusSite {
+  readonly nats = new ModelServer(STREAM);
+  readonly #site = new Site({ profile: "hip" });
+  readonly #started: BusGateway[] = [];
+  readonly #entities: string;
+
+  constructor(entities: { Queues: readonly object[]; Topics: readonly object[] }) {
+    this.#entities = JSON.stringify({ UserConfig: { Namespaces: [{ Name: "simulated", ...entities }] } });
+  }
+
+  get running() {
+    return this.#started.filter(({ hasEnded }) => !hasEnded);
+  }
+
+  /** The gateways whose ports are open. */
+  get serving() {
+    return this.running.filter(({ replica }) => this.#site.gateways.includes(replica));
+  }
+
+  async start() {
+    const replica = await this.#site.start();
+    const gateway = await replica.run(() => this.#open(replica));
+    replica.connections.add({ lose: () => replica.run(() => gateway.connections.closeAll("NATS is unavailable")) });
+    this.#started.push(gateway);
+    note(`g${replica.number} serves`);
+  }
+
+  crash(gateway: BusGateway) {
+    gateway.hasEnded = true;
+    gateway.replica.kill();
+    for (const end of gateway.sockets) end();
+  }
+
+  async stop(gateway: BusGateway) {
+    const { replica, connections, serviceBus } = gateway;
+    gateway.hasEnded = true;
+    await replica.run(async () => {
+      await connections.stopAll("shutdown", new JobWait().within(SHUTDOWN_TIMEOUT_MS));
+      await connections.released();
+      await serviceBus.close();
+    });
+    // A real gateway flushes its connections to NATS before it exits.
+    await replica.stop(100);
+    for (const end of gateway.sockets) end();
+  }
+
+  async #open(replica: Gateway): Promise<BusGateway> {
+    const { virtualHost } = replica.hosts.get("/") as OpenVirtualHost;
+    const line = ({ err }: { err?: unknown }, text: string) => {
+      reportBug(err);
+      note(`g${replica.number} logs: ${text} ${err ?? ""}`);
+      if (text.includes("this is a bug")) violate(text);
+      if (text.includes(" was deleted: ")) violate(`an entity in use is not deleted: ${text}`);
+    };
+    const log = { debug: () => undefined, info: line, warn: line, error: line };
+    const serviceBus = await ServiceBus.open({
+      publishing: this.#connect(replica.link),
+      delivering: this.#connect(replica.link),
+      stream: STREAM,
+      maxBytes: STORAGE_LIMIT_BYTES,
+      natsTimeout: NATS_TIMEOUT_MS,
+      entities: parseEntityFile(this.#entities),
+      keys: undefined,
+      hasLogins: false,
+      identify: undefined,
+      virtualHost,
+      gateways: virtualHost.gateways,
+      // No client names a namespace.
+      namespaceStreams: { bucket: bucketOf(this.#site.nats, replica.link) } as NamespaceStreamsOptions,
+      log,
+    });
+    const connections = new Connections({
+      protocol: amqp10(serviceBus, false, 2 ** 24),
+      authenticator: new AnonymousAuthenticator(virtualHost),
+      registry: new ConnectionRegistry(),
+      rateLimiter: new LoginRateLimiter(0),
+      limits: { ...DEFAULT_LIMITS, heartbeat: 0 },
+      log: { ...log, info: log.debug },
+      version: "0.0.0",
+      product: "simulated",
+      clusterName: () => "simulated",
+    });
+    return { replica, serviceBus, connections, sockets: new Set(), hasEnded: false };
+  }
+
+  #connect(link: Link) {
+    const way = new Connection(link);
+    const client = new ModelClient(this.nats, {
+      isUp: () => link.isUp,
+      up: (task) => way.up(task),
+      down: (task) => way.down(task),
+    });
+    link.onLoss.add(() => client.disconnected());
+    link.onReturn.add(() => client.reconnected());
+    return client.connection;
+  }
+}
