@@ -26,11 +26,15 @@ export async function findOrRelay(
   if (queue === undefined || sessions !== undefined) return false;
   const held = queue.find(tokenOf(request));
   if (held !== undefined) return held;
-  const isDone = await store.relay(request);
-  if (isDone === true && request.action !== "hand-over") return true;
-  const adopted = await queue.adopt(tokenOf(request));
-  if (adopted !== undefined || isDone !== undefined) return adopted ?? false;
-  throw silentHolder();
+  // A replica that has missed the request during its reconnect may be back in time to prevent the adoption.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const isDone = await store.relay(request);
+    if (isDone === true && request.action !== "hand-over") return true;
+    const adopted = await queue.adopt(tokenOf(request));
+    if (adopted !== undefined) return adopted;
+    if (isDone === undefined) throw silentHolder();
+  }
+  return false;
 }
 
 /** Answers another replica; false if this one does not hold the lock. */

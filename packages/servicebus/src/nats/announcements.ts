@@ -55,6 +55,8 @@ interface Sender {
   readonly from: string;
   /** See {@link Gateways.own}. Earlier releases do not name their leases. */
   readonly leases?: readonly string[];
+  /** In a greeting and its answer: how long ago a gateway was lost whose locks may still last. */
+  readonly lostMsAgo?: number | undefined;
 }
 
 /**
@@ -109,6 +111,9 @@ const SUBJECT = "amqp-sb-changed";
 const REPLY_TIMEOUT_MS = 2_500;
 /** A gateway that has not answered by then is asked whether it serves this stream at all. */
 const PROBE_AFTER_MS = 50;
+/** No lock outlasts its gateway by more, with the ack wait. */
+const MAX_GRACE_MS = 305_000;
+const LOSS_PRECISION_MS = 1_000;
 /** For so long after the end of its lease, a gateway is expected to return with its links. */
 export const RETURN_GRACE_MS = 60_000;
 /** For a client that fails over from a crashed gateway: waits until each gateway has answered or lost its lease. */
@@ -127,6 +132,8 @@ export class Announcements {
   readonly #startedAt: number = performance.now();
   /** When a gateway last left without storing the use of its entities. */
   #useLostAt: number = Number.NEGATIVE_INFINITY;
+  /** When a gateway was last lost before this one started, as the others report it. */
+  #earlierLossAt: number = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   readonly #unfollow: () => void;
   #greetings = 0;
@@ -165,13 +172,20 @@ export class Announcements {
     return this.#gateways.absent(withinMs).some((lease) => !this.#excused.has(lease));
   }
 
+  get #lostMsAgo(): number | undefined {
+    const earlierMs = performance.now() - this.#earlierLossAt;
+    for (let ms = 0; ms < MAX_GRACE_MS; ms += LOSS_PRECISION_MS)
+      if (earlierMs < ms + LOSS_PRECISION_MS || this.hasLostGateway(ms + LOSS_PRECISION_MS)) return ms;
+    return undefined;
+  }
+
   #expected(graceMs: number): readonly string[] {
     return [...this.#gateways.others, ...this.#gateways.absent(graceMs)].filter((lease) => !this.#excused.has(lease));
   }
 
   /** Tells the others to await this gateway's answers. */
   greet(): void {
-    this.#say({ from: this.#id, says: "here" }, `${this.#inbox}.0`);
+    this.#say({ from: this.#id, says: "here", lostMsAgo: this.#lostMsAgo }, `${this.#inbox}.0`);
   }
 
   /** Resolves when every other gateway has applied the change, or has lost its lease. */
@@ -215,7 +229,8 @@ export class Announcements {
   /** The sequences that other replicas hold. */
   async held(holders: HoldersQuery, terms: QuestionTerms): Promise<HeldSequences> {
     const { answers, isComplete } = await this.#ask({ from: this.#id, says: "holders", holders }, terms);
-    return { held: answers.flatMap(({ held }) => held ?? []), isComplete };
+    const knowsAll = performance.now() - this.#earlierLossAt >= terms.graceMs;
+    return { held: answers.flatMap(({ held }) => held ?? []), isComplete: isComplete && knowsAll };
   }
 
   /** @param storesUse whether every use of an entity through this gateway is stored */
@@ -291,7 +306,9 @@ export class Announcements {
     leases.add(lease);
   }
 
-  #expect({ leases = this.#gateways.others }: Sender): void {
+  #expect({ leases = this.#gateways.others, lostMsAgo }: Sender): void {
+    const lostAt = performance.now() - (lostMsAgo ?? Number.POSITIVE_INFINITY);
+    if (lostAt < this.#startedAt + LOSS_PRECISION_MS) this.#earlierLossAt = Math.max(this.#earlierLossAt, lostAt);
     for (const lease of leases) {
       this.#excused.delete(lease);
       this.#silent.delete(lease);
@@ -338,7 +355,8 @@ export class Announcements {
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
     const answer: Answer = { from: this.#id, settled, held, isKept, accessedAt, ...(idle !== undefined && { idle }) };
-    message.respond(JSON.stringify({ ...answer, leases: this.#gateways.own }));
+    const lostMsAgo = says === "here" ? this.#lostMsAgo : undefined;
+    message.respond(JSON.stringify({ ...answer, lostMsAgo, leases: this.#gateways.own }));
   }
 
   #answered(message: Msg): void {

@@ -61,6 +61,15 @@ export class Leases {
     return lease !== undefined && (await this.#write(`${key}`, lease));
   }
 
+  /** Forgets a held lease if another replica has written it since, and resolves to whether that is so. */
+  async yieldIfTakenOver(key: number): Promise<boolean> {
+    const lease = this.#held.get(`${key}`);
+    const stored = await this.#store.get({ last_by_subj: `${this.#subject}.${key}` });
+    if (stored === undefined || stored.sequence === lease?.sequence) return false;
+    if (this.#held.get(`${key}`) === lease) this.#held.delete(`${key}`);
+    return true;
+  }
+
   /** Extends a lease, or resolves to false if it has ended. Concurrent renewals share a write. */
   renew(key: string | number): Promise<boolean> {
     return this.#writes.batch(`${key}`, `${key}`, this.#renew);
@@ -77,7 +86,8 @@ export class Leases {
     const lease = this.#held.get(key);
     if (lease === undefined) return false;
     if (await this.#write(key, lease)) return true;
-    const stored = lease.isInDoubt === true ? await this.#read(key, lease.payload) : undefined;
+    // An unanswered write was stored, or the client has renewed through another replica.
+    const stored = await this.#read(key, lease.payload);
     return stored !== undefined && (await this.#write(key, stored));
   }
 

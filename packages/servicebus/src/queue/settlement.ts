@@ -132,7 +132,11 @@ export class Settlement implements Settler {
 
   /** Applies a client's outcome; false if the lock was lost or the message removed. Callers must refuse `rejected` on a dead-letter queue. */
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
-    if (!this.suspend(held)) return Promise.resolve(false);
+    if (!this.suspend(held)) {
+      // The client's link still names a lock that this gateway has adopted anew.
+      const adopted = this.#locks.find(held.token) ?? held;
+      return adopted === held ? Promise.resolve(false) : this.settle(adopted, outcome);
+    }
     if (outcome.type === "released") this.#queue.use.countReturn("released");
     if (outcome.type === "modified" && outcome.undeliverableHere !== true) this.#queue.use.countReturn("abandoned");
     return outcome.type === "accepted" ? this.#complete(held) : this.#applyOutcome(held, outcome);
@@ -295,7 +299,7 @@ export class Settlement implements Settler {
     return false;
   }
 
-  /** Whether another gateway can adopt the lock without this one's knowledge. Sessions and deferred messages have leases.ts. */
+  /** Whether the lock gets a lease of lock-leases.ts when it moves. Sessions and deferred messages always have one of leases.ts. */
   #mayMove({ ackSubject }: HeldMessage): boolean {
     return ackSubject !== undefined && !this.#queue.isSession;
   }
@@ -367,8 +371,9 @@ export class Settlement implements Settler {
   }
 
   async #expireLock(held: HeldMessage): Promise<void> {
-    if (!this.#mayMove(held) || !(await this.#queue.lockLeases.isTakenOver(held)))
-      await this.fail(held, "lock_expired");
+    const { leases, lockLeases } = this.#queue;
+    const isTakenOver = await (this.#mayMove(held) ? lockLeases.isTakenOver(held) : leases.yieldIfTakenOver(held.sequence));
+    if (!isTakenOver) await this.fail(held, "lock_expired");
     else if (this.#holders.get(held.sequence) === held) this.#holders.delete(held.sequence);
   }
 
