@@ -27,7 +27,8 @@ const TURN_BYTES: number = 1024 * 1024;
 /** A copy is stored before its message is deleted, so a turn takes at most this part of the reserve. */
 const TURN_RESERVE_RATIO: number = 1 / 8;
 const REOPEN_DELAY_MS = 500;
-const REDELIVERY_BACKOFF: Backoff = { delayMs: 1_000, maxDelayMs: 600_000 };
+/** Short enough for a message that NATS has refused to follow within 30 seconds of room appearing. */
+const REDELIVERY_BACKOFF: Backoff = { delayMs: 1_000, maxDelayMs: 20_000 };
 
 /** The entities, as far as due messages need them. */
 export interface DueTargets {

@@ -31,7 +31,7 @@ installVirtualTime();
 const checkPatches = prepareSource(patches);
 const { record, violate } = await import("./site.ts");
 const { randomRun } = await (servicebus ? import("./servicebus/run.ts") : import("./run.ts"));
-const { SCENARIOS } = await import("./scenarios.ts");
+const { SCENARIOS } = await (servicebus ? import("./servicebus/scenarios.ts") : import("./scenarios.ts"));
 checkPatches();
 const runs =
   scenario === undefined

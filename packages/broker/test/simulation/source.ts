@@ -45,6 +45,8 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "leader/rebinds.ts": { ROUNDS_PER_EXAMINATION: [1, 2] },
   "reader/body-balance.ts": { CHANGE_COST_BYTES: [1, 50_000], SECOND_READ_BYTES: [1] },
   "util/nats-time.ts": { slowestOffsetMs: [], servers: [] },
+  "util/alarms.ts": { watches: [] },
+  "connection/peers.ts": { watches: [] },
   "replicas/serving-time.ts": { MAX_SPANS: [2] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },

@@ -372,7 +372,9 @@ export class Settlement implements Settler {
 
   async #expireLock(held: HeldMessage): Promise<void> {
     const { leases, lockLeases } = this.#queue;
-    const isTakenOver = await (this.#mayMove(held) ? lockLeases.isTakenOver(held) : leases.yieldIfTakenOver(held.sequence));
+    const isTakenOver = await (this.#mayMove(held)
+      ? lockLeases.isTakenOver(held)
+      : leases.yieldIfTakenOver(held.sequence));
     if (!isTakenOver) await this.fail(held, "lock_expired");
     else if (this.#holders.get(held.sequence) === held) this.#holders.delete(held.sequence);
   }

@@ -1,8 +1,9 @@
-// Known faults of Service Bus, as changes of the source that take their remedies out. Random runs have to find each.
+// Known faults of Service Bus, as changes of the source that take their remedies out. A scenario has to find each.
 import type { Patch } from "../source.ts";
 
 export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> = {
   "outage-idle": [
+    ["replicas/verdicts.ts", "limitMs && !this.hasDoubt()", "limitMs"],
     [
       "replicas/verdicts.ts",
       "watch.time.since(Math.max(usedAt, this.#reopenedAt, replicas.latestAbsenceAt))",

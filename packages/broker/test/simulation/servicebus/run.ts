@@ -11,6 +11,17 @@ const FAULTS_FOR_MS = 25_000;
 const LONG_OUTAGE_MS = 400_000;
 const SUBSCRIPTIONS = ["a", "b", "c", "d", "e"];
 
+/** The choices of a run that a scenario can fix. */
+interface Plan {
+  readonly lockMs: number;
+  readonly applications: readonly string[];
+  readonly maxDeliveryCount: number;
+  readonly gateways: number;
+  readonly faults: readonly string[];
+  readonly faultMs: readonly number[];
+  readonly hasLongOutage: boolean;
+}
+
 async function replace(world: World, end: () => unknown, ms: number) {
   const isLast = world.site.running.length === 1;
   await end();
@@ -37,20 +48,20 @@ const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => 
   outage: ({ site }, _, ms) => cut(site.running, ms),
 };
 
-async function injure(world: World, { hasLongOutage }: { hasLongOutage: boolean }) {
-  const kinds = Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS)));
+async function injure(world: World, { faults, faultMs, hasLongOutage }: Plan) {
   for (const end = time.now + FAULTS_FOR_MS; time.now < end; ) {
     await sleep(random.next() * random.pick([500, 5_000]));
-    const [kind, gateway] = [random.pick(kinds), random.pick(world.site.running)];
-    const ms = random.chance(0.03) ? random.pick([40_000, 130_000]) : random.pick([50, 1_000, 4_000, 12_000]);
+    const [kind, gateway] = [random.pick(faults), random.pick(world.site.running)];
+    const ms = random.chance(0.03) ? random.pick([40_000, 130_000]) : random.pick(faultMs);
     note(`FAULT ${kind}: g${gateway.replica.number}, ${ms} ms`);
     await FAULTS[kind]?.(world, gateway, ms);
   }
   if (!hasLongOutage) return;
   // The gateways first note when each entity was used.
   await sleep(60_000);
-  note(`FAULT outage: ${LONG_OUTAGE_MS} ms`);
-  await cut(world.site.running, LONG_OUTAGE_MS);
+  const outageMs = LONG_OUTAGE_MS + random.integer(0, 60_000);
+  note(`FAULT outage: ${outageMs} ms`);
+  await cut(world.site.running, outageMs);
 }
 
 async function produce(world: World, send: (producer: Producer) => Promise<unknown>) {
@@ -84,13 +95,33 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
   },
 };
 
-export async function randomRun() {
-  const lockMs = random.pick([10_000, 20_000, 20_000, 60_000]);
-  const names = random.pick([["jobs"], ["jobs"], ["jobs"], ["sessions"], ["jobs", "sessions"], ["jobs", "schedules"]]);
+function drawPlan(): Plan {
+  return {
+    lockMs: random.pick([10_000, 20_000, 20_000, 60_000]),
+    applications: random.pick([
+      ["jobs"],
+      ["jobs"],
+      ["jobs"],
+      ["sessions"],
+      ["jobs", "sessions"],
+      ["jobs", "schedules"],
+    ]),
+    maxDeliveryCount: random.pick([1, 3, 100]),
+    gateways: random.pick([1, 2, 2, 2, 3]),
+    // A few kinds meet each other more often than all would.
+    faults: Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS))),
+    faultMs: [50, 1_000, 4_000, 12_000],
+    hasLongOutage: random.chance(0.02),
+  };
+}
+
+export async function randomRun(fixed: Partial<Plan> = {}) {
+  const plan = { ...drawPlan(), ...fixed };
+  const { lockMs, applications: names } = plan;
   const LockDuration = `PT${lockMs / 1_000}S`;
   const jobs = {
     LockDuration,
-    MaxDeliveryCount: random.pick([1, 3, 100]),
+    MaxDeliveryCount: plan.maxDeliveryCount,
     ...(names.includes("jobs") && { AutoDeleteOnIdle: "PT5M" }),
     ...(random.chance(0.3) && { DefaultMessageTimeToLive: "PT8S", DeadLetteringOnMessageExpiration: true }),
   };
@@ -106,9 +137,9 @@ export async function randomRun() {
   });
   const world = { site, ledger: new Ledger(site.nats.stream), lockMs, haveFaultsEnded: false, lastNumber: 0 };
   note(`${names} ${JSON.stringify(jobs)}`);
-  for (let count = random.pick([1, 2, 2, 2, 3]); count > 0; count--) await site.start();
+  for (let count = plan.gateways; count > 0; count--) await site.start();
   const unattended = await Promise.all(names.map((name) => APPLICATIONS[name]?.(world) ?? []));
-  await injure(world, { hasLongOutage: random.chance(0.04) });
+  await injure(world, plan);
   const faultsEnd = time.now;
   note("the faults have ended");
   // The jobs go on for a while, because a fault can end a lock much later.

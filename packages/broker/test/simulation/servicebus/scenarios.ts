@@ -1,0 +1,13 @@
+// Random runs whose plan makes a known fault likely. Each title begins with that fault's name in planted.ts.
+import { randomRun } from "./run.ts";
+
+const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
+
+export const SCENARIOS: Record<string, () => Promise<void>> = {
+  "outage-idle: a long outage deletes no queue": () =>
+    randomRun({ ...JOBS, gateways: 1, faults: ["cut"], hasLongOutage: true }),
+  "due-unlimited: due messages wait for room": () => randomRun({ ...JOBS, applications: ["schedules"] }),
+  "adoption-unstored: a returning gateway leaves a moved lock alone": () =>
+    randomRun({ ...JOBS, maxDeliveryCount: 1, faults: ["cut"], faultMs: [15_000] }),
+  "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
+};

@@ -1,0 +1,24 @@
+import { expect, it } from "vitest";
+import { simulate } from "../launch.ts";
+import { PLANTED_IN_SERVICE_BUS } from "./planted.ts";
+
+const TIMEOUT = { timeout: 300_000 };
+const LAWS: Record<string, string> = {
+  "outage-idle": "an entity in use is not deleted",
+  "due-unlimited": "storage stays within its limit",
+  "adoption-unstored": "a lock ",
+  "stop-unlocks": "a lock ",
+};
+
+it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
+  expect(await simulate("1", "20", "--servicebus")).toBe("0 of 20 runs failed\n");
+});
+
+it("each scenario ends well", TIMEOUT, async () => {
+  expect(await simulate("1", "2", "--servicebus", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
+});
+
+it.for(Object.keys(PLANTED_IN_SERVICE_BUS))("its scenario finds the planted fault %s", TIMEOUT, async (name) => {
+  const output = await simulate("1", "100", "--servicebus", "--scenario", `^${name}:`, "--plant", name);
+  expect(output).toMatch(new RegExp(`^seed \\d+, "${name}:.*": ${LAWS[name]}`));
+});
