@@ -44,7 +44,7 @@ async function fill(write: (index: number) => Promise<unknown>): Promise<number>
 
 it("storage that is full of schedules stays within its limit, and drains", async () => {
   const { client, logged, expectWithinLimit } = await start();
-  const [sender, at] = [client.createSender("events"), new Date(Date.now() + 2_000)];
+  const [sender, at] = [client.createSender("events"), new Date(Date.now() + 5_000)];
   const count = await fill((index) => sender.scheduleMessages({ body, messageId: `${index}` }, at));
   await logged("due messages wait until their copies fit");
   const drain = async (name: string) => {
