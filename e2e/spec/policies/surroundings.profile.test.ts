@@ -93,14 +93,15 @@ it("has the fields and metrics that monitors read", async () => {
   await http.ask("DELETE", `connections/${encodeURIComponent(listed.name)}`, undefined, { "x-reason": "maintenance" });
   expect((await closed).message).toContain('"CONNECTION_FORCED - maintenance"');
 
-  const metrics = await (await fetch(`http://127.0.0.1:${opsPort}/metrics?prefix=rabbitmq`)).text();
+  // A scrape leaves out what NATS does not answer in time.
+  const scrape = async () => await (await fetch(`http://127.0.0.1:${opsPort}/metrics?prefix=rabbitmq`)).text();
   for (const name of [
     "resident_memory_limit_bytes",
     "disk_space_available_bytes",
     "queues_declared_total",
     "queues_created_total",
   ])
-    expect(metrics).toMatch(new RegExp(`^rabbitmq_${name} [1-9]`, "m"));
+    await expect.poll(scrape).toMatch(new RegExp(`^rabbitmq_${name} [1-9]`, "m"));
 });
 
 it("tells the clients and metrics of another gateway the cluster's name", async () => {
