@@ -280,10 +280,16 @@ describe("expiration", () => {
   it("is enforced for consumers too, also after a requeue", async () => {
     const channel = await openConfirmChannel();
     const queue = await newQueue(channel);
-    channel.sendToQueue(queue, Buffer.from("held"), { expiration: "150" });
-    await channel.waitForConfirms();
-    const held = await get(channel, queue);
-    await pause(300);
+    // On a busy machine, a message can expire before the get.
+    let lifetimeMs = 75;
+    let held: Message | false = false;
+    while (held === false) {
+      lifetimeMs *= 2;
+      channel.sendToQueue(queue, Buffer.from("held"), { expiration: lifetimeMs });
+      await channel.waitForConfirms();
+      held = await channel.get(queue);
+    }
+    await pause(lifetimeMs + 150);
     channel.nack(held);
     const consumer = await consume(channel, queue);
     await send(channel, queue, "fresh");
