@@ -1,11 +1,13 @@
 // The programs in examples/ do what they say, run as a user runs them.
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
+import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 
 const folder = fileURLToPath(new URL("../../../examples/", import.meta.url));
 const children: ChildProcess[] = [];
@@ -24,8 +26,8 @@ const run = (args: readonly string[], input = Buffer.alloc(0)): string =>
   execFileSync(process.execPath, args, { cwd: folder, input, encoding: "utf8" });
 
 /** Resolves with the first line, which says where it serves. */
-async function serve(program: string): Promise<string> {
-  const child = spawn(process.execPath, [program], { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] });
+async function serve(...program: string[]): Promise<string> {
+  const child = spawn(process.execPath, program, { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] });
   own(child);
   children.push(child);
   const [line] = await once(child.stdout, "data");
@@ -54,4 +56,31 @@ it("embed.js serves AMQP, and front-end.js the same queues over HTTP", async () 
   const message = await channel.get("letters");
   expect(message === false ? undefined : message.content.toString()).toBe("second");
   await connection.close();
+});
+
+it("proxy.js forwards and prints both AMQP versions, without the password", async () => {
+  const { host, port } = new URL(await serve("proxy.js", "0", new URL(await serve("embed.js")).host));
+  let printed = "";
+  children.at(-1)?.stdout?.on("data", (chunk) => {
+    printed += chunk;
+  });
+  const connection = await amqp.connect(`amqp://app:hunter2@${host}`);
+  const channel = await connection.createChannel();
+  await channel.assertQueue("proxied");
+  const sender = await openSender(
+    await connectTo(Number(port), { username: "app", password: "hunter2" }),
+    "/queues/proxied",
+  );
+  expect(await send(sender, { body: "hello" })).toBe("accepted");
+  await channel.get("proxied");
+  await connection.close();
+  await expect
+    .poll(() => printed)
+    .toMatch(/#1 client ch=1 queue.declare.*#2 client ch=0 transfer.*#1 server ch=1 basic.get-ok/s);
+  expect(printed).not.toMatch(/hunter2|malformed/);
+});
+
+it("nats-get.js says in one line that a subject has no message", () => {
+  const { status, stderr } = spawnSync(process.execPath, ["nats-get.js", "amqp.none"], { cwd: folder, env });
+  expect([status, String(stderr)]).toEqual([1, expect.stringMatching(/^.* found; .*consumed\n$/)]);
 });

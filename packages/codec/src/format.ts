@@ -1,13 +1,15 @@
 // Formats each entry of a trace as one line, for reading captures and test failures. Fields that may hold a credential (SASL
-// challenge and response, a new secret) are never printed.
+// challenge and response, a new secret, table entries with a telling name) and bodies are never printed.
+import type { Assembled } from "./commands.ts";
 import { METHODS, type MethodSpec } from "./methods.ts";
-import { PROPERTIES, type Properties } from "./properties.ts";
+import { decodeProperties, PROPERTIES, type Properties } from "./properties.ts";
 import { asBuffer, decodeUtf8 } from "./reader.ts";
 import type { FieldTable, FieldValue } from "./table.ts";
 import type { TraceEntry } from "./trace.ts";
 import type { Method } from "./types.ts";
 
 const SECRET: ReadonlySet<string> = new Set(["challenge", "response", "newSecret"]);
+const SECRET_KEY = /token|passw|secret|authorization|credential|signature/i;
 
 // Fields that nobody reads any more: shown only where a peer filled them.
 const RESERVED: ReadonlySet<string> = new Set([
@@ -21,11 +23,15 @@ const RESERVED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The entry in one line, in the protocol's own names; bits are named where they are set.
+ * Formats an entry of a trace, or a result of `CommandAssembler`, as one line with the protocol's own names. A bit is named if it is set.
  *
  * @example `ch=1 basic.publish exchange="" routing-key="hello" | 2 B content-type=text/plain`
  */
-export function formatCommand(entry: TraceEntry): string {
+export function formatCommand(entry: TraceEntry | Assembled): string {
+  return "channel" in entry ? formatEntry(entry) : formatAssembled(entry);
+}
+
+function formatEntry(entry: TraceEntry): string {
   const origin = `${entry.direction === undefined ? "" : `${entry.direction} `}ch=${entry.channel}`;
   switch (entry.kind) {
     case "protocol-header":
@@ -40,6 +46,19 @@ export function formatCommand(entry: TraceEntry): string {
       return `${origin} malformed: ${entry.error.message}`;
     case "truncated":
       return `${origin} truncated: ${entry.octets > 0 ? `${entry.octets} octets of a frame` : "content incomplete"}`;
+  }
+}
+
+function formatAssembled(result: Assembled): string {
+  if (result.kind === "need-more") return "incomplete";
+  if (result.kind === "error") return `malformed: ${result.error.message}`;
+  const { kind, method, properties, bodySize } = result;
+  const line = `${kind === "header" ? "incomplete: " : ""}${formatMethod(method)}`;
+  if (properties === undefined) return line;
+  try {
+    return `${line} | ${bodySize} B${formatProperties(decodeProperties(properties))}`;
+  } catch (error) {
+    return `malformed: ${(error as Error).message}`;
   }
 }
 
@@ -61,7 +80,7 @@ function isFilled(value: unknown): boolean {
 
 function formatField(name: string, value: unknown): string {
   if (value instanceof Uint8Array) return SECRET.has(name) ? `<${value.length} octets>` : formatOctets(value);
-  if (Array.isArray(value)) return formatTable(value as FieldTable);
+  if (Array.isArray(value)) return formatRedacted({ type: "table", value: value as FieldTable });
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
@@ -71,10 +90,20 @@ function formatProperties(properties: Properties): string {
     const value = properties[name];
     if (value === undefined) continue;
     line += ` ${toKebab(name)}=`;
-    if (type === "table") line += formatTable(value as FieldTable);
+    if (type === "table") line += formatRedacted({ type: "table", value: value as FieldTable });
     else line += typeof value === "string" ? formatText(value) : String(value);
   }
   return line;
+}
+
+/** As {@link formatValue}, but hides each value whose name suggests a secret. */
+function formatRedacted(field: FieldValue): string {
+  if (field.type === "array") return `[${field.value.map(formatRedacted).join(", ")}]`;
+  if (field.type !== "table") return formatValue(field);
+  const entries = field.value.map(
+    ([name, value]) => `${formatText(name)}=${SECRET_KEY.test(name) ? "<hidden>" : formatRedacted(value)}`,
+  );
+  return `{${entries.join(", ")}}`;
 }
 
 /** A table in one line: `{x-match=all, count=3}`. */

@@ -47,7 +47,14 @@ export {
   getField,
   TABLE_DEPTH_MAX,
 } from "./table.ts";
-export { type Direction, readTrace, type TraceEntry, type TraceOptions, type TraceOrigin } from "./trace.ts";
+export {
+  type Direction,
+  readTrace,
+  TraceDecoder,
+  type TraceEntry,
+  type TraceOptions,
+  type TraceOrigin,
+} from "./trace.ts";
 export type {
   ClassName,
   ClassOf,

@@ -1,4 +1,4 @@
-// Decodes a captured byte stream into commands, for debugging, tests and protocol tools; format.ts prints them. It covers a
+// Decodes a captured or live byte stream into commands, for debugging, tests and protocol tools; format.ts prints them. It covers a
 // whole connection (all channels, heartbeats, protocol header), and reports malformed input instead of throwing.
 import { CommandAssembler } from "./commands.ts";
 import { FrameType, PROTOCOL_HEADER } from "./constants.ts";
@@ -46,37 +46,70 @@ export type TraceEntry =
   | (TraceOrigin & { readonly kind: "truncated"; readonly octets: number });
 
 /**
- * Reads what one side of a connection sent. The stream may start at the protocol header or at any frame, and be cut
- * into chunks anyhow. Never throws for what the octets are: see the kinds "malformed" and "truncated".
+ * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol header or at any frame.
+ * Bad input gives the entries "malformed" and "truncated". If no further frame can be found, reading ends, which closes the stream.
  */
-export function* readTrace(
+export function readTrace(
+  stream: AsyncIterable<Uint8Array>,
+  options?: TraceOptions,
+): AsyncGenerator<TraceEntry, void, undefined>;
+/**
+ * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
+ * Bad input gives the entries "malformed" and "truncated".
+ */
+export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,
+  options?: TraceOptions,
+): Generator<TraceEntry, void, undefined>;
+export function readTrace(
+  stream: Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   options: TraceOptions = {},
-): Generator<TraceEntry, void, undefined> {
-  const trace = new Trace(options);
-  for (const chunk of stream instanceof Uint8Array ? [stream] : stream) {
-    yield* trace.push(asBuffer(chunk));
-    if (trace.lost) return;
-  }
-  yield* trace.end();
+): Iterable<TraceEntry> | AsyncIterable<TraceEntry> {
+  const decoder = new TraceDecoder(options);
+  if (stream instanceof Uint8Array) return readChunks([stream], decoder);
+  return Symbol.iterator in stream ? readChunks(stream, decoder) : readStream(stream, decoder);
 }
 
-class Trace {
-  /** A frame was malformed: where the next one starts is unknown. */
-  lost: boolean = false;
+function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<TraceEntry> {
+  for (const chunk of chunks) {
+    yield* decoder.push(chunk);
+    if (decoder.hasEnded) return;
+  }
+  yield* decoder.end();
+}
+
+async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<TraceEntry> {
+  for await (const chunk of stream) {
+    yield* decoder.push(chunk);
+    if (decoder.hasEnded) return;
+  }
+  yield* decoder.end();
+}
+
+/** Decodes what one side of a connection sends, from chunks that the caller pushes. Use one for each direction. */
+export class TraceDecoder {
+  #hasEnded: boolean = false;
   readonly #direction: { readonly direction?: Direction };
   readonly #frames: FrameDecoder;
   readonly #channels = new Map<number, CommandAssembler>();
   #head: Buffer | undefined = Buffer.alloc(0); // the stream's first octets, until they are known to be a header or not
 
-  constructor({ direction, maxFrameSize = 0 }: TraceOptions) {
+  constructor({ direction, maxFrameSize = 0 }: TraceOptions = {}) {
     this.#direction = direction === undefined ? {} : { direction };
     this.#frames = new FrameDecoder({ maxFrameSize });
   }
 
-  push(chunk: Buffer): TraceEntry[] {
+  /** True after `end`, and after bytes behind which no further frame can be found. Later chunks are ignored. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Returns the entries that this chunk completes. They may share its memory, so do not overwrite it. */
+  push(chunk: Uint8Array): TraceEntry[] {
+    if (typeof chunk === "string") throw new TypeError("a trace needs bytes, not text: set no encoding on the stream");
+    if (this.#hasEnded) return [];
     const entries: TraceEntry[] = [];
-    let frames = chunk;
+    let frames = asBuffer(chunk);
     if (this.#head !== undefined) {
       const head = Buffer.concat([this.#head, chunk]);
       if (startsHeader(head)) {
@@ -95,13 +128,16 @@ class Trace {
       });
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.lost = true;
+      this.#hasEnded = true;
       entries.push({ kind: "malformed", ...this.#direction, channel: 0, error });
     }
     return entries;
   }
 
+  /** Ends the trace. Returns the entries "truncated" for what is incomplete. */
   end(): TraceEntry[] {
+    if (this.#hasEnded) return [];
+    this.#hasEnded = true;
     const entries: TraceEntry[] = [];
     for (const [channel, assembler] of this.#channels) {
       if (!assembler.idle) entries.push({ kind: "truncated", ...this.#direction, channel, octets: 0 });

@@ -14,8 +14,9 @@ import { type Entries, textOf, type Value } from "./values.ts";
 const SECRET: ReadonlySet<string> = new Set(["initialResponse", "challenge", "response", "additionalData"]);
 const SECRET_KEY = /token|passw|secret|authorization|credential|signature/i;
 
-/** The entry in one line. */
-export function formatEntry(entry: TraceEntry): string {
+/** Formats an entry of a trace, or a frame of `FrameReader`, as one line. */
+export function formatEntry(entry: TraceEntry | Frame): string {
+  if ("payload" in entry) return formatFrame(entry);
   const origin = entry.direction === undefined ? "" : `${entry.direction} `;
   switch (entry.kind) {
     case "protocol-header": {

@@ -27,23 +27,84 @@ export type TraceEntry = { readonly direction?: Direction } & (
 const FIRST_OF_HEADER = 0x41; // "A": a frame that begins with it would have more than a billion octets
 
 /**
- * Reads what one side of a connection sent, once the stream is decrypted. It may start at a protocol header or at any
- * frame, and be cut into chunks anyhow.
+ * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol header or at any frame.
+ * Bad input gives the entries "malformed" and "truncated". If no further frame can be found, reading ends, which closes the stream.
  */
-export function* readTrace(
+export function readTrace(
+  stream: AsyncIterable<Uint8Array>,
+  options?: TraceOptions,
+): AsyncGenerator<TraceEntry, void, undefined>;
+/**
+ * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
+ * Bad input gives the entries "malformed" and "truncated".
+ */
+export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,
-  { direction, maxFrameSize = 2 ** 32 - 1 }: TraceOptions = {},
-): Generator<TraceEntry, void, undefined> {
-  const origin = direction === undefined ? {} : { direction };
-  const reader = new FrameReader({ maxFrameSize });
-  for (const chunk of stream instanceof Uint8Array ? [stream] : stream) {
-    reader.push(chunk);
-    for (let entry = next(reader); entry !== undefined; entry = next(reader)) {
-      yield { ...origin, ...entry };
-      if (entry.kind === "malformed" && entry.error.channel === undefined) return;
-    }
+  options?: TraceOptions,
+): Generator<TraceEntry, void, undefined>;
+export function readTrace(
+  stream: Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  options: TraceOptions = {},
+): Iterable<TraceEntry> | AsyncIterable<TraceEntry> {
+  const decoder = new TraceDecoder(options);
+  if (stream instanceof Uint8Array) return readChunks([stream], decoder);
+  return Symbol.iterator in stream ? readChunks(stream, decoder) : readStream(stream, decoder);
+}
+
+function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<TraceEntry> {
+  for (const chunk of chunks) {
+    yield* decoder.push(chunk);
+    if (decoder.hasEnded) return;
   }
-  if (reader.bytesHeld > 0) yield { ...origin, kind: "truncated", octets: reader.bytesHeld };
+  yield* decoder.end();
+}
+
+async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<TraceEntry> {
+  for await (const chunk of stream) {
+    yield* decoder.push(chunk);
+    if (decoder.hasEnded) return;
+  }
+  yield* decoder.end();
+}
+
+/** Decodes what one side of a connection sends, from chunks that the caller pushes. Use one for each direction. */
+export class TraceDecoder {
+  #hasEnded: boolean = false;
+  readonly #origin: { readonly direction?: Direction };
+  readonly #reader: FrameReader;
+
+  constructor({ direction, maxFrameSize = 2 ** 32 - 1 }: TraceOptions = {}) {
+    this.#origin = direction === undefined ? {} : { direction };
+    this.#reader = new FrameReader({ maxFrameSize });
+  }
+
+  /** True after `end`, and after bytes behind which no further frame can be found. Later chunks are ignored. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Returns the entries that this chunk completes. They may share its memory, so do not overwrite it. */
+  push(chunk: Uint8Array): TraceEntry[] {
+    if (typeof chunk === "string") throw new TypeError("a trace needs bytes, not text: set no encoding on the stream");
+    if (this.#hasEnded) return [];
+    this.#reader.push(chunk);
+    const entries: TraceEntry[] = [];
+    while (!this.#hasEnded) {
+      const entry = next(this.#reader);
+      if (entry === undefined) break;
+      entries.push({ ...this.#origin, ...entry });
+      this.#hasEnded = entry.kind === "malformed" && entry.error.channel === undefined;
+    }
+    return entries;
+  }
+
+  /** Ends the trace. Returns the entries "truncated" for what is incomplete. */
+  end(): TraceEntry[] {
+    if (this.#hasEnded) return [];
+    this.#hasEnded = true;
+    const octets = this.#reader.bytesHeld;
+    return octets > 0 ? [{ ...this.#origin, kind: "truncated", octets }] : [];
+  }
 }
 
 function next(reader: FrameReader): TraceEntry | undefined {
