@@ -36,4 +36,5 @@ export type { Login, NatsConfig, NatsTls } from "./config/storage/nats-config.ts
 export type { TenantStreamsConfig } from "./config/storage/tenant-streams.ts";
 export { type LegacyConfig, type ParsedConfig, SETTINGS } from "./deprecated.ts";
 export { createLog, type Logger } from "./telemetry/log.ts";
-export { startTestBroker, type TestBroker, type TestBrokerOptions } from "./test-broker.ts";
+export { startTestBroker, type TestBroker } from "./test-broker.ts";
+export type { TestBrokerOptions, TestDefinitions, TestEntities, TestEntity, TestUser } from "./test-broker-options.ts";

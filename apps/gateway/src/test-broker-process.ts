@@ -1,11 +1,12 @@
 /** The process of `startTestBroker`. It serves until its parent disconnects or dies, and then deletes its data. */
+
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { thisMachine } from "@amqp/embedded-nats/util";
-import { BootError } from "@amqp/util";
+import { BootError, rewordRemedies } from "@amqp/util";
 import { addressesOf } from "./boot/addresses.ts";
 import { boot, type Gateway } from "./boot/boot.ts";
 import type { Config } from "./config/config.ts";
@@ -13,6 +14,7 @@ import { parseWithDefaults } from "./config/parse.ts";
 import { withTestDefaults } from "./config/sources/presets.ts";
 import { createErrorLog } from "./telemetry/log.ts";
 import type { StartResult } from "./test-broker.ts";
+import { adviseOption, type TestBrokerOptions, toFlags } from "./test-broker-options.ts";
 
 const stopping = new AbortController();
 const stopped = once(stopping.signal, "abort");
@@ -24,21 +26,53 @@ process.on("uncaughtException", (error) => {
   stopping.abort();
 });
 
-const dataDir = mkdtempSync(join(tmpdir(), "amqp-test-broker-"));
+rewordRemedies(adviseOption);
+
+const folder = mkdtempSync(join(tmpdir(), "amqp-test-broker-"));
+const dataDir = join(folder, "data");
 let gateway: Gateway | undefined;
-try {
-  const config = readArguments();
+let starting: Promise<void> | undefined;
+process.on("message", (options: string) => {
+  starting = start(JSON.parse(options)).then(report, (error: unknown) =>
+    report(adviseOption(error instanceof Error ? error.message : String(error))),
+  );
+});
+await stopped;
+await starting;
+await gateway?.stop();
+remove(folder);
+process.exit();
+
+/** Starts an empty gateway. It replaces an earlier one, on the same ports. */
+async function start(options: TestBrokerOptions): Promise<StartResult> {
+  const config = readArguments([...toFlags(options, folder), ...(gateway ? portFlags(gateway) : [])]);
+  if (gateway !== undefined) {
+    if (config.nats.kind !== "embedded" || config.nats.dataDir !== dataDir)
+      throw new BootError("reset() deletes only the test broker's own data", "remove --nats-url and --data-dir");
+    await gateway.stop();
+    remove(dataDir);
+  }
   const log = createErrorLog(config.logLevel);
   for (const warning of config.warnings) log.warn(warning);
   gateway = await boot(config, log, stopping.signal);
-  report({ ...addressesOf(gateway, config), port: gateway.port ?? 0, managementPort: gateway.managementPort });
-} catch (error) {
-  report(error instanceof Error ? error.message : String(error));
+  return { ...addressesOf(gateway, config), port: gateway.port ?? 0, managementPort: gateway.managementPort };
 }
-await stopped;
-await gateway?.stop();
-rmSync(dataDir, { recursive: true, force: true, maxRetries: 10 });
-process.exit();
+
+function portFlags({ port, tlsPort, managementPort, managementTlsPort, opsPort, nats, embedded }: Gateway): string[] {
+  const ports = {
+    port,
+    "tls-port": tlsPort,
+    "management-port": managementPort,
+    "management-tls-port": managementTlsPort,
+    "ops-port": opsPort,
+    "nats-port": embedded ? nats[0]?.split(":").at(-1) : undefined,
+  };
+  return Object.entries(ports).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag}=${value}`));
+}
+
+function remove(path: string): void {
+  rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+}
 
 function report(result: StartResult): void {
   // The callback takes the error if the parent is gone.
@@ -46,7 +80,7 @@ function report(result: StartResult): void {
 }
 
 /** @throws BootError */
-function readArguments(): Config {
+function readArguments(flags: string[]): Config {
   const env = {
     AMQP_HOST: "127.0.0.1",
     CLOUD_AMQP_PORT: "0",
@@ -59,7 +93,7 @@ function readArguments(): Config {
     LOG_LEVEL: "warn",
   };
   const machine = thisMachine(env);
-  const command = parseWithDefaults(process.argv.slice(2), machine, withTestDefaults);
+  const command = parseWithDefaults(flags, machine, withTestDefaults);
   if (command.kind !== "run")
     throw new BootError(command.kind === "error" ? command.text : `--${command.kind} starts no broker`);
   if (command.config.port === undefined)

@@ -8,17 +8,17 @@ import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BootError } from "@amqp/util";
 import type { Addresses } from "./boot/addresses.ts";
-
-/** Options of {@link startTestBroker}. */
-export interface TestBrokerOptions {
-  /** Flags of `amqp-gateway dev`, such as `["--profile", "rabbitmq"]` or `["--servicebus-config", "Config.json"]`. */
-  readonly args?: readonly string[];
-}
+import type { TestBrokerOptions } from "./test-broker-options.ts";
 
 /** A running throwaway broker. `await using` stops it. */
 export interface TestBroker extends Addresses, AsyncDisposable {
   readonly port: number;
   readonly managementPort?: number | undefined;
+  /**
+   * Closes all connections, deletes all data, and creates the definitions, users and entities of the options again. The addresses stay the same.
+   * @throws BootError
+   */
+  reset(): Promise<void>;
   /**
    * Restores the Service Bus entities of Config.json, and deletes all other entities and all their messages.
    * @param namespace the `SharedAccessKeyName` of a namespace other than the default one
@@ -28,7 +28,7 @@ export interface TestBroker extends Addresses, AsyncDisposable {
   stop(): Promise<void>;
 }
 
-/** The only message of the broker's process: its addresses, or why it did not start. */
+/** The answer of the broker's process to the options: its addresses, or why it did not start. */
 export type StartResult = (Addresses & Pick<TestBroker, "port" | "managementPort">) | string;
 
 /**
@@ -36,9 +36,10 @@ export type StartResult = (Addresses & Pick<TestBroker, "port" | "managementPort
  * that `NATS_URL` cannot point a test at real data.
  * @throws BootError
  */
-export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Promise<TestBroker> {
+export async function startTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+  const encoded = JSON.stringify(options);
   const extension = extname(fileURLToPath(import.meta.url));
-  const options = {
+  const forking = {
     execArgv: extension === ".ts" ? ["--experimental-strip-types", "--conditions=@amqp/source"] : [],
     env: process.env,
     // Test runners kill their workers' process groups, and the broker must outlive that to clean up.
@@ -46,7 +47,7 @@ export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Pr
     windowsHide: true,
   };
   const program = fileURLToPath(new URL(`./test-broker-process${extension}`, import.meta.url));
-  const child = fork(program, args, { ...options, stdio: ["ignore", 2, 2, "ipc"] });
+  const child = fork(program, { ...forking, stdio: ["ignore", 2, 2, "ipc"] });
   const ended = new Promise<string>((resolve) => {
     child.on("error", ({ message }) => resolve(`the test broker's process cannot be started: ${message}`));
     child.once("exit", (code, signal) => resolve(`the test broker's process ended with ${signal ?? `code ${code}`}`));
@@ -55,16 +56,33 @@ export async function startTestBroker({ args = [] }: TestBrokerOptions = {}): Pr
     if (child.connected) child.disconnect();
     await ended;
   };
-  const result = await Promise.race([new Promise<StartResult>((resolve) => child.once("message", resolve)), ended]);
+  const start = (): Promise<StartResult> => {
+    // The callback takes the error if the process is gone.
+    child.send(encoded, () => undefined);
+    return Promise.race([new Promise<StartResult>((resolve) => child.once("message", resolve)), ended]);
+  };
+  let latest = start();
+  const reset = async (): Promise<void> => {
+    latest = latest.then(start);
+    const answer = await latest;
+    if (typeof answer === "string") throw new BootError(answer);
+  };
+  const result = await latest;
   if (typeof result === "string") {
     await stop();
     throw new BootError(result);
   }
-  return { ...result, resetNamespace: (namespace) => reset(result.url, namespace), stop, [Symbol.asyncDispose]: stop };
+  return {
+    ...result,
+    reset,
+    resetNamespace: (namespace) => resetNamespace(result.url, namespace),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
 }
 
 /** `fetch` would start timers. */
-function reset(amqpUrl: string, namespace: string | undefined): Promise<void> {
+function resetNamespace(amqpUrl: string, namespace: string | undefined): Promise<void> {
   const query = namespace === undefined ? "" : `?namespace=${encodeURIComponent(namespace)}`;
   return new Promise((resolve, reject) => {
     request(`${amqpUrl.replace("amqp", "http")}/$reset${query}`, { method: "POST", agent: false }, (response) => {

@@ -50,8 +50,39 @@ test("without the profile, names are strict and a generated one can be built on,
   channel.on("error", () => undefined);
   const { queue } = await channel.assertQueue("");
   await channel.assertQueue(`${queue}-retry`);
-  await expect(channel.assertQueue("orders.created")).rejects.toThrow("--profile");
+  await expect(channel.assertQueue("orders.created")).rejects.toThrow('or pass profile: "rabbitmq" to startTestBroker');
   await connection.close();
+});
+
+test("the options create definitions, users and entities, and a reset restores them", async () => {
+  await using broker = await startTestBroker({
+    profile: "rabbitmq",
+    definitions: { queues: [{ name: "orders.created" }] },
+    users: [{ name: "app", password: "secret" }],
+    serviceBus: { Queues: [{ Name: "jobs" }] },
+  });
+  for (let round = 0; round < 2; round++) {
+    await expect(connect(broker.url)).rejects.toThrow("ACCESS");
+    const connection = await connect({ hostname: "127.0.0.1", port: broker.port, username: "app", password: "secret" });
+    const channel = await connection.createConfirmChannel();
+    // A queue that had survived would refuse the other argument.
+    await channel.assertQueue("own", { maxLength: round + 1 });
+    channel.sendToQueue("orders.created", Buffer.from("order"));
+    await channel.waitForConfirms();
+    expect(await channel.checkQueue("orders.created")).toMatchObject({ messageCount: 1 });
+    const client = new ServiceBusClient(broker.connectionString);
+    await client.createSender("jobs").sendMessages({ body: "job" });
+    expect(await client.createReceiver("jobs").peekMessages(2)).toHaveLength(1);
+    await client.close();
+    await broker.reset();
+  }
+});
+
+test("an unknown option is refused, and a reset spares a folder of the user", async () => {
+  await expect(startTestBroker({ profil: "rabbitmq" } as object)).rejects.toThrow('no option "profil"');
+  await using broker = await startTestBroker({ args: ["--data-dir", temporaryFolder("own")] });
+  await expect(broker.reset()).rejects.toThrow("own data");
+  expect(await accepts(broker.port)).toBe(true);
 });
 
 test("brokers are separate and ignore the environment", async () => {

@@ -6,7 +6,9 @@
  * to its wire. The table of docs/reference/differences.md, a unit test (each text fits 255 octets) and a case in e2e/spec/refusals come
  * from the same rows.
  */
+
 import { checkKind, type Fault, isFault, toFilters, toName, truncate } from "@amqp/translator";
+import { reworded } from "@amqp/util";
 
 /** What the refusal closes: the channel it came on, or the whole connection. */
 export type Scope = "channel" | "connection";
@@ -480,7 +482,7 @@ function faultText(result: unknown): string {
 
 /** A refusal's text with the name that the client has for its virtual host, of which the refusal knows nothing. */
 export function textIn({ text }: Pick<Refusal, "text">, vhost: string): string {
-  return vhost === "/" ? text : text.replace(/(?<=(in|to) vhost ')\/(?=')/g, () => vhost);
+  return reworded(vhost === "/" ? text : text.replace(/(?<=(in|to) vhost ')\/(?=')/g, () => vhost));
 }
 
 /** The reason for closing the connection of a publisher that asked for no outcome. */

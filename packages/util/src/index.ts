@@ -24,6 +24,7 @@ export { Lifetime } from "./lifetime.ts";
 export { forEachConcurrently, Limiter } from "./limit.ts";
 export { makeFolder } from "./make-folder.ts";
 export { memoryLimit } from "./memory-limit.ts";
+export { reworded, rewordRemedies } from "./remedies.ts";
 export { type Backoff, backoffMs, type RetryOptions, retry } from "./retry.ts";
 export { size } from "./size.ts";
 export { OBJECT_COST, Slices } from "./slices.ts";

@@ -4,6 +4,7 @@
  */
 
 import { type Log, type Profile, type Refusal, type RefusalName, refuse, serves, type Traffic } from "@amqp/core/ports";
+import { reworded } from "@amqp/util";
 import type { Authenticator } from "../auth/authenticator.ts";
 import type { CertificateLogin } from "./certificate-name.ts";
 import {
@@ -176,7 +177,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
       return;
     // Frameworks retry such a refusal for ever, and log it quietly.
     this.#registry.hasAdvisedProfile = true;
-    this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${text}`);
+    this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${reworded(text)}`);
   }
 
   /** RegisteredConnection. */
