@@ -401,6 +401,9 @@ importers:
       '@amqp/codec':
         specifier: workspace:^
         version: link:../packages/codec
+      '@amqp/codec10':
+        specifier: workspace:^
+        version: link:../packages/codec10
       '@amqp/translator':
         specifier: workspace:^
         version: link:../packages/translator
@@ -522,7 +525,7 @@ importers:
         specifier: workspace:*
         version: link:../util
       '@nats-io/nats-core':
-        specifier: 3.4.0
+        specifier: ^3.4.0
         version: 3.4.0
       jsonc-parser:
         specifier: 3.3.1
@@ -582,7 +585,7 @@ importers:
         specifier: workspace:*
         version: link:../util
       '@nats-io/nats-core':
-        specifier: 3.4.0
+        specifier: ^3.4.0
         version: 3.4.0
     devDependencies:
       '@nats-io/transport-node':
@@ -619,7 +622,7 @@ importers:
         specifier: workspace:*
         version: link:../util
       '@nats-io/nats-core':
-        specifier: 3.4.0
+        specifier: ^3.4.0
         version: 3.4.0
       jose:
         specifier: 6.2.18
@@ -658,7 +661,7 @@ importers:
         specifier: workspace:*
         version: link:../util
       '@nats-io/nats-core':
-        specifier: 3.4.0
+        specifier: ^3.4.0
         version: 3.4.0
     devDependencies:
       '@nats-io/transport-node':
@@ -677,7 +680,7 @@ importers:
         specifier: workspace:*
         version: link:../util
       '@nats-io/nats-core':
-        specifier: 3.4.0
+        specifier: ^3.4.0
         version: 3.4.0
     devDependencies:
       '@nats-io/jetstream':

@@ -13,7 +13,9 @@ const manifest = (folder: URL): { version: string } & Partial<Record<(typeof KIN
 
 it.each(KINDS)("the root has the version and the third-party %s of the packages", (kind) => {
   const packages = packageFolders().map(manifest);
-  const needed = packages.flatMap((each) => Object.entries(each[kind] ?? {}));
+  const needed = packages
+    .flatMap((each) => Object.entries(each[kind] ?? {}))
+    .map(([name, range]) => [name, range.replace("^", "")]);
   expect(manifest(root)[kind]).toEqual(Object.fromEntries(needed.filter(([name]) => !name.startsWith("@amqp/"))));
   for (const { version } of packages) expect(version).toBe(manifest(root).version);
 });

@@ -55,6 +55,7 @@ export {
   type Traffic,
   type TrafficCounts,
 } from "@amqp/core/ports";
+export type { NatsClient } from "@amqp/jetstream";
 export type { LatencyCounts, NatsConnections } from "@amqp/jetstream/internal";
 export { StorageRolledBack } from "@amqp/jetstream/internal";
 export {

@@ -13,6 +13,7 @@ export {
   type WriteOptions,
 } from "./api/requests.ts";
 export type { ConnectionGuard, ConnectionListener, RequestConnection } from "./connection/connection.ts";
+export type { NatsClient, NatsClientMethod } from "./connection/nats-client.ts";
 export type { RequestOptions } from "./connection/reply-inbox.ts";
 export { type ConsumerCreation, Consumers, type ListedMessage } from "./consume/consumers.ts";
 export { type AckFacts, parseAckSubject } from "./consume/delivery.ts";

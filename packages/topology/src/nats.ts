@@ -1,4 +1,4 @@
-import type { LeaseCheck } from "@amqp/jetstream";
+import type { LeaseCheck, NatsClient } from "@amqp/jetstream";
 import {
   Code,
   type Consumers,
@@ -11,7 +11,6 @@ import {
   type WriteOptions,
 } from "@amqp/jetstream";
 import { Limiter } from "@amqp/util";
-import type { NatsConnection } from "@nats-io/nats-core";
 import type { Bucket, BucketListener, Entry, Watch, Written } from "./bucket.ts";
 import { bucketSpec, MARKER_TTL_MS } from "./bucket-spec.ts";
 import { isGone, isGoneBlock, streamApi, withBucketErrors } from "./nats/api.ts";
@@ -56,7 +55,7 @@ const EXPIRING_MARKER = { "KV-Operation": "PURGE", "Nats-TTL": `${MARKER_TTL_MS 
  * Opens the topology bucket, or creates it: file storage, one revision per key, and keys that can expire and leave a marker. An
  * existing bucket without expiry is updated in place. Rejects with an error that names the remedy if the bucket cannot be used.
  */
-export async function openBucket(connection: NatsConnection, options: BucketOptions = {}): Promise<Bucket> {
+export async function openBucket(connection: NatsClient, options: BucketOptions = {}): Promise<Bucket> {
   const { name = "amqp", replicas, domain, timeout = DEFAULT_TIMEOUT_MS, send } = options;
   if (!/^[\w-]+$/.test(name)) throw new Error(`invalid bucket name: ${name}`);
   if (options.provision !== false) {

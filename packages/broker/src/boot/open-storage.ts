@@ -20,7 +20,7 @@ import {
   withSyncedWrites,
 } from "@amqp/core/nats";
 import { JetStreamUnavailable, type Log, ReplicatedQueues, serves } from "@amqp/core/ports";
-import { type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
+import { givesUp, type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
 import type { NatsPair } from "@amqp/protocols";
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
@@ -54,6 +54,11 @@ export async function openStorage(
   const { stream: shared = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
   const { keep, domain, unconfirmed, visits } = options;
   const { stream = shared, replicas, maxBytes } = tenant ?? options;
+  if (visits !== true && [publishing, delivering].some(givesUp))
+    log.warn(
+      {},
+      "a connection to NATS would give up during an outage, and end the broker: connect with maxReconnectAttempts: -1, and leave reconnect on",
+    );
   const namespace = tenant?.namespace;
   const root = namespace?.root ?? ROOT;
   const scope = namespace === undefined ? "" : rpcScope(namespace);

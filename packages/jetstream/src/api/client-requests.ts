@@ -1,6 +1,8 @@
 /** Requests through the NATS client's own calls, which leave an application's connection as it is. */
+
 import { headers, type NatsConnection } from "@nats-io/nats-core";
 import type { RequestConnection } from "../connection/connection.ts";
+import type { NatsClient } from "../connection/nats-client.ts";
 import type { RequestsOptions } from "./requests.ts";
 import { Requests } from "./requests.ts";
 
@@ -41,7 +43,7 @@ export interface ClientRequestsOptions extends Pick<RequestsOptions, "repeat"> {
 }
 
 /** Requests for a program that publishes and consumes by other means. */
-export function clientRequests(client: NatsConnection, options: ClientRequestsOptions = {}): Requests {
+export function clientRequests(client: NatsClient, options: ClientRequestsOptions = {}): Requests {
   const { domain, timeout = 5_000, firstAttemptMs = timeout, send = sendBy(client) } = options;
   const connection = {
     client,

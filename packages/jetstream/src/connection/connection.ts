@@ -4,11 +4,13 @@
  * Nothing may be given to the client between `down` and `up`: it drops its buffer at each attempt to reconnect.
  * JetStream counts as disconnected while any of the connections is down.
  */
+
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../log.ts";
 import { permissionViolationIn } from "./client-errors.ts";
 import { followClockSteps } from "./clock-steps.ts";
 import { ignoreLateErrors } from "./late-errors.ts";
+import type { NatsClient } from "./nats-client.ts";
 import { PeerWatch } from "./peers.ts";
 import { clientInternals, RawWire } from "./raw-wire.ts";
 import { ReplyInbox, type RequestOptions } from "./reply-inbox.ts";
@@ -25,17 +27,17 @@ export interface ConnectionsListener {
 /** The NATS connections that a broker uses. */
 export interface NatsConnections {
   /** Carries publishes only. Both should reconnect forever (`maxReconnectAttempts: -1`); the caller closes them. */
-  readonly publishing: NatsConnection;
-  readonly delivering: NatsConnection;
+  readonly publishing: NatsClient;
+  readonly delivering: NatsClient;
   /**
    * Carries API requests; `delivering` by default. Another login's connection, if the client's login may not make them.
    */
-  readonly api?: NatsConnection | undefined;
+  readonly api?: NatsClient | undefined;
 }
 
 /** The part of a connection that requests use. */
 export interface RequestConnection {
-  readonly client: NatsConnection;
+  readonly client: NatsClient;
   readonly isUp: boolean;
   request(subject: string, payload: string | Uint8Array, options: RequestOptions): Promise<string>;
   follow?(follower: Partial<ConnectionListener>): () => void;

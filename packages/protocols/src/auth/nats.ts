@@ -4,12 +4,14 @@
  *
  * The account is verified by a secret message from inside it. All connections with one login share a virtual host.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import type { Health } from "@amqp/core";
 import type { FrontEnd, JetStreamFailure, Principal, VirtualHost } from "@amqp/core/ports";
+import type { NatsClient } from "@amqp/jetstream";
 import { isAuthorizationError, PeerWatch, permissionViolationIn } from "@amqp/jetstream/internal";
 import { atMostUntil, Lifetime } from "@amqp/util";
-import { createInbox, type NatsConnection } from "@nats-io/nats-core";
+import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";
 
@@ -21,8 +23,8 @@ export type NatsLogin =
 
 /** The two connections to NATS that one login has. */
 export interface NatsPair {
-  readonly publishing: NatsConnection;
-  readonly delivering: NatsConnection;
+  readonly publishing: NatsClient;
+  readonly delivering: NatsClient;
   /** Once, in order. */
   close(): Promise<void>;
 }
@@ -167,7 +169,7 @@ export class NatsAuthenticator implements Authenticator {
    */
   async #accountOf(pair: NatsPair): Promise<Account & { readonly name: string }> {
     const connection = pair.publishing;
-    const answers = await connection.requestMany("$SYS.REQ.USER.INFO", "", {
+    const answers: AsyncIterable<Msg> = await connection.requestMany("$SYS.REQ.USER.INFO", "", {
       strategy: "stall",
       maxWait: REQUEST_TIMEOUT_MS,
       stall: FURTHER_REPLY_TIMEOUT_MS,

@@ -1,8 +1,8 @@
 /** The errors of the bucket's requests, and its deletion markers. */
 
-import type { StreamApi } from "@amqp/jetstream";
+import type { NatsClient, StreamApi } from "@amqp/jetstream";
 import { Code, clientRequests, isUnavailable, JetStreamError } from "@amqp/jetstream";
-import type { MsgHdrs, NatsConnection } from "@nats-io/nats-core";
+import type { MsgHdrs } from "@nats-io/nats-core";
 import { BucketSilent } from "../bucket.ts";
 
 /** A refusal by JetStream, with the server's own number for it. */
@@ -19,7 +19,7 @@ class ApiError extends Error {
 }
 
 /** JetStream's API through the NATS client's own calls; `timeout` is in milliseconds. */
-export function streamApi(connection: NatsConnection, domain: string | undefined, timeout: number): StreamApi {
+export function streamApi(connection: NatsClient, domain: string | undefined, timeout: number): StreamApi {
   return clientRequests(connection, { domain, timeout, repeat: withBucketErrors }).toStreamApi();
 }
 

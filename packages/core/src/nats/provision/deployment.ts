@@ -5,6 +5,7 @@
  * stream on its subjects, so whoever owns it owns the deployment.
  */
 
+import type { NatsClient } from "@amqp/jetstream";
 import {
   accountUsage,
   Code,
@@ -24,7 +25,6 @@ import {
 } from "@amqp/jetstream/internal";
 import { ROOT } from "@amqp/translator";
 import { BootError } from "@amqp/util";
-import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../logger.ts";
 import { adoptionRefusal, withAdoptionLock } from "./adoption.ts";
 import { type DeploymentOptions, messageSpec, serviceBusSpec, serviceBusStream, topologySpec } from "./specs.ts";
@@ -123,7 +123,7 @@ export interface StorageReport {
 
 /** What opening a broker would do to the message stream, the bucket and the Service Bus stream. Changes nothing. */
 export async function inspectStorage(
-  connection: NatsConnection,
+  connection: NatsClient,
   options: InspectOptions,
 ): Promise<readonly StorageReport[]> {
   const requests = clientRequests(connection, { domain: options.domain });
