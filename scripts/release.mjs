@@ -49,6 +49,7 @@ export async function release({ env, args }) {
       const needed = names.map((name) => `--filter-prod=@amqp/${name}...`);
       await quietly("packing", "pnpm", ...needed, "exec", "pnpm", "pack", "--pack-destination", destination);
       for (const name of readdirSync(destination)) console.log(join("release", name));
+      writeOverrides(destination);
       return 0;
     }
     await output("npm", ["pack", "--pack-destination", destination], { cwd: assemble(copy), env });
@@ -62,6 +63,17 @@ export async function release({ env, args }) {
   } finally {
     await git("worktree", "remove", "--force", copy);
   }
+}
+
+/**
+ * Writes `overrides.yaml` beside the tarballs. Without it, pnpm seeks a tarball's dependencies in the registry.
+ * @param {string} folder the user copies it into a project as `vendor`
+ */
+export function writeOverrides(folder) {
+  const lines = readdirSync(folder).map(
+    (file) => `  "${file.replace(/^amqp-(.+?)-\d+\..*/, "@amqp/$1")}": file:vendor/${file}\n`,
+  );
+  writeFileSync(join(folder, "overrides.yaml"), `overrides:\n${lines.join("")}`);
 }
 
 /**

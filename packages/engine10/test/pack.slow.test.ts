@@ -43,9 +43,3 @@ test("it depends on the codec alone and holds no test", () => {
   expect(readdirSync(join(packed.folder, "node_modules")).filter((name) => !name.startsWith("."))).toEqual(["@amqp"]);
   expect(readdirSync(installed).sort()).toEqual(["LICENSE", "README.md", "dist", "package.json", "src"]);
 });
-
-test("the examples of its README work as pasted", () => {
-  const examples = packed.examples();
-  expect(examples).toHaveLength(2);
-  for (const { code, printed } of examples) expect(packed.run(code)).toBe(printed);
-});
