@@ -44,5 +44,9 @@ it("logs and counts persistent failures, also those of one queue among healthy o
     "servicebus-auto-delete": 1,
   });
   lifetime.end();
-  expect(vi.getTimerCount()).toBe(0);
+  // The count of timers would include those of earlier files in this process.
+  const calls = (): number[] => [log.debug, log.warn, healthy.recover].map(({ mock }) => mock.calls.length);
+  const before = calls();
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(calls()).toEqual(before);
 });
