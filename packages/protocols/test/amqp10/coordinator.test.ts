@@ -1,55 +1,57 @@
-// What a client is told on the link of its transactions, where that is not the outcome of a request.
+// A discharge is accepted only if its transaction is certainly committed.
 import { encodeMessage, toDescribed } from "@amqp/codec10";
-import { Engine, type Event, type Sender } from "@amqp/engine10";
-import { expect, it } from "vitest";
+import { refuse } from "@amqp/core/ports";
+import { expect, it, vi } from "vitest";
 import { Coordinator } from "../../src/amqp10/transactions/coordinator.ts";
 import { IN_DOUBT } from "../../src/amqp10/transactions/transactions.ts";
 
-it("a commit that JetStream does not answer has no outcome: the link ends", async () => {
-  const server = new Engine({ containerId: "server", server: { mechanisms: [], saslOptional: true } });
-  const client = new Engine({ containerId: "client" });
-  let finishing: Promise<unknown> = Promise.resolve();
-  const transactor = {
-    transactions: {
-      declare: () => new Uint8Array(1),
-      discharge: async (): Promise<typeof IN_DOUBT> => IN_DOUBT,
-      fail: () => undefined,
-      abandon: () => undefined,
-    },
-    idle: () => Promise.resolve(),
-    finish: (work: Promise<unknown>) => {
-      finishing = work;
-    },
-    broke: (error: unknown) => {
-      throw error;
-    },
-  } as const;
-  const serve = (event: Event): void => {
-    if (event.type === "open") server.open();
-    else if (event.type === "attach" && event.link.role) new Coordinator(event.link, transactor).start();
-    else if (event.type === "delivery") (event.link.context as Coordinator).delivery(event);
+const txnId = Buffer.of(1);
+const DISCHARGE = encodeMessage({ body: { type: "amqp-value", value: toDescribed({ type: "discharge", txnId }) } });
+const DOUBT = "rejected amqp-gateway:transaction-in-doubt";
+
+function open(discharge: () => Promise<unknown>, { keepsLink = false, partialTransactions = [] as Buffer[] } = {}) {
+  let answer = (_: string): void => undefined;
+  const link = { grant: vi.fn(), session: { partialTransactions }, detach: () => answer("detached") };
+  const transactions = { discharge, fail: vi.fn() };
+  const connection = {
+    transactions,
+    idle: vi.fn(),
+    finish: vi.fn(),
+    broke: (refusal: unknown) => refusal,
+    keepsCoordinator: () => keepsLink,
   };
-  const seen: Event[] = [];
-  const run = (): void => {
-    for (let isBusy = true; isBusy; ) {
-      const pieces = client.takeOutput();
-      for (const piece of pieces) server.feed(piece);
-      for (let event = server.next(); event !== undefined; event = server.next()) serve(event);
-      const answers = server.takeOutput();
-      for (const piece of answers) client.feed(piece);
-      for (let event = client.next(); event !== undefined; event = client.next()) seen.push(event);
-      isBusy = pieces.length + answers.length > 0;
-    }
-  };
-  client.open();
-  const link: Sender = client.begin().sender("transactions", { target: { type: "coordinator" } });
-  run();
-  const value = toDescribed({ type: "discharge", txnId: new Uint8Array(1), fail: false });
-  link.send(Buffer.from("1"), [encodeMessage({ body: { type: "amqp-value", value } })]);
-  run();
-  await finishing;
-  run();
-  expect(seen.filter(({ type }) => type === "outcome")).toEqual([]);
-  const error = { condition: "amqp:internal-error", description: expect.stringMatching(/may have been committed/) };
-  expect(seen.at(-1)).toMatchObject({ type: "detach", by: "peer", error });
+  const coordinator = new Coordinator(link as never, connection as never);
+  const settle = ({ type, error }: { type: string; error?: { condition: string } }) =>
+    answer(`${type} ${error?.condition ?? ""}`.trim());
+  const send = (message: Buffer = DISCHARGE): Promise<string> =>
+    new Promise((resolve) => {
+      answer = resolve;
+      coordinator.delivery({ message, link, settle } as never);
+    });
+  return { send, transactions };
+}
+
+it.for([
+  ["accepted", async () => undefined],
+  ["rejected some:error", async () => ({ condition: "some:error" })],
+  ["detached", async () => IN_DOUBT],
+  ["rejected amqp:transaction:rollback", () => Promise.reject(refuse("jetstream-limit"))],
+  ["rejected amqp:internal-error", () => Promise.reject(refuse("bug"))],
+] as const)("answers %s", async ([expected, discharge]) => {
+  expect(await open(discharge).send()).toBe(expected);
+});
+
+it("stays in doubt when a client that keeps its link repeats the discharge", async () => {
+  const { send } = open(vi.fn().mockResolvedValueOnce(IN_DOUBT), { keepsLink: true });
+  expect([await send(), await send()]).toEqual([DOUBT, DOUBT]);
+});
+
+it("fails a transaction with an incomplete message", async () => {
+  const { send, transactions } = open(vi.fn(), { partialTransactions: [txnId] });
+  await send();
+  expect(transactions.fail).toHaveBeenCalledOnce();
+});
+
+it.for([encodeMessage({ body: Buffer.from("text") }), Buffer.of(0xff)])("rejects another message", async (message) => {
+  expect(await open(vi.fn()).send(message)).toBe("rejected amqp:not-implemented");
 });

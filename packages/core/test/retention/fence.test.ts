@@ -1,0 +1,68 @@
+// A purge is sent only while nothing can have started to need its messages.
+import { describe, expect, it, vi } from "vitest";
+import { PurgeFence } from "../../src/retention/purge-fence.ts";
+import { RetentionView } from "../../src/retention/view.ts";
+
+describe("the fence", () => {
+  const PLAN = { consumers: ["q"], purges: [{ filter: "amqp.x", below: 9 }], newest: 100 };
+  const conflict = async () => "conflict";
+  const fail = () => Promise.reject(new Error("away"));
+
+  it.for([
+    ["nothing interferes", {}, false, true],
+    ["another fence stands", { create: conflict }, false, false],
+    ["its record cannot be written", { create: fail }, false, false],
+    ["a bind has begun", {}, true, false],
+    ["a bind has lifted it", { update: conflict }, false, false],
+    ["its plan cannot be written", { update: fail }, false, false],
+  ] as const)("decides on a purge when %s", async ([, faults, isBinding, isPurged]) => {
+    const bucket = { create: async () => 1, update: async () => 2, remove: vi.fn(), ...faults };
+    const purge = vi.fn(async () => true);
+    const fence = new PurgeFence(bucket as never, { applied: vi.fn() } as never, undefined);
+    expect(await fence.around(PLAN, () => isBinding, purge)).toBe(isPurged);
+    expect(purge).toHaveBeenCalledTimes(Number(isPurged));
+  });
+
+  it.for([
+    [20, undefined, [9]],
+    [4, undefined, [5]],
+    [20, 3, [3]],
+    [0, undefined, []],
+  ] as const)(
+    "repeats a purge in a stream of %i messages, newer from %s on, below %j",
+    async ([lastSequence, newer, ends]) => {
+      const stream = { streamState: async () => ({ lastSequence }), firstSince: async () => newer, purge: vi.fn() };
+      const value = { ...PLAN, purges: [...PLAN.purges, { filter: "amqp.y", below: 0 }, { below: 5 }, null] };
+      const parts = [{ remove: vi.fn() } as never, { purge: () => ({ value }) } as never] as const;
+      expect(await new PurgeFence(...parts, stream as never).lift()).toBe(true);
+      expect(stream.purge.mock.calls.map(([, below]) => below)).toEqual(ends);
+      await expect(new PurgeFence(...parts, undefined).lift()).rejects.toThrow("has not been answered");
+    },
+  );
+});
+
+describe.each([
+  ["trim", (view: RetentionView, last: number) => view.trim(last)],
+  ["purge", (view: RetentionView, last: number) => view.purge("amqp.x", last + 1)],
+  ["remove", (view: RetentionView, last: number) => view.remove([last])],
+])("a view's %s", (name, act) => {
+  it.for([
+    ["the stream is the same", {}, 10, true, true],
+    ["the stream was replaced", { created: "later" }, 10, true, false],
+    ["the stream has lost its tail", { lastSequence: 9 }, 5, true, false],
+    ["it reaches beyond the view", { lastSequence: 20 }, 11, true, false],
+    // The guard judges filters, and a single deletion has none.
+    ["the guard objects", {}, 10, false, name === "remove"],
+  ] as const)("is sent only if that is safe: %s", async ([, change, last, isAllowed, isSent]) => {
+    const stream = { created: "earlier", lastSequence: 10 };
+    const send = vi.fn();
+    const jetstream = { streamState: async () => ({ ...stream, ...change }), [name]: send };
+    const view = Reflect.construct(RetentionView, [
+      { election: {} },
+      jetstream,
+      { stream, guard: { allows: () => isAllowed } },
+    ]);
+    await Promise.allSettled([act(view, last)]);
+    expect(send).toHaveBeenCalledTimes(Number(isSent));
+  });
+});

@@ -1,0 +1,39 @@
+// A transaction that is not stored settles nothing, and its messages keep their locks.
+import { JetStreamError } from "@amqp/jetstream";
+import { expect, it, vi } from "vitest";
+import { committer } from "../src/links/commit.ts";
+import { BatchOverflowError } from "../src/nats/journal.ts";
+import { QuotaError } from "../src/nats/quota.ts";
+
+const failing = (error: Error) => ({ append: () => Promise.reject(error) });
+
+it.for([
+  ["nothing fails", {}, {}, "stored"],
+  ["a record has changed", { append: async () => undefined }, {}, "lost"],
+  ["the second lock has ended", {}, { suspend: () => false }, "lost"],
+  ["the second message is gone", {}, { prepare: async () => undefined }, "lost"],
+  ["the storage is full", failing(new QuotaError("full")), {}, expect.objectContaining({ description: "full" })],
+  ["the batch is too large", failing(new BatchOverflowError()), {}, "too-many"],
+  ["NATS refuses", failing(new JetStreamError("no", { code: 1, timeout: false })), {}, "refused"],
+  ["NATS is silent", failing(new JetStreamError("late", { code: 0, timeout: true })), {}, "unknown"],
+] as const)("a commit of two settlements when %s", async ([, ofStore, ofSecond, outcome]) => {
+  const first = {
+    suspend: () => true,
+    prepare: async () => ({ messages: [{}] }),
+    exclusiveUntil: () => 1,
+    resume: vi.fn(),
+    finish: vi.fn(),
+  };
+  const second = { ...first, resume: vi.fn(), ...ofSecond };
+  const commit = committer({ append: async () => 1, ...ofStore } as never, {} as never, { warn: vi.fn() } as never);
+  const settlements = [first, second].map((settlement) => ({ delivery: { queue: { settlement } } }));
+  expect(await commit([], settlements as never)).toEqual(outcome);
+  expect([first.finish.mock.calls.length, first.resume.mock.calls.length]).toEqual(
+    outcome === "stored" ? [2, 0] : [0, 1],
+  );
+});
+
+it("a commit is refused if the entities cannot be read", async () => {
+  const store = { catchUp: () => Promise.reject(new Error("away")) };
+  expect(await committer(store as never, {} as never, {} as never)([{} as never], [])).toBe("refused");
+});
