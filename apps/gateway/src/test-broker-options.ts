@@ -77,6 +77,8 @@ export function toFlags(options: TestBrokerOptions, folder: string): string[] {
     profile,
     definitions: typeof definitions === "object" ? toFile("definitions.json", definitions) : definitions,
     users: users && JSON.stringify(users.map((user) => ({ permissions: EVERY_RIGHT, ...user }))),
+    // Logins would otherwise shut out the key in `connectionString`.
+    "servicebus-emulator-key": users && serviceBus && "always",
     "servicebus-config":
       typeof serviceBus === "object" ? toFile("Config.json", toEmulatorConfig(serviceBus)) : serviceBus,
   };
