@@ -6,7 +6,10 @@ import { connect } from "@nats-io/transport-node";
 
 const servers = process.env.NATS_URL ?? "nats://127.0.0.1:4222";
 const log = { debug: () => undefined, info: () => undefined, warn: console.warn, error: console.error };
-const [publishing, delivering] = [await connect({ servers, maxReconnectAttempts: -1 }), await connect({ servers, maxReconnectAttempts: -1 })];
+const [publishing, delivering] = [
+  await connect({ servers, maxReconnectAttempts: -1 }),
+  await connect({ servers, maxReconnectAttempts: -1 }),
+];
 const broker = await openBroker({ publishing, delivering, log });
 const management = await broker.manage("/");
 

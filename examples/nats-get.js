@@ -21,7 +21,12 @@ for await (const line of createInterface({ input: socket })) {
   if (line.startsWith("-ERR")) fail(line);
   if (!line.startsWith("{")) continue;
   const { message, error } = JSON.parse(line);
-  if (error) fail(error.code === 404 ? `${error.description}; the gateway removes a message once it is consumed` : error.description);
+  if (error)
+    fail(
+      error.code === 404
+        ? `${error.description}; the gateway removes a message once it is consumed`
+        : error.description,
+    );
   console.log(`${message.subject}: ${Buffer.from(message.data ?? "", "base64")}`);
   break;
 }

@@ -43,7 +43,10 @@ it("formats every result of the assembler, and hides secret headers at any depth
   const [frames, assembler] = [new FrameDecoder({ maxFrameSize: 4096 }), new CommandAssembler()];
   const lines: string[] = [];
   const write = (chunk: Uint8Array): boolean => {
-    frames.push(Buffer.from(chunk), (type, _, payload) => void lines.push(formatCommand(assembler.process(type, payload))));
+    frames.push(
+      Buffer.from(chunk),
+      (type, _, payload) => void lines.push(formatCommand(assembler.process(type, payload))),
+    );
     return true;
   };
   writer.flush({ write, cork: () => undefined, uncork: () => undefined });

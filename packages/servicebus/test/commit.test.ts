@@ -5,9 +5,9 @@ import { committer } from "../src/links/commit.ts";
 import { BatchOverflowError } from "../src/nats/journal.ts";
 import { QuotaError } from "../src/nats/quota.ts";
 
-const failing = (error: Error) => ({ append: () => Promise.reject(error) });
+const failing = (error: Error): object => ({ append: () => Promise.reject(error) });
 
-it.for([
+it.for<[string, object, object, unknown]>([
   ["nothing fails", {}, {}, "stored"],
   ["a record has changed", { append: async () => undefined }, {}, "lost"],
   ["the second lock has ended", {}, { suspend: () => false }, "lost"],
@@ -16,7 +16,7 @@ it.for([
   ["the batch is too large", failing(new BatchOverflowError()), {}, "too-many"],
   ["NATS refuses", failing(new JetStreamError("no", { code: 1, timeout: false })), {}, "refused"],
   ["NATS is silent", failing(new JetStreamError("late", { code: 0, timeout: true })), {}, "unknown"],
-] as const)("a commit of two settlements when %s", async ([, ofStore, ofSecond, outcome]) => {
+])("a commit of two settlements when %s", async ([, ofStore, ofSecond, outcome]) => {
   const first = {
     suspend: () => true,
     prepare: async () => ({ messages: [{}] }),

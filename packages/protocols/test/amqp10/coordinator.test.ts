@@ -31,13 +31,13 @@ function open(discharge: () => Promise<unknown>, { keepsLink = false, partialTra
   return { send, transactions };
 }
 
-it.for([
+it.for<[string, () => Promise<unknown>]>([
   ["accepted", async () => undefined],
   ["rejected some:error", async () => ({ condition: "some:error" })],
   ["detached", async () => IN_DOUBT],
   ["rejected amqp:transaction:rollback", () => Promise.reject(refuse("jetstream-limit"))],
   ["rejected amqp:internal-error", () => Promise.reject(refuse("bug"))],
-] as const)("answers %s", async ([expected, discharge]) => {
+])("answers %s", async ([expected, discharge]) => {
   expect(await open(discharge).send()).toBe(expected);
 });
 
