@@ -21,7 +21,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   expiry: { run: expiry, sizes: MESSAGES },
   reject: { run: reject, sizes: MESSAGES },
   takeover: { run: takeover, sizes: MESSAGES },
-  amqp10: { run: amqp10, sizes: MESSAGES },
+  // A connection of AMQP 1.0 may have 65,536 unsettled deliveries.
+  amqp10: { run: amqp10, sizes: [6_000, 60_000] },
   queues: { run: queues, sizes: OBJECTS },
   bindings: { run: bindings, sizes: OBJECTS },
   definitions: { run: definitions, sizes: [45_000, 450_000] },

@@ -21,7 +21,7 @@ async function closeConnection(connection: Connection): Promise<void> {
 }
 
 async function importQueues(stage: Stage, count: number): Promise<readonly string[]> {
-  const names = Array.from({ length: count }, (_, index) => `device.${index}`);
+  const names = Array.from({ length: count }, (_, index) => `device-${index}`);
   await stage.http("POST", "/api/definitions", {
     queues: names.map((name) => ({ name, durable: true })),
     bindings: names.map((destination) => ({ source: "amq.fanout", destination })),

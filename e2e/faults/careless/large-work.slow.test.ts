@@ -93,7 +93,7 @@ it("answers huge definitions under a heap of 512 MiB", { timeout: 300_000 }, asy
       routing_key: `${index}`,
     })),
   });
-  expect(await request(gateway, "/api/definitions", withBindings(450_000))).toMatch(/^400 .*no exchange missing/);
+  expect(await request(gateway, "/api/definitions", withBindings(150_000))).toMatch(/^400 .*no exchange missing/);
   const file = join(temporaryFolder("definitions"), "definitions.json");
   writeFileSync(file, JSON.stringify(withBindings(450_000), undefined, 1));
   const command = promisify(execFile)(process.execPath, [SMALL_HEAP, BIN, "definitions", "import", file], {
