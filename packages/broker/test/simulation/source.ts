@@ -46,6 +46,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "reader/body-balance.ts": { CHANGE_COST_BYTES: [1, 50_000], SECOND_READ_BYTES: [1] },
   "util/nats-time.ts": { slowestOffsetMs: [], servers: [] },
   "util/alarms.ts": { watches: [] },
+  "stream/space.ts": { refusing: [] },
   "connection/peers.ts": { watches: [] },
   "replicas/serving-time.ts": { MAX_SPANS: [2] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },

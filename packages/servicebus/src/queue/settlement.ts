@@ -347,7 +347,11 @@ export class Settlement implements Settler {
     const renewed = await (ackSubject === undefined
       ? this.#queue.leases.renew(sequence)
       : this.#queue.isSession || this.#restartAckWait(held, ackSubject));
-    if (!renewed || !this.#locks.renew(held, since)) return undefined;
+    if (!renewed || !this.#locks.renew(held, since)) {
+      // The lock has expired here during the wait, but may last at another gateway. The client's next attempt finds it there.
+      if (!this.#queue.isSession && !this.#store.isAlone && performance.now() >= held.until) throw unconfirmedRenewal();
+      return undefined;
+    }
     held.until = until;
     if (await checking) return undefined;
     if ((await moving) || held.leaseVersion !== undefined) await lockLeases.write(held, until);
