@@ -33,7 +33,10 @@ export function addMutes(line: Command, machine: Machine, examples: (...lines: s
     return command;
   };
 
-  const list = add("list", "print the muted warnings", "list").option("--json", "print JSON, the default in a pipe");
+  const list = add("list", "print the muted warnings of one virtual host", "list").option(
+    "--json",
+    "print JSON, the default in a pipe",
+  );
   addPlace(list).action(({ vhost, json = !process.stdout.isTTY }: { vhost: string; json?: boolean }) =>
     manage(
       list,

@@ -31,6 +31,9 @@ export interface Settler {
 /** The queue that delivered a message. */
 interface SourceQueue {
   readonly name: string;
+  readonly isSession: boolean;
+  /** The subject of its messages. */
+  readonly active: string;
   readonly run: number;
   readonly options: QueueOptions;
   readonly settlement: Settler;

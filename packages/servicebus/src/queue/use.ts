@@ -25,6 +25,8 @@ export interface EntityUse {
   /** Each client's number of locked messages, with the one that it has held longest. Absent from an earlier version. */
   readonly holders?: readonly {
     readonly peer: string;
+    /** The subject of a session. Each is listed separately, because its later messages wait for the held ones. */
+    readonly session?: string;
     readonly count: number;
     readonly sequence: number;
     readonly heldMs: number;
@@ -40,6 +42,10 @@ export interface AttachedReceiver {
   readonly locks: { readonly all: readonly HeldMessage[] };
 }
 
+function holderKey({ holder, queue }: HeldMessage): string {
+  return queue.isSession ? `${holder?.peer} ${queue.active}` : `${holder?.peer}`;
+}
+
 export class Use {
   delivered = 0;
   redelivered = 0;
@@ -47,17 +53,29 @@ export class Use {
   settled = 0;
   looped = 0;
   readonly receivers: Set<AttachedReceiver> = new Set();
-  /** By peer: how many messages it has settled, and the highest sequence among them. */
+  /** By {@link holderKey}: how many messages the holder has settled, and the highest sequence among them. */
   readonly #progress: Map<string, { readonly finished: number; readonly upTo: number }> = new Map();
   #returns: Record<string, number> | undefined;
 
   /** Counts a client's outcome. */
-  countSettlement({ holder, sequence }: HeldMessage): void {
+  countSettlement(held: HeldMessage): void {
     this.settled++;
-    if (holder === undefined) return;
-    if (this.#progress.size > 2 * this.receivers.size + MAX_DETACHED_PEERS) this.#progress.clear();
-    const { finished = 0, upTo = 0 } = this.#progress.get(holder.peer) ?? {};
-    this.#progress.set(holder.peer, { finished: finished + 1, upTo: Math.max(upTo, sequence) });
+    if (held.holder === undefined) return;
+    if (this.#progress.size > 2 * this.receivers.size + MAX_DETACHED_PEERS) this.#forgetIdle();
+    const key = holderKey(held);
+    const { finished = 0, upTo = 0 } = this.#progress.get(key) ?? {};
+    this.#progress.set(key, { finished: finished + 1, upTo: Math.max(upTo, held.sequence) });
+  }
+
+  /** Forgets the progress of those that hold nothing now. */
+  #forgetIdle(): void {
+    const holding = new Set(this.#locked().map(holderKey));
+    for (const key of this.#progress.keys()) if (!holding.has(key)) this.#progress.delete(key);
+    if (this.#progress.size > 2 * this.receivers.size) this.#progress.clear();
+  }
+
+  #locked(): readonly HeldMessage[] {
+    return [...new Set([...this.receivers].map(({ locks }) => locks))].flatMap(({ all }) => all);
   }
 
   countReturn(cause: ReturnCause): void {
@@ -69,13 +87,27 @@ export class Use {
     const { delivered, redelivered, completed, settled } = this;
     const receivers = [...this.receivers];
     if (delivered === 0 && receivers.length === 0) return undefined;
-    const locked = [...new Set(receivers.map(({ locks }) => locks))].flatMap(({ all }) => all);
-    const held = locked.flatMap(({ holder, sequence }) => (holder === undefined ? [] : { ...holder, sequence }));
-    const holders = [...Map.groupBy(held, ({ peer }) => peer)].map(([peer, own]) => {
-      const { sequence, since } = own.reduce((oldest, each) => (each.since < oldest.since ? each : oldest));
-      const { finished = 0, upTo = 0 } = this.#progress.get(peer) ?? {};
+    const locked = this.#locked();
+    const held = locked.flatMap((each) =>
+      each.holder === undefined
+        ? []
+        : { ...each.holder, sequence: each.sequence, queue: each.queue, key: holderKey(each) },
+    );
+    const holders = [...Map.groupBy(held, ({ key }) => key)].map(([key, own]) => {
+      const { peer, queue, sequence, since } = own.reduce((oldest, each) =>
+        each.since < oldest.since ? each : oldest,
+      );
+      const { finished = 0, upTo = 0 } = this.#progress.get(key) ?? {};
       const passed = own.filter((each) => each.sequence < upTo).length;
-      return { peer, count: own.length, sequence, finished, passed, heldMs: Math.round(performance.now() - since) };
+      return {
+        peer,
+        ...(queue.isSession && { session: queue.active }),
+        count: own.length,
+        sequence,
+        finished,
+        passed,
+        heldMs: Math.round(performance.now() - since),
+      };
     });
     const peers = receivers.map(({ peer }) => peer);
     return {

@@ -78,9 +78,9 @@ export function entityReadings({ at, entities, connections }: Snapshot): readonl
       .map(toClient);
     const holders = uses
       .flatMap((use) => use.holders ?? [])
-      .flatMap(({ peer, ...holder }) => {
+      .flatMap(({ peer, session, ...holder }) => {
         const connection = byPeer.get(peer);
-        return connection === undefined ? [] : { ...holder, key: peer, client: toClient(connection) };
+        return connection === undefined ? [] : { ...holder, key: `${peer} ${session}`, client: toClient(connection) };
       });
     const unacked = Math.min(active - deferred, sum("locked"));
     const reading: Reading = {

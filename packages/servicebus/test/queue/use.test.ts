@@ -1,0 +1,17 @@
+import { expect, it } from "vitest";
+import type { HeldMessage } from "../../src/queue/held-message.ts";
+import { Use } from "../../src/queue/use.ts";
+
+it("a client's work in other sessions does not hide its hung session", () => {
+  const [hung, working] = ["a", "b"].map((active) => ({ active, isSession: true }));
+  const held = (queue: unknown, sequence: number) =>
+    ({ queue, sequence, holder: { peer: "app", since: 0 } }) as HeldMessage;
+  const use = new Use();
+  for (const message of [held(hung, 1), held(working, 3)])
+    use.receivers.add({ peer: "app", locks: { all: [message] } });
+  use.countSettlement(held(working, 2));
+  expect(use.report("q")?.holders).toMatchObject([
+    { peer: "app", session: "a", finished: 0, passed: 0 },
+    { peer: "app", session: "b", finished: 1, passed: 0 },
+  ]);
+});
