@@ -551,26 +551,30 @@ export class Queue implements Target {
    * Continues a lock whose replica has ended or handed it over, for another lock duration. Undefined if the message was settled or
    * abandoned since, or another client holds it.
    */
-  adopt(token: Buffer): Promise<HeldMessage | undefined> {
-    return this.#adoptions.run(`${sequenceOf(token)}`, async () => this.find(token) ?? (await this.#adopt(token)));
+  adopt(
+    token: Buffer,
+    { isHandedOver = false }: { readonly isHandedOver?: boolean } = {},
+  ): Promise<HeldMessage | undefined> {
+    return this.#adoptions.run(
+      `${sequenceOf(token)}`,
+      async () => this.find(token) ?? (await this.#adopt(token, { isHandedOver })),
+    );
   }
 
-  async #adopt(token: Buffer): Promise<HeldMessage | undefined> {
+  async #adopt(token: Buffer, { isHandedOver }: { readonly isHandedOver: boolean }): Promise<HeldMessage | undefined> {
     const sequence = sequenceOf(token);
     const stored = sequence === 0 ? undefined : await this.#store.get({ seq: sequence });
     if (stored?.subject !== this.active) return undefined;
     const record = await this.records.read(sequence);
     const isDeferred = record?.state === "deferred";
     if (record?.state === "moved" || !hasStamp(token, isDeferred ? 0 : stampOf(stored.time, record))) return undefined;
+    const message = readMessage(stored.payload);
+    const isExpired =
+      !isDeferred && this.deadLetters !== undefined && this.#store.clock.now() >= this.expiryOf(message, stored.time);
+    // Once its lock has ended, a sweep may be removing an expired message.
+    if (isExpired && !isHandedOver && !(await this.mayBeHeld([sequence])).has(sequence)) return undefined;
     const since = performance.now();
-    const held = new HeldMessage(
-      this,
-      sequence,
-      this.deliveriesOf(readMessage(stored.payload), record),
-      undefined,
-      since,
-      token,
-    );
+    const held = new HeldMessage(this, sequence, this.deliveriesOf(message, record), undefined, since, token);
     held.recordVersion = record?.version ?? 0;
     let isAdopted = false;
     try {
