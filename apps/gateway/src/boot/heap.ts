@@ -28,7 +28,7 @@ export function tuneHeap(): void {
 
 /**
  * Message bodies are buffers outside V8's heap. By default V8 collects the whole heap after about every 32 MiB of them: with
- * bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/performance-notes.md). The first flag makes
+ * bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/design/performance.md). The first flag makes
  * their limit grow with the memory in use, like the heap's. The second lets both grow to four times that memory, which V8
  * otherwise permits only larger heaps, so young buffers are freed before a full collection is due. A large heap, as with thousands of
  * queues, grows by less, and so do many buffers.

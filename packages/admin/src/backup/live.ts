@@ -3,7 +3,7 @@
  *
  * A JetStream snapshot would lose a message that is moved during the transfer: it ends at the sequence at which it began, and
  * skips what has been deleted since. So every stream is followed to its end, in rounds, until one round has missed nothing.
- * See docs/contributors/design-notes.md, "Backup".
+ * See docs/contributors/design/durability.md.
  */
 
 import type { StreamInfo } from "@amqp/jetstream";

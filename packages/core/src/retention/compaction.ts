@@ -2,7 +2,7 @@
  * Removes unneeded messages from the middle of the stream, while one queue's old message holds the trim up.
  *
  * That takes a purge for each group of subjects, which `removable.ts` plans. The log names the queue that keeps the
- * most messages. docs/contributors/design-notes.md explains why no needed message is removed.
+ * most messages. docs/contributors/design/trim.md explains why no needed message is removed.
  */
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import { UsualDuration } from "@amqp/util";

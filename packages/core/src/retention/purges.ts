@@ -9,7 +9,7 @@ import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath } from "./removable.ts";
 
-/** Server time that a purge takes for each consumer whose filters it overlaps (docs/contributors/performance-notes.md). */
+/** Server time that a purge takes for each consumer whose filters it overlaps (docs/contributors/design/performance.md). */
 export const CONSUMER_COST_US = 150;
 /** A filtered purge also has a fixed cost, and a cost for each message and byte that it reads. */
 const FILTERED_PURGE_COST_US = 200;

@@ -2,7 +2,7 @@
  * Deletes unneeded messages one by one from subjects with few messages each, such as replies to many clients.
  *
  * A purge of such a subject costs as much as ten or more deletions, and more with every message that it has to read.
- * The trim's view decides which messages are needed (docs/contributors/design-notes.md).
+ * The trim's view decides which messages are needed (docs/contributors/design/trim.md).
  */
 
 import type { TrimmedStream } from "../ports/jetstream.ts";

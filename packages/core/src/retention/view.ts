@@ -2,7 +2,7 @@
  * The proof on which every deletion rests: a complete view of who needs which messages. Only a view can delete.
  *
  * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
- * docs/contributors/design-notes.md, "The trim".
+ * docs/contributors/design/trim.md.
  */
 import { fittedName } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";

@@ -64,7 +64,7 @@ const MEMORY_RATIO = 0.4;
 
 /**
  * The server's environment. On few cores the Go runtime is limited to one, which saves the fifth of the CPU time per message
- * that it spent on waking threads (docs/contributors/performance-notes.md). Go does not know a container's memory limit, of which the
+ * that it spent on waking threads (docs/contributors/design/performance.md). Go does not know a container's memory limit, of which the
  * gateway needs a part. The user's own settings take precedence.
  */
 export function environmentOf(own: NodeJS.ProcessEnv, cores: number, memoryBytes?: number): NodeJS.ProcessEnv {

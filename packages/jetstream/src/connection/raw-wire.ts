@@ -3,7 +3,7 @@
  *
  * It gathers the messages of a tick into one write, and takes the messages of its own subscriptions before the client parses
  * them. The client keeps all other work, including the subscriptions themselves. Measured, this costs a fraction of the
- * client's own calls (docs/contributors/performance-notes.md). `clientInternals` checks these assumptions about the client's internals;
+ * client's own calls (docs/contributors/design/performance.md). `clientInternals` checks these assumptions about the client's internals;
  * with a version that breaks any of them, `ClientWire` is used:
  *
  *   in:  for await (chunk of transport) this.parser.parse(chunk);     parser is created anew for each connection
@@ -329,7 +329,7 @@ const H = 72;
 const M = 77;
 /** Bytes by which the buffer of an incomplete line grows. */
 const LINE_GROWTH_BYTES = 1_024;
-/** Smaller chunks are not worth freeing (docs/contributors/performance-notes.md). */
+/** Smaller chunks are not worth freeing (docs/contributors/design/performance.md). */
 const MIN_FREED_CHUNK_BYTES = 40 * 1024;
 
 export interface SplitterListener {

@@ -56,7 +56,7 @@ import { dispatch } from "./methods/table.ts";
 import { Outbox } from "./outbox.ts";
 import { type CloseReason, toCloseReason } from "./reply.ts";
 
-/** Smaller chunks are not worth freeing (docs/contributors/performance-notes.md). */
+/** Smaller chunks are not worth freeing (docs/contributors/design/performance.md). */
 const MIN_FREED_CHUNK_BYTES = 40 * 1024;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 /** What a TLS handshake begins with: a record of type 22, version 3. */
