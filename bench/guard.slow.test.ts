@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../e2e/harness/gateway.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
 
-/** Ratios gateway : raw bus, the least of several runs on a busy two-core machine (bench/README.md). */
+/** Ratios gateway : raw bus, the least of several runs on a busy two-core machine. */
 const RECORDED = { publish: 0.5, consume: 0.5, large: 0.3 } as const;
 const WINDOW = 200;
 const ROUNDS = 3;

@@ -1,8 +1,8 @@
 // Prints the table of docs/operators/performance.md: the rates of the gateway and of RabbitMQ, from alternating rounds.
 //
-//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT]
+//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile]
 //
-// With --baseline, another build of the gateway takes RabbitMQ's place.
+// With --baseline, another build of the gateway takes RabbitMQ's place. --default-profile adds a gateway without the RabbitMQ profile.
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { startRabbitMqWith } from "../e2e/clients/rabbitmq/rabbitmq.ts";
@@ -27,6 +27,7 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "3" },
     only: { type: "string", default: "" },
     baseline: { type: "string" },
+    "default-profile": { type: "boolean", default: false },
   },
 });
 const load = Amqpload.build();
@@ -58,6 +59,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "1,000 busy classic queues": fromRow(MANY_QUEUES, "busy"),
 };
 
+const NEEDS_RABBITMQ_PROFILE = new Set(["five priorities"]);
+
 async function startRabbitMq(): Promise<Target> {
   const { url, pid } = await startRabbitMqWith("", undefined, [], "");
   return { name: "rabbitmq", port: Number(new URL(url).port), pids: () => [pid()], stop: releaseAll };
@@ -77,11 +80,16 @@ try {
   const program = values.baseline && resolve(values.baseline, "apps/gateway/bin/amqp-gateway.js");
   const other = program ? await startOurs({ env, program: [process.execPath, program] }) : await startRabbitMq();
   const targets = [await startOurs({ env }), other];
-  console.log(`| scenario | gateway | ${program ? "baseline" : "RabbitMQ"} |\n|---|--:|--:|`);
+  const titles = ["gateway", program ? "baseline" : "RabbitMQ"];
+  if (values["default-profile"]) {
+    targets.push(await startOurs({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
+    titles.push("gateway, default profile");
+  }
+  console.log(`| scenario | ${titles.join(" | ")} |\n|---|${"--:|".repeat(titles.length)}`);
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     if (!new RegExp(values.only, "u").test(name)) continue;
-    const rates = await medianRates(scenario, targets);
-    const cells = rates.map((rate) => rate.toLocaleString("en", { maximumSignificantDigits: 3 }));
+    const rates = await medianRates(scenario, NEEDS_RABBITMQ_PROFILE.has(name) ? targets.slice(0, 2) : targets);
+    const cells = targets.map((_, index) => rates[index]?.toLocaleString("en", { maximumSignificantDigits: 3 }) ?? "–");
     console.log(`| ${name} | ${cells.join(" | ")} |`);
   }
 } finally {

@@ -1,5 +1,5 @@
 // The cost of everything as it grows, as curves:
-//   node bench/growth/main.ts [--only connections|queues|bindings|body|workers|amqp10] [--out docs/operators/curves]
+//   node bench/growth/main.ts [--only connections|queues|bindings|body|workers|amqp10] [--out FOLDER]
 // Needs what the bench needs, but for RabbitMQ: rates are this machine's, the curves' shapes are what they tell.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { toSvg } from "./curve.ts";
 import { GROWTHS } from "./growth.ts";
 
 const { values } = parseArgs({
-  options: { only: { type: "string", default: "" }, out: { type: "string", default: "docs/operators/curves" } },
+  options: { only: { type: "string", default: "" }, out: { type: "string", default: "bench/curves" } },
 });
 
 // An exit takes the processes away, a signal alone would not.

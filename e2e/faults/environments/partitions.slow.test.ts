@@ -1,5 +1,5 @@
 // One NATS server of three is cut off, and stays so until both gateways serve all protocols again.
-// With AMQP_PARTITION_ROUNDS the test repeats, and prints the pauses for bench/README.md.
+// With AMQP_PARTITION_ROUNDS the test repeats, and prints the pauses.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it, onTestFinished } from "vitest";
