@@ -1,11 +1,16 @@
-// A small shop for the screenshots: steady traffic, a consumer that rejects some orders, and a publisher with a misspelled key.
+// A small shop for the screenshots: two waves of orders, then steady traffic, and faults on request.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect } from "amqplib";
 
 const TICK_MS = 250;
+/** After the waves, the counts stay constant, so that the page's totals agree with the last samples of its charts. */
+const WAVE_TICKS = 360;
 
-/** Runs until the signal aborts. The gateway needs the RabbitMQ profile. */
-export async function runShop(url: string, signal: AbortSignal): Promise<void> {
+/**
+ * Runs until the signal aborts. The gateway needs the RabbitMQ profile.
+ * While `hasFaults` returns true, some orders are rejected, expire or have a misspelled key.
+ */
+export async function runShop(url: string, signal: AbortSignal, hasFaults: () => boolean): Promise<void> {
   const open = async (name: string): Promise<Channel> => {
     const connection = await connect(url, { clientProperties: { connection_name: name } });
     return await connection.on("error", () => undefined).createChannel();
@@ -21,7 +26,7 @@ export async function runShop(url: string, signal: AbortSignal): Promise<void> {
   await checkout.bindQueue("notifications", "orders", "order.cancelled");
 
   const work = async (channel: Channel, queue: string, workMs: number): Promise<void> => {
-    await channel.prefetch(10);
+    await channel.prefetch(13);
     await channel.consume(queue, (message) => {
       setTimeout(() => {
         if (message === null || signal.aborted) return;
@@ -30,19 +35,20 @@ export async function runShop(url: string, signal: AbortSignal): Promise<void> {
       }, workMs);
     });
   };
-  await work(billing, "invoices", 380);
+  await work(billing, "invoices", 2 * TICK_MS);
   await work(warehouse, "shipping", 50);
 
   let order = 1_000;
   const publish = (key: string): void => {
-    const body = { order: ++order, currency: "EUR", total: order % 41 === 0 ? null : 20 + (order % 70) };
+    const body = { order: ++order, currency: "EUR", total: hasFaults() && order % 3 === 0 ? null : 20 + (order % 70) };
     const properties = { messageId: `order-${order}`, contentType: "application/json" };
     checkout.publish("orders", key, Buffer.from(JSON.stringify(body)), properties);
   };
   for (let tick = 0; !signal.aborted; tick++) {
-    for (let left = 5 + 4 * Math.sin(tick / 30); left > 0; left--) publish("order.paid");
-    if (tick % 6 === 0) publish("order.cancelled");
-    if (tick % 4 === 0 && tick > 60) publish("orders.paid");
+    const orders = tick < WAVE_TICKS ? 5 + 4 * Math.sin(tick / 30) : 4;
+    for (let left = orders; left > 0; left--) publish("order.paid");
+    if (hasFaults() && tick % 6 === 0) publish("order.cancelled");
+    if (hasFaults() && tick % 4 === 0) publish("orders.paid");
     await sleep(TICK_MS);
   }
 }

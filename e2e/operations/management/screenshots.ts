@@ -8,8 +8,10 @@ import { releaseAll } from "../../harness/owned.ts";
 import { launchBrowser, logIn } from "./browser.ts";
 import { runShop } from "./demo.ts";
 
-/** Long enough to fill the charts. */
-const TRAFFIC_MS = 100_000;
+/** Long enough to fill the charts, and for the shop's traffic to become steady. */
+const TRAFFIC_MS = 120_000;
+/** Long enough for the shop's faults to raise a warning. */
+const FAULTS_MS = 75_000;
 const RENDER_MS = 3_000;
 
 const browser = await launchBrowser("--disable-lcd-text", "--font-render-hinting=none");
@@ -26,8 +28,14 @@ try {
   };
   await show("queues/%2F/invoices");
   await logIn(page, "guest", "guest");
-  await Promise.race([runShop(gateway.url, ending.signal), sleep(TRAFFIC_MS)]);
+  let hasFaults = false;
+  const shop = runShop(gateway.url, ending.signal, () => hasFaults);
+  await Promise.race([shop, sleep(TRAFFIC_MS)]);
+  if ((await page.getByText(/^\d+ warnings?$/).count()) > 0)
+    throw new Error("the README's screenshot needs a broker without warnings");
   await save("management");
+  hasFaults = true;
+  await Promise.race([shop, sleep(FAULTS_MS)]);
   await show("");
   await save("management-overview");
   await show("discarded/%2F");
