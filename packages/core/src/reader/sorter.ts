@@ -33,7 +33,7 @@ const SEEK_COST_MESSAGES = 500;
  */
 const MAX_BACKLOG_SEEKS = 2;
 /** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
-const MAX_LANE_FILTERS = 1_024;
+const MAX_LANE_FILTERS = 256;
 const TICK_MS = 1_000;
 /** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
 const MAX_IDLE_TICKS = 20;
