@@ -1,0 +1,371 @@
+// The leader deletes a queue or a consumer only on proof, and flags the messages that a restored consumer repeats.
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { KeyedMutex } from "@amqp/util";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Cleanup } from "../../src/leader/cleanup.ts";
+import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
+import { Conversion } from "../../src/leader/conversion.ts";
+import { DeadReplicas } from "../../src/leader/dead-replicas.ts";
+import { Expiry } from "../../src/leader/expiry.ts";
+import { QueueLifecycle } from "../../src/leader/queue-lifecycle.ts";
+import { Queues } from "../../src/leader/queues.ts";
+import { Repair } from "../../src/leader/repair.ts";
+import { createStream, deleteOrphanStreams } from "../../src/leader/stream-queues.ts";
+import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
+
+const QUEUE = { name: "q", id: 1, state: "ready", type: "classic", durable: true, exclusive: null, from: 0 };
+const PROOF = { holds: () => true };
+
+/** Returns the context of a leader with one empty, unused queue in a stream of 20 messages. */
+function leader(fields: object = {}) {
+  const queue = { ...QUEUE, ...fields };
+  const count = vi.fn().mockResolvedValue({ messages: 0 });
+  return {
+    queue,
+    count,
+    log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
+    mutex: new KeyedMutex(),
+    lifetime: { after: vi.fn(), every: vi.fn() },
+    election: { requireLease: vi.fn(), mayWrite: true, isLeader: true },
+    purgeFence: { passed: vi.fn() },
+    topology: {
+      root: "amqp",
+      revision: 5,
+      queue: vi.fn().mockReturnValue(queue),
+      queues: () => [queue],
+      sync: vi.fn(),
+      wasDeleted: vi.fn(),
+      updateQueue: (_: object, change: object) => Object.assign(queue, change),
+      removeQueue: vi.fn(),
+      levelsOf: () => [],
+      bindingsOf: () => [],
+      filters: () => [],
+      routed: { to: () => [] },
+    },
+    jetstream: {
+      isClustered: true,
+      streamState: vi.fn().mockResolvedValue({}),
+      lastSequence: async () => 20,
+      consumerState: vi.fn(),
+      deleteConsumer: vi.fn(),
+    },
+    replicas: {
+      areCurrent: true,
+      hasLostCounts: true,
+      others: [],
+      owns: vi.fn().mockReturnValue(true),
+      untilReturned: vi.fn(),
+      wasVisitor: vi.fn(),
+      barrier: vi.fn(),
+      askAll: vi.fn().mockResolvedValue([0]),
+      callAll: async () => ({ answers: [] }),
+    },
+    verdicts: {
+      hasDoubt: vi.fn(),
+      unused: async (isUsed: () => Promise<boolean>) => ((await isUsed()) ? undefined : PROOF),
+    },
+    localQueues: {
+      find: () => ({}),
+      of: () => ({ count }),
+      useCount: vi.fn(),
+      position: vi.fn(),
+      consumerChanged: vi.fn(),
+    },
+    streamQueues: { consumerCount: vi.fn() },
+  };
+}
+type Leader = ReturnType<typeof leader>;
+
+function queuesOf(context: Leader): Queues {
+  const lifecycle = Reflect.construct(QueueLifecycle, [context, { forget: vi.fn() }]);
+  const subscriptions = { has: vi.fn(), remove: vi.fn(), removeQueue: vi.fn() };
+  return Reflect.construct(Queues, [context, lifecycle, {}, subscriptions]);
+}
+
+describe("a client's deletion of a queue", () => {
+  const missing = ({ count }: Leader) => count.mockRejectedValue(new ConsumerMissing("no consumer"));
+  const replaced = ({ count, topology }: Leader) =>
+    count.mockImplementation(async () => {
+      topology.queue.mockReturnValue({ ...QUEUE, id: 2 });
+      return { messages: 0 };
+    });
+
+  it.for<[object, string, (context: Leader, client: AbortController) => unknown, RegExp]>([
+    [{ ifEmpty: true, ifUnused: true }, "it is empty and unused", () => undefined, /deleted/],
+    [{}, "its consumer is missing", missing, /deleted/],
+    [{ ifEmpty: true }, "its consumer is missing", missing, /no consumer/],
+    [{}, "NATS is silent", ({ count }) => count.mockRejectedValue(new Error("away")), /away/],
+    [{ ifEmpty: true }, "it has a message", ({ count }) => count.mockResolvedValue({ messages: 1 }), /queue-not-empty/],
+    [{ ifEmpty: true }, "it was replaced during the count", replaced, /the queue is new/],
+    [
+      { ifEmpty: true },
+      "the count may be stale",
+      ({ jetstream }) => jetstream.streamState.mockResolvedValue({ mayHaveDeposedLeader: true }),
+      /deposed leader/,
+    ],
+    [
+      { ifUnused: true },
+      "another gateway has a consumer",
+      ({ replicas }) => replicas.askAll.mockResolvedValue([0, 1]),
+      /queue-in-use/,
+    ],
+    [
+      { ifUnused: true },
+      "it has a stream consumer",
+      ({ streamQueues }) => streamQueues.consumerCount.mockReturnValue(1),
+      /queue-in-use/,
+    ],
+    [{}, "the client has left", (_, client) => client.abort(), /aborted/],
+  ])("with %j when %s", async ([options, , arrange, expected]) => {
+    const [context, client] = [leader(), new AbortController()];
+    arrange(context, client);
+    const answer = await queuesOf(context)
+      .delete({} as never, "q", options as never, client.signal)
+      .then((result) => ("name" in result ? result.name : "deleted"), String);
+    expect(answer).toMatch(expected);
+    expect(context.topology.removeQueue.mock.calls.length > 0).toBe(answer === "deleted");
+  });
+});
+
+describe("the broker's deletion of a queue", () => {
+  const owned = { exclusive: { connection: "owner" } };
+  const consumed = { autoDelete: true, consumed: true };
+
+  it.for<[string, boolean, object, (queues: Queues) => Promise<void>]>([
+    ["its owner has left", true, owned, (queues) => queues.deleteOwned("owner", ["q"])],
+    ["a former owner of its name has left", false, owned, (queues) => queues.deleteOwned("former", ["q"])],
+    ["it has expired", true, {}, (queues) => queues.expire(QUEUE as never, () => PROOF as never)],
+    ["its predecessor has expired", false, { id: 2 }, (queues) => queues.expire(QUEUE as never, () => PROOF as never)],
+    ["it was used during its expiry", false, {}, (queues) => queues.expire(QUEUE as never, () => undefined)],
+    [
+      "the verdict has lapsed",
+      false,
+      {},
+      (queues) => queues.expire(QUEUE as never, () => ({ holds: () => false }) as never),
+    ],
+    ["its last consumer has left", true, consumed, (queues) => queues.unsubscribe("gateway", "q", 1)],
+    [
+      "its predecessor's consumer has left",
+      false,
+      { ...consumed, id: 2 },
+      (queues) => queues.unsubscribe("gateway", "q", 1),
+    ],
+    ["it has had no consumer", false, { autoDelete: true }, (queues) => queues.unsubscribe("gateway", "q", 1)],
+  ])("when %s: %s", async ([, isDeleted, fields, act]) => {
+    const context = leader(fields);
+    await act(queuesOf(context));
+    expect(context.topology.removeQueue.mock.calls.length > 0).toBe(isDeleted);
+  });
+});
+
+it.for([
+  [{}, false, false],
+  [{}, true, true],
+  [{ isSingleCopy: true }, false, true],
+  [{ isSingleCopy: true, isDurable: true }, false, false],
+  [{ queueId: 0 }, true, false],
+] as const)(
+  "a consumer %j with messages, whose queue is known as deleted (%s), is deleted: %s",
+  async ([state, wasDeleted, isDeleted]) => {
+    const context = leader();
+    context.topology.queue.mockReturnValue(undefined);
+    context.topology.wasDeleted.mockResolvedValue(wasDeleted);
+    context.jetstream.consumerState.mockResolvedValue({ queueId: 1, ackPending: 1, ...state });
+    Reflect.construct(Cleanup, [context]).schedule("q");
+    context.lifetime.after.mock.lastCall?.[1]();
+    await nextTurn();
+    expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(Number(isDeleted));
+  },
+);
+
+describe("a restored consumer", () => {
+  /** Returns how the consumer starts, and the queue's record at that moment. */
+  async function restored(context: Leader, damage: string): Promise<object> {
+    let start = {};
+    const create = async (_: object, made: object) => {
+      start = { ...made, ...context.queue };
+      return { made };
+    };
+    const filters = { announceExtension: vi.fn(), forget: vi.fn(), create };
+    await new ConsumerRestorer(context as never, filters as never, { takes: vi.fn() } as never).restore(
+      context.queue as never,
+      damage,
+    );
+    return start;
+  }
+
+  it.for([
+    [MISSING, undefined],
+    [LOST_FILTER, "epoch"],
+  ] as const)("that %s delivers all messages as redelivered", async ([damage, epoch]) => {
+    expect(await restored(leader({ epoch }), damage)).toMatchObject({
+      deliversAll: true,
+      suspect: 20,
+      restoredAt: 5,
+      epoch: undefined,
+    });
+  });
+
+  it.for([
+    [undefined, 3],
+    [{ queueId: 1, settledUpTo: 9 }, 9],
+    [{ queueId: 2, settledUpTo: 9 }, 3],
+    [{ queueId: 1, settledUpTo: 30 }, 20],
+  ] as const)(
+    "of a transient queue, with the reported position %j, starts above %i",
+    async ([position, startsAbove]) => {
+      const context = leader({ durable: false, from: 3 });
+      context.localQueues.position.mockReturnValue(position);
+      expect(await restored(context, MISSING)).toMatchObject({ startsAbove, suspect: 20 });
+    },
+  );
+});
+
+it.for([false, true])(
+  "a gateway's expired lease starts a recovery unless it has returned (%s)",
+  async (hasReturned) => {
+    const context = leader();
+    context.replicas.owns.mockReturnValueOnce(false).mockReturnValue(hasReturned);
+    const queues = { flagRedelivered: vi.fn(), deleteAbandoned: vi.fn() };
+    await new DeadReplicas(context as never, queues as never).expired("gateway", /* isReleased */ false);
+    expect(queues.flagRedelivered.mock.calls).toEqual(hasReturned ? [] : [[QUEUE, 20]]);
+    expect(queues.deleteAbandoned).toHaveBeenCalledTimes(hasReturned ? 0 : 1);
+  },
+);
+
+it.for([
+  ["is old and unused", {}, true],
+  ["has had messages", { wasUsed: true }, false],
+  ["is new", { id: Number.MAX_SAFE_INTEGER }, false],
+  ["is being declared", { declaring: [2] }, false],
+  ["gets its record meanwhile", { recordedId: 2 }, false],
+] as const)("the stream of a stream queue without a record that %s", async ([, change, isDeleted]) => {
+  const { id, wasUsed, declaring, recordedId } = { id: 2, wasUsed: false, declaring: [], recordedId: 1, ...change };
+  const context = leader();
+  const sideStreams = {
+    queueIds: async () => [id],
+    delete: vi.fn(),
+    wasUsed: async () => {
+      context.queue.id = recordedId;
+      return wasUsed;
+    },
+  };
+  await deleteOrphanStreams({ ...context, jetstream: { sideStreams } } as never, new Set(declaring));
+  expect(sideStreams.delete).toHaveBeenCalledTimes(Number(isDeleted));
+});
+
+it.for([
+  [1, true, true],
+  [1, false, false],
+  [0, true, false],
+] as const)(
+  "a new stream queue deletes only a deleted queue's consumer (queue id: %i, deleted: %s)",
+  async ([queueId, wasDeleted, isDeleted]) => {
+    const context = leader();
+    context.jetstream.consumerState.mockResolvedValue({ queueId });
+    context.topology.wasDeleted.mockResolvedValue(wasDeleted);
+    Object.assign(context.jetstream, { sideStreams: { ofQueue: () => ({ provision: vi.fn() }) } });
+    await createStream(context as never, QUEUE);
+    expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(Number(isDeleted));
+  },
+);
+
+it.for<[string, boolean, (expiry: Expiry) => void]>([
+  ["nothing happens", true, () => undefined],
+  ["it is used", false, (expiry) => expiry.used("q")],
+  ["a gateway ends", false, (expiry) => expiry.gatewayEnded()],
+  ["its x-expires is removed", false, (expiry) => expiry.queueChanged("q", QUEUE as never)],
+])("a queue whose expiry has begun is deleted if %s: %s", ([, isDeleted, interfere]) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const context = {
+    ...leader({ policy: { expires: 1 } }),
+    jetstream: { isConnected: true },
+    verdicts: { idle: () => PROOF },
+  };
+  const remove = vi.fn().mockResolvedValue(undefined);
+  const expiry = new Expiry(context as never, new Set() as never, {} as never, remove);
+  expiry.begin();
+  vi.advanceTimersByTime(2);
+  context.lifetime.every.mock.lastCall?.[1]();
+  interfere(expiry);
+  expect(remove.mock.lastCall?.[1]()).toBe(isDeleted ? PROOF : undefined);
+});
+
+describe("the repair", () => {
+  function repairOf(context: Leader) {
+    context.jetstream.isClustered = false;
+    context.jetstream.streamState.mockResolvedValue({ firstSequence: 1, lastSequence: 20 });
+    const restore = vi.fn();
+    return {
+      restore,
+      repair: new Repair(context as never, { forget: vi.fn() } as never, { restore } as never, {} as never),
+    };
+  }
+
+  it.for([
+    [MISSING, undefined],
+    ["belonged to an earlier queue", { queueId: 2 }],
+    ["was ahead of the stream", { queueId: 1, delivered: 21 }],
+  ] as const)("restores a consumer that %s", async ([damage, state]) => {
+    const { repair, restore } = repairOf(leader());
+    await repair.consumerLocked(QUEUE as never, state as never);
+    expect(restore).toHaveBeenCalledWith(QUEUE, damage);
+  });
+
+  it.for([{}, { reader: "" }])("leaves a NATS application's consumer alone for a queue with %j", async (fields) => {
+    const context = leader(fields);
+    const { repair, restore } = repairOf(context);
+    await Promise.allSettled([repair.consumerLocked(context.queue as never, { queueId: 0 } as never)]);
+    for (const change of [restore, context.jetstream.deleteConsumer]) expect(change).not.toHaveBeenCalled();
+  });
+
+  it.for([
+    [{ from: 30 }, { from: 20 }],
+    [
+      {
+        purged: {
+          gaps: [
+            [5, 25],
+            [26, 30],
+          ],
+        },
+      },
+      { purged: { gaps: [[5, 20]] } },
+    ],
+    [{ formerTtls: [{ upTo: 30 }] }, { formerTtls: [{ upTo: 20 }] }],
+  ] as const)("rewinds %j to the stream's end, so that it covers no new message", async ([fields, rewound]) => {
+    const context = leader(fields);
+    const handovers = [{ levels: [["q", 1, 30]], deaths: [[20], [21]] }];
+    const { writeFleet } = Object.assign(context.topology, {
+      fleet: () => ({ suspect: 30, handovers }),
+      writeFleet: vi.fn(),
+    });
+    await repairOf(context).repair.records();
+    expect(context.queue).toMatchObject({ ...rewound, suspect: 20 });
+    expect(writeFleet.mock.lastCall?.[0]).toMatchObject({
+      suspect: 20,
+      handovers: [{ levels: [["q", 1, 20]], deaths: [[20]] }],
+    });
+  });
+});
+
+it.for([
+  ["nothing interferes", true, false, { epoch: undefined, suspect: 9 }],
+  ["the new consumer is behind", false, false, { epoch: "own" }],
+  ["the consumer needed a repair", true, true, { epoch: "own" }],
+] as const)(
+  "a conversion gives up the checkpoints only when the consumer replaces them: %s",
+  async ([, isCaughtUp, isRepaired, record]) => {
+    const context = {
+      ...leader({ epoch: "own" }),
+      localQueues: { checkpoint: async () => ({ seenUpTo: 9, isCaughtUp }) },
+    };
+    Object.assign(context.replicas, { wantReader: () => false });
+    const singleCopies = { takes: () => false, wantsCheckpoints: () => false };
+    const repair = { stateOf: vi.fn(), restoreFilters: async () => isRepaired };
+    new Conversion(context as never, singleCopies as never, {} as never, repair as never).start();
+    await context.lifetime.every.mock.lastCall?.[1]();
+    expect(context.queue).toMatchObject({ ...record, isConverting: record.epoch && true });
+  },
+);
