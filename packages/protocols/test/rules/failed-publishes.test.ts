@@ -1,0 +1,237 @@
+// No way in reports success, or settles a delivery, for a message that is not stored.
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { encodeMessage } from "@amqp/codec10";
+import { refuse } from "@amqp/core/ports";
+import { describe, expect, it, vi } from "vitest";
+import { Confirms } from "../../src/amqp10/links/confirms.ts";
+import { Consumer } from "../../src/amqp10/links/consumer.ts";
+import { Publisher } from "../../src/amqp10/links/publisher.ts";
+import { Transaction } from "../../src/amqp091/channel/transaction.ts";
+import { TX } from "../../src/amqp091/methods/tx.ts";
+import { Management } from "../../src/management/management.ts";
+import { Relay } from "../../src/management/relay.ts";
+import { quietVerbs } from "../amqp091/rig.ts";
+
+const FAILURES = ["unknown", "refused", "full", "rejected", "denied"] as const;
+const MESSAGE = { exchange: "", routingKey: "q", mandatory: true, properties: Buffer.of(0, 0), body: Buffer.of(1) };
+
+describe("tx.commit", () => {
+  /** Commits a publish and an acknowledgement. The failure and the channel's state apply when NATS has answered. */
+  async function commit({ failure, refusal, isOpen = true }: { failure?: string; refusal?: object; isOpen?: boolean }) {
+    const transaction = {
+      take: () => ({ publishes: [{}], settlements: [{ tag: 1, multiple: true, outcome: "complete" }] }),
+    };
+    const published = async (): Promise<void> => {
+      await nextTurn();
+      Object.assign(transaction, { failure });
+      channel.isOpen = isOpen;
+    };
+    const channel = {
+      transaction,
+      published,
+      isOpen: true,
+      publisher: { publish: () => refusal },
+      virtualHost: { hasCapacity: true },
+      unacked: { takeUpTo: vi.fn(() => []) },
+      reply: vi.fn(),
+    };
+    const answer = await Reflect.apply(TX["tx.commit"], undefined, [channel]);
+    expect(channel.unacked.takeUpTo).not.toHaveBeenCalled();
+    expect(channel.reply).not.toHaveBeenCalled();
+    return answer;
+  }
+
+  it.for(FAILURES)("fails and settles nothing if a publish is answered %s", async (failure) => {
+    expect(await commit({ failure })).toMatchObject({ text: expect.stringContaining("partial tx completion") });
+  });
+
+  it("settles nothing if a publish is invalid, or the channel has closed", async () => {
+    const refusal = refuse("queue-full");
+    expect(await commit({ refusal })).toBe(refusal);
+    expect(await commit({ isOpen: false })).toBeUndefined();
+  });
+});
+
+describe("an AMQP 1.0 transfer", () => {
+  function answered(outcome: (typeof FAILURES)[number] | "stored", fields: object) {
+    const link = { detach: vi.fn() };
+    const connection = { traffic: {}, failTransaction: vi.fn(), fail: vi.fn(), publishBlocked: vi.fn() };
+    const error = { condition: "amqp:internal-error" };
+    const confirms = new Confirms(link as never, { full: error, refused: error, denied: error }, connection as never);
+    const delivery = { link, settled: false, settle: vi.fn(), ...fields };
+    confirms.published(confirms.expect(delivery as never), outcome);
+    return { ...link, ...connection, ...delivery };
+  }
+
+  it.for([
+    ["stored", "accepted"],
+    ["unknown", "released"],
+    ["refused", "rejected"],
+    ["full", "rejected"],
+    ["rejected", "rejected"],
+    ["denied", "rejected"],
+  ] as const)("that is %s is settled as %s", ([outcome, type]) => {
+    expect(answered(outcome, {}).settle.mock.calls).toMatchObject([[{ type }]]);
+  });
+
+  it.for(["stored", "unknown", "refused", "full", "denied"] as const)(
+    "fails its transaction unless it is accepted: %s",
+    (outcome) => {
+      const { failTransaction } = answered(outcome, { state: { type: "transactional-state", txnId: Buffer.of(1) } });
+      expect(failTransaction).toHaveBeenCalledTimes(outcome === "stored" ? 0 : 1);
+    },
+  );
+
+  it("that was sent settled reports its loss by ending the link or connection", () => {
+    expect(answered("unknown", { settled: true }).fail).toHaveBeenCalledOnce();
+    expect(answered("refused", { settled: true }).detach).toHaveBeenCalledOnce();
+  });
+});
+
+/** Returns a virtual host that answers its commits and publishes with `outcomes` in turn. */
+function hostWith(outcomes: readonly string[]) {
+  const left = [...outcomes];
+  const publish = (
+    _route: unknown,
+    _properties: unknown,
+    _body: unknown,
+    sink: { published(...args: unknown[]): void },
+    tag: number,
+  ) => sink.published(tag, left.shift());
+  return { ...quietVerbs(), routable: () => true, commit: async () => left.shift(), publish, publishToAll: publish };
+}
+
+it.for([
+  [["stored"], [0, 1]],
+  [["unknown", "stored", "stored"], []],
+  [["lost"], []],
+  [
+    ["too-many", "stored", "stored"],
+    [0, 1],
+  ],
+  [["full", "stored", "full"], [0]],
+  [["rejected", "rejected", "stored"], []],
+  [["not-atomic", "stored", "unknown"], [0]],
+] as const)("a shovel whose two messages are answered %j acknowledges %j", async ([outcomes, acknowledged]) => {
+  const stored = vi.fn();
+  const [{ status }] = await Promise.allSettled([
+    new Relay(hostWith(outcomes) as never, {} as never).store([MESSAGE, MESSAGE], stored),
+  ]);
+  expect(stored.mock.calls.flat()).toEqual(acknowledged);
+  expect(status).toBe(acknowledged.length === 2 ? "fulfilled" : "rejected");
+});
+
+describe("management", () => {
+  const manage = (host: object) => new Management(host as never, undefined, {} as never);
+
+  it.for(["unknown", "refused", "full"])("fails a publish that is answered %s", async (outcome) => {
+    await expect(manage(hostWith([outcome])).publish({ routingKey: "q", body: MESSAGE.body })).rejects.toThrow(
+      "was not stored",
+    );
+  });
+
+  it.for([
+    ["is refused", async () => refuse("no-queue", { queue: "q" })],
+    ["fails", () => Promise.reject(new Error("away"))],
+  ] as const)("returns the messages of a get that %s halfway", async ([, second]) => {
+    const delivery = { ...MESSAGE, settle: vi.fn() };
+    const host = { get: vi.fn().mockResolvedValueOnce({ delivery }).mockImplementation(second), requeue: vi.fn() };
+    await Promise.allSettled([manage(host).get("q", 2, "acknowledge")]);
+    expect(host.requeue).toHaveBeenCalledWith([delivery]);
+    expect(delivery.settle).not.toHaveBeenCalled();
+  });
+});
+
+it.for([
+  [["stored"], 2, 0],
+  [["too-many", "stored", "stored"], 2, 0],
+  [["rejected", "stored", "rejected"], 1, 1],
+  [["unknown", "stored", "stored"], 0, 2],
+  [["not-atomic", "stored", "full"], 1, 1],
+] as const)(
+  "a move whose two messages are answered %j removes %i and returns %i",
+  async ([outcomes, moved, returned]) => {
+    const deliveries = [1, 2].map((sequence) => ({ ...MESSAGE, sequence, settle: vi.fn() }));
+    const ready = [...deliveries];
+    const host = {
+      ...hostWith(outcomes),
+      describeQueue: () => ({}),
+      checkQueue: async () => ({ messages: 2 }),
+      browse: async () => ({ read: async () => deliveries, close: vi.fn() }),
+      get: async () => ({ delivery: ready.shift() }),
+      requeue: vi.fn(),
+    };
+    const explorer = new Management(host as never, undefined, {} as never).explore("q");
+    const [{ status }] = await Promise.allSettled([explorer.move({}, { kind: "queue", name: "other" })]);
+    expect(status).toBe(returned === 0 ? "fulfilled" : "rejected");
+    expect(host.requeue.mock.calls).toEqual([[deliveries.slice(moved)]]);
+  },
+);
+
+it("a rollback forgets a transaction's settlements and frees its memory", () => {
+  const inbound = { announced: vi.fn().mockReturnValue({}), assembled: vi.fn() };
+  const transaction = new Transaction(inbound as never);
+  transaction.settle({ tag: 1, multiple: true, outcome: "complete" });
+  transaction.settle({ tag: 3, multiple: false, outcome: "complete" });
+  expect(transaction.publish({} as never, { ...MESSAGE, body: [] } as never)?.text).toContain("too large");
+  const settled = () => [1, 2, 3].filter((tag) => transaction.hasSettled(tag));
+  expect(settled()).toEqual([1, 3]);
+  transaction.take();
+  expect(settled()).toEqual([]);
+  expect(inbound.assembled.mock.calls).toEqual(inbound.announced.mock.calls);
+});
+
+it("an AMQP 1.0 transfer is released if the topology cannot be read", async () => {
+  const virtualHost = { ...hostWith(["stored"]), isCurrent: false, sync: () => Promise.reject(new Error("away")) };
+  const connection = { virtualHost, client: {}, traffic: {}, input: { hold: () => vi.fn() }, finish: vi.fn() };
+  const delivery = { message: encodeMessage({ body: MESSAGE.body }), messageFormat: 0, size: 1, settle: vi.fn() };
+  new Publisher({} as never, connection as never, { type: "queue", queue: "q" }).delivery(delivery as never);
+  await connection.finish.mock.lastCall?.[0];
+  expect(delivery.settle.mock.calls).toEqual([[{ type: "released" }]]);
+});
+
+describe("an AMQP 1.0 delivery", () => {
+  function consumerOn(virtualHost: object) {
+    const link = { session: {}, presettled: true, credit: 0, send: vi.fn().mockReturnValue({}), detach: vi.fn() };
+    const connection = {
+      virtualHost,
+      client: {},
+      traffic: {},
+      delivered: vi.fn(),
+      failTransaction: vi.fn(),
+      transactions: { settle: () => ({ condition: "unknown-id" }) },
+    };
+    const delivery = { ...MESSAGE, format: "amqp-0-9-1", isPending: true, settle: vi.fn() };
+    return { link, delivery, consumer: new Consumer(link as never, connection as never, () => "q") };
+  }
+
+  it.for([
+    [true, false, "complete"],
+    [false, true, "complete"],
+    [false, false, "requeue"],
+  ] as const)(
+    "that is sent settled (lease held: %s, restored: %s) ends with %s",
+    async ([holdsLease, isRestored, outcome]) => {
+      const { consumer, link, delivery } = consumerOn({ holdsLease, leaseRestored: async () => isRestored });
+      consumer.deliver(delivery as never);
+      expect(delivery.settle).not.toHaveBeenCalled();
+      link.send.mock.lastCall?.[3].onWritten();
+      await nextTurn();
+      expect(delivery.settle.mock.calls).toEqual([[outcome]]);
+    },
+  );
+
+  it("returns if it cannot be sent, or is settled in an unknown transaction", () => {
+    const { consumer, link, delivery } = consumerOn({});
+    link.send.mockReturnValue(undefined);
+    consumer.deliver(delivery as never);
+    consumer.outcome({
+      deliveries: [{ context: delivery }],
+      settled: true,
+      state: { type: "transactional-state" },
+    } as never);
+    expect(delivery.settle.mock.calls).toEqual([["release"], ["requeue"]]);
+    expect(link.detach).toHaveBeenCalledOnce();
+  });
+});
