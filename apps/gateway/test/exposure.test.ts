@@ -1,6 +1,7 @@
 /** Who may connect, where, and by what: what is refused and what is warned of. */
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
+import { withRequiredLogins } from "../src/boot/history.ts";
 import { config, error } from "./parsed.ts";
 
 const jwt = {
@@ -132,4 +133,29 @@ describe("the address", () => {
       expect(config([], env).warnings).toEqual([]);
     },
   );
+});
+
+it.for(["AMQP_HOST", "AMQP_MANAGEMENT_HOST"])("loopback users need logins if only %s is exposed", (host) => {
+  const local = {
+    AMQP_LOOPBACK_USERS: "guest",
+    AMQP_ALLOW_ANONYMOUS: "1",
+    AMQP_HOST: "127.0.0.1",
+    AMQP_MANAGEMENT_HOST: "127.0.0.1",
+    AMQP_MANAGEMENT_PORT: "0",
+  };
+  expect(config([], local).auth.kind).toBe("none");
+  expect(error([], { ...local, [host]: "0.0.0.0" })).toContain("restricts access, but clients need no login");
+});
+
+it.for([
+  [{ ...jwt, AMQP_CERTIFICATE_LOGIN: "subject" }, "works only with stored users"],
+  [{ ...pair, AMQP_CERTIFICATE_LOGIN: "subject" }, "needs a TLS port that asks for client certificates"],
+  [{ AMQP_AUTH_MECHANISMS: "EXTERNAL" }, "leaves no way to log in"],
+] as const)("a rule for logins that cannot apply stops the start: %j", ([env, reason]) => {
+  expect(error([], env)).toContain(reason);
+});
+
+it("a broker that had users requires logins after NATS has lost them", () => {
+  const kinds = [true, false].map((hasUsers) => withRequiredLogins(config([]) as never, { hasUsers }).auth.kind);
+  expect(kinds).toEqual(["users", "none"]);
 });

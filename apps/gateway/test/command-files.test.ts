@@ -1,0 +1,58 @@
+// Commands refuse a backup or restore that would miss its data, and keep exported secrets private.
+import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { jetstreamManager } from "@nats-io/jetstream";
+import { Command } from "commander";
+import { expect, it } from "vitest";
+import { startNats } from "../../../e2e/harness/nats-server.ts";
+import { temporaryFolder } from "../../../e2e/harness/owned.ts";
+import { needs } from "../../../e2e/harness/platform.ts";
+import { writeManifest } from "../../../packages/admin/src/backup/archive.ts";
+import { addBackup } from "../src/cli/backup.ts";
+import { writePrivateFile } from "../src/cli/private-file.ts";
+import { type Env, machine } from "./parsed.ts";
+
+function run(args: readonly string[], env: Env): Promise<unknown> {
+  const line = new Command().exitOverride();
+  addBackup(line, machine(env), () => "");
+  return line.parseAsync(args, { from: "user" });
+}
+
+it.for([
+  ["already exists", ".", []],
+  ["has no data", "new", []],
+  ["contains all virtual hosts", "new", ["--vhost", "shop"]],
+] as const)("a backup is refused with '%s', and writes nothing", async ([reason, name, flags]) => {
+  const folder = temporaryFolder("backup");
+  await expect(run(["backup", join(folder, name), ...flags], { AMQP_DATA_DIR: folder })).rejects.toThrow(reason);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+it("a restore refuses other names, more replicas than servers, and a used target", async () => {
+  const [folder, nats] = [temporaryFolder("backup"), await startNats()];
+  await writeManifest(folder, {
+    created: "",
+    natsVersion: "2.15.1",
+    stream: "AMQP",
+    bucket: "amqp",
+    hasUsers: false,
+    streams: [],
+  });
+  const { streams } = await jetstreamManager(await nats.connect());
+  await streams.add({ name: "AMQP", metadata: { "amqp-stream": "AMQP", "amqp-bucket": "amqp" } });
+  for (const [env, reason] of [
+    [{ AMQP_STREAM: "OTHER" }, "cannot rename"],
+    [{ AMQP_BUCKET: "other" }, "cannot rename"],
+    [{ AMQP_STREAM_REPLICAS: "3" }, "cannot store 3 replicas"],
+    [{}, "already has AMQP"],
+  ] as const)
+    await expect(run(["restore", folder], { NATS_URL: nats.url, ...env })).rejects.toThrow(reason);
+});
+
+it("an export takes the rights of others from a file that it overwrites", () => {
+  needs("a POSIX shell");
+  const path = join(temporaryFolder("export"), "definitions.json");
+  writeFileSync(path, "", { mode: 0o644 });
+  writePrivateFile(path, "hashes");
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+});

@@ -1,0 +1,71 @@
+// A deletion over HTTP keeps its conditions, and spares what is protected or belongs to others.
+import * as v from "valibot";
+import { expect, it, vi } from "vitest";
+import { findRoute } from "../src/http/management/routes/routes.ts";
+
+it.for([
+  ["exchanges", {}, { ifUnused: false }],
+  ["exchanges", { "if-unused": "true" }, { ifUnused: true }],
+  ["queues", { "if-unused": "TRUE" }, { ifUnused: true, ifEmpty: false }],
+  ["queues", { "if-empty": "1" }, { ifUnused: false, ifEmpty: true }],
+] as const)("DELETE %s with %j", async ([kind, query, conditions]) => {
+  const remove = vi.fn(async () => undefined);
+  const management = {
+    queue: async () => ({}),
+    exchanges: () => [{ name: "x" }],
+    deleteQueue: remove,
+    deleteExchange: remove,
+  };
+  const { route, params } = findRoute("DELETE", `${kind}/shop/x`);
+  await route.run(
+    { ...params, management, options: route.options && v.parse(route.options, query) } as never,
+    {} as never,
+  );
+  expect(remove.mock.calls).toEqual([["x", conditions]]);
+});
+
+it.for([
+  [["plain", "protected"], false, ["plain"]],
+  [["protected"], true, ["protected"]],
+  [["plain", "configured"], true, []],
+] as const)("a deletion of the users %j (by the operator: %s) removes %j", async ([names, isOperator, removed]) => {
+  const stored = ["plain", "protected", "configured"].map((name) => ({
+    name,
+    tags: [name],
+    isConfigured: name === "configured",
+  }));
+  const users = { list: async () => stored, change: vi.fn() };
+  const { route } = findRoute("POST", "users/bulk-delete");
+  await Promise.allSettled([
+    route.run({ body: { users: names }, session: { isOperator } } as never, { broker: { users } } as never),
+  ]);
+  expect(users.change.mock.calls.map(([name]) => name)).toEqual(removed);
+});
+
+it.for([
+  ["ada", "users", { tags: ["management"] }, true],
+  ["bob", "users", { tags: ["monitoring"] }, false],
+  ["bob", "users", { tags: ["administrator"] }, true],
+  ["bob", "nats", undefined, false],
+] as const)(
+  "ada may close the connections of %s, in the mode %s and with %j: %s",
+  async ([name, auth, record, isClosed]) => {
+    const items = ["ada", "bob"].map((user) => ({ id: user, user }));
+    const inspector = { connections: async () => ({ items }), closeConnection: vi.fn() };
+    const session = { user: "ada", record, virtualHosts: async () => ["/"], manage: async () => ({ inspector }) };
+    await Promise.allSettled([
+      findRoute("DELETE", `connections/username/${name}`).route.run({ session, name } as never, { auth } as never),
+    ]);
+    expect(inspector.closeConnection.mock.calls.map(([id]) => id)).toEqual(isClosed ? [name] : []);
+  },
+);
+
+it.for(["PUT", "DELETE"])("%s is refused for a protected user", async (method) => {
+  const users = { change: async (_: string, update: (user: object) => unknown) => update({ tags: ["protected"] }) };
+  await expect(
+    findRoute(method, "users/ada").route.run(
+      { user: "ada", body: {}, session: {} } as never,
+      { broker: { users } } as never,
+    ),
+  ).rejects.toThrow("a protected user");
+});
