@@ -26,7 +26,7 @@ export const setSessionState: Operation = {
     const session = heldSession(body, entity);
     if (session === undefined) return LOST;
     const state = body.has("session-state") ? body.binary("session-state") : new Uint8Array(0);
-    if (entity.enlist === undefined) return (await entity.sessions.setState(session, state)) ? OK : LOST;
+    if (entity.enlist === undefined) return (await entity.sessions.setState(session, state, entity.signal)) ? OK : LOST;
     await entity.enlist([{ ...entity.sessions.toState(session.stateId, state), session }]);
     return OK;
   },

@@ -206,13 +206,14 @@ export class Sessions implements Target {
   }
 
   /** Stores the session's state. Resolves to false if the session lock was lost. */
-  async setState(session: Session, state: Uint8Array): Promise<boolean> {
+  async setState(session: Session, state: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
     const { store } = this.#context;
     const message = this.toState(session.stateId, state);
     const sequence = await session.fence((condition) =>
       store.append([{ ...message, headers: { ...message.headers, ...condition } }], {
         kind: "state",
         before: session.until,
+        signal,
       }),
     );
     if (sequence === undefined) return false;
