@@ -27,6 +27,9 @@ const QUICK_PACKAGES = [
   "apps/gateway/test/{adopted-features,config,emulator,releases}",
 ].map((name) => `${name}.test.ts`);
 
+/** These count fake timers, which the leftover work of an earlier file in the same process could set too. */
+const ISOLATED = ["packages/util/test/lifetime.test.ts"];
+
 /** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */
 const QUICK_E2E = [
   "e2e/crosswire/*",
@@ -131,7 +134,11 @@ export default defineConfig({
     execArgv: process.features.typescript ? [] : ["--experimental-strip-types"],
     sequence: { sequencer: LongFirst },
     projects: [
-      { extends: true, test: { ...packages, name: "quick-packages", include: QUICK_PACKAGES, exclude: notFast } },
+      {
+        extends: true,
+        test: { ...packages, name: "quick-packages", include: QUICK_PACKAGES, exclude: [...notFast, ...ISOLATED] },
+      },
+      { extends: true, test: { maxWorkers, name: "quick-isolated", include: ISOLATED } },
       { extends: true, test: { ...e2e, name: "quick-e2e", include: QUICK_E2E, exclude: notFast } },
       {
         extends: true,
