@@ -40,6 +40,8 @@ export class Site {
   #topologyField: Topology | undefined;
   lease: boolean = true;
   restarts = 0;
+  /** What the leader does about a missing consumer. */
+  repair: () => Promise<undefined> = async () => undefined;
 
   private constructor(server: NatsServer) {
     this.#server = server;
@@ -239,7 +241,7 @@ export class Cursor {
       recordUnbounded: async () => 0,
       recordCrash: async () => undefined,
       suspectUpTo: async () => 0,
-      repair: async () => undefined,
+      repair: () => site.repair(),
       redeliver: async () => false,
       skip: async () => 0,
     };

@@ -40,8 +40,9 @@ const PROGRESS_TICKS = 120;
 const PROGRESS_PARTS = 12;
 /** How long a graceful stop waits for dead letters, and for JetStream. */
 const STOP_TIMEOUT_MS = 2_000;
-/** How long an operation waits for the leader to rebuild a missing consumer. */
-const REPAIR_WAIT_MS = 2_000;
+/** An operation waits for so many attempts to rebuild a missing consumer. One attempt can last as long as an election. */
+const MAX_FAILED_REPAIRS = 8;
+const SERVING_CHECK_MS = 500;
 /** The wall clock may be corrected while the timer for the next expiry runs. */
 const MAX_TIMER_MS = 5_000;
 
@@ -452,12 +453,11 @@ export class Owner {
     const name = shownName(this.#queue);
     const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
     while (!this.#isServing) {
-      const now = clock.elapsed();
-      if (this.#ordered.some(({ missingSince = now }) => now - missingSince > REPAIR_WAIT_MS))
+      if (this.#ordered.some(({ failedRepairs }) => failedRepairs > MAX_FAILED_REPAIRS))
         throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
-      if (this.#hasEnded || now > deadline)
+      if (this.#hasEnded || clock.elapsed() > deadline)
         throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream is unavailable`);
-      await conditions.until(() => this.#isServing || this.#hasEnded, REPAIR_WAIT_MS / 4);
+      await conditions.until(() => this.#isServing || this.#hasEnded, SERVING_CHECK_MS);
     }
     this.#advance();
     if (this.state.isInterrupted) await this.#serving();

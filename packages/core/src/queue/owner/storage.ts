@@ -62,8 +62,8 @@ export interface LevelStorage {
   readonly faults: number;
   /** It has read what the previous owner left. */
   readonly hasInherited: boolean;
-  /** By the monotonic clock: since when it has waited for the leader to repair it. */
-  readonly missingSince: number | undefined;
+  /** How often in a row its consumer was found missing, or the leader could not rebuild it. */
+  readonly failedRepairs: number;
   /** How far it has read, for `Handover.levels`. */
   readonly mark: number | undefined;
   /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted. */

@@ -62,8 +62,7 @@ export class ConsumerStorage implements LevelStorage {
   hasInherited: boolean = false;
   /** When `Level.pending` was announced, by the monotonic clock. */
   pendingAt: number = Number.NEGATIVE_INFINITY;
-  /** By the monotonic clock: since when the consumer is missing. */
-  missingSince: number | undefined;
+  failedRepairs: number = 0;
   readonly #parts: QueueParts;
   readonly #steps: OwnerSteps;
   readonly #replay: Replay;
@@ -338,7 +337,7 @@ export class ConsumerStorage implements LevelStorage {
           continue;
         }
         if (error instanceof ConsumerMissing || (this.#needsRepair && !isUnanswered(error))) {
-          this.missingSince ??= this.#parts.clock.elapsed();
+          this.failedRepairs++;
           this.#needsRepair = true;
         }
         this.#status.failed(error);
@@ -376,7 +375,7 @@ export class ConsumerStorage implements LevelStorage {
       check,
       began: async (first) => {
         await prepareReplay(first);
-        this.missingSince = undefined;
+        this.failedRepairs = 0;
         if (!this.hasInherited) this.#steps.inherit(level, first);
         this.hasInherited = true;
       },
