@@ -20,12 +20,14 @@ it("beside 7,000 keys, the trim and the compaction search for no binding, and ke
     await channel.assertQueue(queue);
     await channel.bindQueue(queue, "amq.topic", `order.*.${queue}`);
   }
-  await channel.consume("idle", () => undefined);
+  await channel.consume("idle", () => undefined, { noAck: true });
   const send = (kind: string, count: number) => {
     for (let id = 0; id < count; id++) channel.publish("amq.topic", `order.${id}.${kind}`, Buffer.from(`${id}`));
     return channel.waitForConfirms();
   };
   for (const [kind, count] of [
+    // After a lapsed lease, the leader rightly searches once for a consumer that has moved and has never delivered.
+    ["idle", 1],
     ["head", 100],
     ["failed", 1],
     ["created", 7_000],
