@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeEach } from "vitest";
 import { keepErrorListener } from "../../packages/jetstream/src/connection/late-errors.ts";
 import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
+import { takeLastError } from "./gateway.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 import { beginTest } from "./platform.ts";
@@ -30,7 +31,10 @@ transport.setupHandlers = function () {
 fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
 
 beforeEach(beginTest);
-afterEach(async () => {
+afterEach(async ({ task }) => {
+  const logged = takeLastError();
+  if (logged !== undefined && task.result?.state === "fail")
+    console.log(`FAILURE in ${task.file.name} followed this error of a gateway:\n${logged}`);
   await endTest();
   checkAssertions();
 });

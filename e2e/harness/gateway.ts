@@ -72,6 +72,16 @@ export interface FailedBoot extends Exit {
   readonly lines: readonly LogLine[];
 }
 
+let lastError: LogLine | undefined;
+
+/** Describes the last error that a gateway has logged since the previous call. A client is often not told its cause. */
+export function takeLastError(): string | undefined {
+  if (lastError === undefined) return undefined;
+  const { msg, method, err } = lastError;
+  lastError = undefined;
+  return JSON.stringify({ msg, method, cause: (err as Error | undefined)?.message });
+}
+
 /** Starts a gateway and waits until it logs that it serves; throws with its log where it exits or dawdles. */
 export async function startGateway(options: GatewayOptions = {}): Promise<Gateway> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
@@ -162,6 +172,7 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
       const line = parseLine(text);
       lines.push(line);
       watchLogLine(text);
+      if (line.level === "error") lastError = line;
       if (line.msg.startsWith(EMBEDDED) && typeof line.pid === "number") {
         embedded.add(line.pid);
         ownOrphan(line.pid);
