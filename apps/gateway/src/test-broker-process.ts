@@ -53,8 +53,11 @@ async function start(options: TestBrokerOptions): Promise<StartResult> {
     remove(dataDir);
   }
   const log = createErrorLog(config.logLevel);
+  // A reset would repeat the warnings of the first start for each test.
+  if (gateway !== undefined && config.logLevel === "warn") log.level = "error";
   for (const warning of config.warnings) log.warn(warning);
   gateway = await boot(config, log, stopping.signal);
+  log.level = config.logLevel;
   return { ...addressesOf(gateway, config), port: gateway.port ?? 0, managementPort: gateway.managementPort };
 }
 
