@@ -1,27 +1,38 @@
 // A client's operation waits while the leader rebuilds the queue's consumer, unless the leader cannot.
 import { setTimeout as sleep } from "node:timers/promises";
 import { implicitFilter } from "@amqp/translator";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { numberOf } from "./client.ts";
 import { setStage } from "./stage.ts";
 
 const stage = setStage("missing");
 
-it("a get outlasts a repair that has to wait for an election", async () => {
+async function rebuild(): Promise<undefined> {
   const { site, name } = stage;
+  const queueId = site.topology.queue(name)?.id ?? 0;
+  await site.js.createConsumer({
+    queue: name,
+    filters: [implicitFilter(name)],
+    revision: 1,
+    queueId,
+    deliversAll: true,
+  });
+}
+
+it("a get outlasts a repair that has to wait for an election", async () => {
   await stage.publish(1);
-  await site.js.deleteConsumer(name);
-  site.repair = async () => {
-    await sleep(3_000);
-    const queueId = site.topology.queue(name)?.id ?? 0;
-    await site.js.createConsumer({
-      queue: name,
-      filters: [implicitFilter(name)],
-      revision: 1,
-      queueId,
-      deliversAll: true,
-    });
-  };
+  await stage.site.js.deleteConsumer(stage.name);
+  stage.site.repair = () => sleep(3_000).then(rebuild);
+  expect(numberOf(await stage.take())).toBe(0);
+});
+
+it("a get outlasts a cluster that denies the consumer after several successful repairs", async () => {
+  const isClustered = vi.spyOn(stage.site.js, "isClustered", "get").mockReturnValue(true);
+  onTestFinished(() => isClustered.mockRestore());
+  await stage.publish(1);
+  await stage.site.js.deleteConsumer(stage.name);
+  let repairs = 0;
+  stage.site.repair = async () => (++repairs > 12 ? await rebuild() : undefined);
   expect(numberOf(await stage.take())).toBe(0);
 });
 

@@ -62,7 +62,7 @@ export interface LevelStorage {
   readonly faults: number;
   /** It has read what the previous owner left. */
   readonly hasInherited: boolean;
-  /** How often in a row its consumer was found missing, or the leader could not rebuild it. */
+  /** How many attempts in a row have not restored its missing consumer. */
   readonly failedRepairs: number;
   /** How far it has read, for `Handover.levels`. */
   readonly mark: number | undefined;

@@ -337,7 +337,8 @@ export class ConsumerStorage implements LevelStorage {
           continue;
         }
         if (error instanceof ConsumerMissing || (this.#needsRepair && !isUnanswered(error))) {
-          this.failedRepairs++;
+          // A server that has just returned may deny a consumer that the leader has rebuilt.
+          if (!(error instanceof ConsumerMissing && this.#parts.jetstream.isClustered)) this.failedRepairs++;
           this.#needsRepair = true;
         }
         this.#status.failed(error);
