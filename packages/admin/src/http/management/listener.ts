@@ -8,7 +8,7 @@
 import cluster from "node:cluster";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidUser, type OAuthOptions, type RunningBroker, type TlsOptions } from "@amqp/broker";
-import { textIn } from "@amqp/core/ports";
+import { PauseWatch, textIn } from "@amqp/core/ports";
 import { limitIn } from "@amqp/jetstream/internal";
 import { ExplorerError, NotStored } from "@amqp/protocols";
 import { AdministrationError } from "@amqp/servicebus";
@@ -331,7 +331,9 @@ export class ManagementListener {
     // The broker's JetStream errors have a `timeout` flag: true after a timeout, false for an immediate failure such as a
     // disconnect.
     const isUnavailable = error instanceof Error && typeof (error as { timeout?: unknown }).timeout === "boolean";
-    const reason = isUnavailable ? "NATS does not answer: try again" : "internal error: see the gateway's log";
+    const reason = isUnavailable
+      ? `${PauseWatch.recent() ?? "NATS does not answer"}: try again`
+      : "internal error: see the gateway's log";
     return { status: isUnavailable ? 503 : 500, body: { error: "internal_server_error", reason } };
   }
 }
