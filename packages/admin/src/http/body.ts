@@ -49,7 +49,7 @@ export async function readBytes(
   let size = 0;
   const late = setTimeout(() => request.destroy(), timeoutMs);
   try {
-    for await (const chunk of request as AsyncIterable<Buffer>) {
+    for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       size += chunk.length;
       if (size > maxBytes) return undefined;
       chunks.push(chunk);
@@ -59,5 +59,7 @@ export async function readBytes(
     return undefined; // the client is gone, or was too slow
   } finally {
     clearTimeout(late);
+    // Discards the rest, because many clients read the answer only after they have sent everything.
+    request.resume();
   }
 }
