@@ -12,13 +12,13 @@ function reading(at: number, ready: number, removed: number): Reading {
   };
 }
 
-it("takes the publish rate from the growth of a queue and what has left it", () => {
+it("takes the publish rate from the growth of a queue and what has left it", async () => {
   const history = new QueueHistory();
   history.record(reading(0, 100, 7));
   expect(history.stats("q")).toBeUndefined();
   history.record(reading(5_000, 90, 67));
   expect(history.stats("q")).toMatchObject({ publish_details: { rate: 10 }, deliver_get_details: { rate: 12 } });
-  history.recordAll([]);
+  await history.recordAll([]);
   expect(history.samples("q")).toEqual([]);
 });
 

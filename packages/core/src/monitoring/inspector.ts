@@ -9,7 +9,7 @@
 import { hostname } from "node:os";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
-import { atMost, forEachConcurrently } from "@amqp/util";
+import { atMost, forEachConcurrently, OBJECT_COST, Slices } from "@amqp/util";
 import {
   type DiscardCount,
   type DiscardPlace,
@@ -215,7 +215,9 @@ export class ReplicaInspector implements Inspector {
       ? this.#recentNumbers(options?.isSample === true)
       : this.#readNumbers(only.flatMap((queue) => this.#withLevels(queue))));
     const items: QueueReport[] = [];
+    const slices = new Slices();
     for (const queue of only ?? [...topology.queues()]) {
+      await slices.wait(OBJECT_COST);
       if (queue.state !== "ready" || queue.level !== undefined) continue;
       const use = uses.get(queue.name);
       const levels = this.#withLevels(queue);

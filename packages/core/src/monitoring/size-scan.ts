@@ -7,7 +7,7 @@
 
 import type { Topology } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
-import { atMost, type Lifetime } from "@amqp/util";
+import { atMost, type Lifetime, OBJECT_COST, Slices } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { ConsumerState, StoredMessage, StreamReader, StreamState, TrimmedStream } from "../ports/jetstream.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
@@ -160,7 +160,7 @@ export class SizeScan {
   }
 
   async #add(messages: readonly StoredMessage[]): Promise<void> {
-    const targets = this.#targets();
+    const targets = await new Slices().run(this.#targets(), OBJECT_COST);
     let matches = 0;
     for (const message of messages) {
       targets.some(message.subject, ({ runs, from, until }) => {
@@ -175,7 +175,7 @@ export class SizeScan {
   }
 
   /** Rebuilt after a change of the topology, which also drops the runs of deleted queues. */
-  #targets(): FilterIndex<Target> {
+  *#targets(): Generator<void, FilterIndex<Target>> {
     const { topology } = this.#context;
     const revision = topology.lastChange?.revision;
     if (this.#index !== undefined && this.#index.revision === revision) return this.#index.targets;
@@ -192,9 +192,9 @@ export class SizeScan {
       for (const filter of filters) targets.add(filter, { runs, from, until });
     };
     for (const records of [topology, ...topology.tenants().values()])
-      for (const queue of records.queues())
+      for (const queue of [...records.queues()])
         for (const { filters, from, until } of intervalsOf(records, queue))
-          add(queue.level?.queueId ?? queue.id, filters, from, until);
+          yield add(queue.level?.queueId ?? queue.id, filters, from, until);
     for (const { queue, filters } of this.#natsConsumers) add(queue, filters.length === 0 ? [">"] : filters);
     this.#runs = kept;
     this.#index = { revision, targets };

@@ -1,5 +1,7 @@
 /** The rule for messages that a queue drops. A limit or an expiry that somebody has set gets a hint. */
+
 import type { QueueReport } from "@amqp/broker";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { nameOf, trouble } from "../troubles.ts";
 import { type Finding, type Periods, plural } from "./finding.ts";
 import { Rises } from "./rises.ts";
@@ -39,17 +41,15 @@ export class Drops {
     this.#windows = [new Rises(periods.recentMs), new Rises(periods.periodMs)];
   }
 
-  judge({ vhost, at, queues }: Snapshot): readonly Finding[] {
+  async judge({ vhost, at, queues }: Snapshot): Promise<readonly Finding[]> {
     for (const window of this.#windows) window.beginRound(at);
     for (const [key, time] of this.#harmedAt) if (at - time >= this.#periods.recentMs) this.#harmedAt.delete(key);
-    const findings: Finding[] = [];
-    for (const queue of queues) {
-      if (queue.policy?.deadLetter !== undefined) continue;
+    const worstOf = (queue: QueueReport): Finding | undefined => {
+      if (queue.policy?.deadLetter !== undefined) return undefined;
       const own = (Object.keys(CAUSES) as Reason[]).flatMap((reason) => this.#ofReason(vhost, queue, reason, at) ?? []);
-      const worst = own.find(({ isHarm }) => isHarm) ?? own[0];
-      if (worst !== undefined) findings.push(worst);
-    }
-    return findings;
+      return own.find(({ isHarm }) => isHarm) ?? own[0];
+    };
+    return (await new Slices().map(queues, worstOf, OBJECT_COST)).filter((finding) => finding !== undefined);
   }
 
   #ofReason(vhost: string, queue: QueueReport, reason: Reason, at: number): Finding | undefined {

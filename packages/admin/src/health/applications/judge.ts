@@ -1,5 +1,7 @@
 /** Applies all rules for applications to the snapshots of one virtual host. */
+
 import type { Inspector } from "@amqp/core/ports";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import type { ConsumerKind } from "./absence.ts";
 import { Backlog } from "./backlog.ts";
 import { DeadLetters } from "./dead-letters.ts";
@@ -64,14 +66,16 @@ export class Judge {
       const key = JSON.stringify({ vhost, queue });
       return (this.#backlogs?.get(key)?.absence.lastConsumer ?? this.#inherited.get(key)) !== undefined;
     });
-    const waiting = this.#record([...queueReadings(snapshot, roles), ...entityReadings(snapshot)]);
+    const readings = [...(await queueReadings(snapshot, roles)), ...entityReadings(snapshot)];
+    const waiting = await new Slices().run(this.#record(readings), OBJECT_COST);
+    const drops = await this.#drops.judge(snapshot);
     const withError = (finding: Finding): Finding => {
       const lastedMs = at - (finding.since ?? at) + this.#periods.recentMs;
       return { ...finding, last_error: lastErrorOf(finding.labels, snapshot, Date.now() - lastedMs) };
     };
     return [
       ...(await this.#losses.judge(snapshot, roles, inspector)),
-      ...[...waiting, ...this.#drops.judge(snapshot)].map(withError),
+      ...[...waiting, ...drops].map(withError),
       ...this.#deadLetters.judge(snapshot, roles),
       ...(await this.#unroutable.judge(snapshot, inspector)),
       ...this.#refusals.judge(snapshot),
@@ -79,7 +83,7 @@ export class Judge {
     ];
   }
 
-  #record(all: Read[]): readonly Finding[] {
+  *#record(all: Read[]): Generator<void, readonly Finding[]> {
     const backlogs = new Map<string, Backlog>();
     const depth = ([, reading]: Read): number => (reading === undefined ? 0 : depthOf(reading));
     for (const [labels, reading] of all.sort((one, other) => depth(other) - depth(one))) {
@@ -93,6 +97,7 @@ export class Judge {
         backlog.record(reading);
       }
       if (backlog !== undefined) backlogs.set(key, backlog);
+      yield;
     }
     this.#backlogs = backlogs;
     return [...backlogs.values()].flatMap(({ findings }) => findings);

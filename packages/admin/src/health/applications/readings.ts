@@ -1,5 +1,7 @@
 /** Turns a snapshot into a reading for each queue and Service Bus entity. */
+
 import { addCounts, type ConnectionReport } from "@amqp/core/ports";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { toClient } from "../clients.ts";
 import type { Trouble } from "../troubles.ts";
 import type { Holder, Reading } from "./reading.ts";
@@ -15,7 +17,7 @@ export type Read = readonly [Trouble["labels"], Reading | undefined];
 export function queueReadings(
   { vhost, at, queues, connections, channels, consumers, held }: Snapshot,
   roles: Roles,
-): readonly Read[] {
+): Promise<readonly Read[]> {
   const heldIn = Map.groupBy(held, ({ queue }) => queue);
   const byId = new Map(connections.map((connection) => [connection.id, connection]));
   const byQueue = Map.groupBy(consumers, ({ queue }) => queue);
@@ -39,29 +41,29 @@ export function queueReadings(
         };
       },
     );
+  const read = (queue: Snapshot["queues"][number]): Read => {
+    const { name, ready, unacked, counters, policy } = queue;
+    const labels = { vhost, queue: name };
+    if (counters === undefined || Number.isNaN(ready)) return [labels, undefined];
+    const clients = (byQueue.get(name) ?? [])
+      .toSorted((one, other) => (other.unacked ?? 0) - (one.unacked ?? 0))
+      .flatMap(({ connection }) => byId.get(connection) ?? [])
+      .sort(byRedeliveries)
+      .map(toClient);
+    const reading = {
+      ...counters,
+      ...{ at, ready, unacked, consumers: queue.consumers, clients, holders: holdersOf(name) },
+      settled: counters.delivered - unacked,
+      retried: roles.retries(queue) ? (counters.deadLettered?.rejected ?? 0) : 0,
+      role: roles.of(queue),
+      isQuorum: queue.type === "quorum",
+      keepsDeadLetters: policy?.deadLetter !== undefined,
+    };
+    return [labels, reading];
+  };
   // A stream queue keeps its messages whether they are read or not.
-  return queues
-    .filter(({ type }) => type !== "stream")
-    .map((queue) => {
-      const { name, ready, unacked, counters, policy } = queue;
-      const labels = { vhost, queue: name };
-      if (counters === undefined || Number.isNaN(ready)) return [labels, undefined];
-      const clients = (byQueue.get(name) ?? [])
-        .toSorted((one, other) => (other.unacked ?? 0) - (one.unacked ?? 0))
-        .flatMap(({ connection }) => byId.get(connection) ?? [])
-        .sort(byRedeliveries)
-        .map(toClient);
-      const reading = {
-        ...counters,
-        ...{ at, ready, unacked, consumers: queue.consumers, clients, holders: holdersOf(name) },
-        settled: counters.delivered - unacked,
-        retried: roles.retries(queue) ? (counters.deadLettered?.rejected ?? 0) : 0,
-        role: roles.of(queue),
-        isQuorum: queue.type === "quorum",
-        keepsDeadLetters: policy?.deadLetter !== undefined,
-      };
-      return [labels, reading];
-    });
+  const judged = queues.filter(({ type }) => type !== "stream");
+  return new Slices().map(judged, read, OBJECT_COST);
 }
 
 export function entityReadings({ at, entities, connections }: Snapshot): readonly Read[] {

@@ -1,6 +1,7 @@
 /** The depth and message rates of queues over the last hour, kept in this gateway's memory. */
 
 import type { QueueReport } from "@amqp/broker";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import type { Queue } from "../responses.ts";
 import { Timeline, type TimelineShape } from "./timeline.ts";
 
@@ -40,10 +41,10 @@ export class QueueHistory {
   readonly #series: Map<string, Series> = new Map();
 
   /** Records all queues, and forgets those that no longer exist. */
-  recordAll(readings: readonly Reading[]): void {
+  recordAll(readings: readonly Reading[]): Promise<void> {
     const names = new Set(readings.map(({ name }) => name));
     for (const name of this.#series.keys()) if (!names.has(name)) this.#series.delete(name);
-    for (const reading of readings) this.record(reading);
+    return new Slices().forEach(readings, (reading) => this.record(reading), OBJECT_COST);
   }
 
   record({ name, ready, unacked, counters, waitingDeadLetters }: Reading): void {

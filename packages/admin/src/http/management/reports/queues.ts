@@ -28,7 +28,7 @@ export function listQueues(
     const options = { ...ALLOW_UNCOUNTED, isFresh: session.isOperator };
     const [{ items }, nodes] = await Promise.all([management.queues(options), nodesOf(session, name)]);
     const history = await sampler.of(session, name);
-    history.recordAll(items);
+    await history.recordAll(items);
     const sizes = query?.get("disable_stats") === "true" ? undefined : await management.inspector.sizes?.(items);
     const show = (queue: (typeof items)[number]): Item & shown.Queue => ({
       ...toQueue(queue, name, history, nodes),

@@ -86,7 +86,7 @@ export class Sampler {
         inspector.queues({ allowUncounted: true, isSample: true }),
         inspector.gateways(),
       ]);
-      this.#historyOf(name).recordAll(queues.items);
+      await this.#historyOf(name).recordAll(queues.items);
       const { ready = 0, unacked = 0 } = sumOf(queues.items.map(({ ready, unacked }) => ({ ready, unacked })));
       const rates = this.#rates.of(name, sumStats(gateways.items));
       if (!Number.isNaN(ready)) vhosts.set(name, { ready, unacked, ...rates });
@@ -100,7 +100,7 @@ export class Sampler {
   async #sampleEntities(): Promise<Point> {
     const entities = (await this.#broker.serviceBus?.explorer.entities()) ?? [];
     const uses = entities.length === 0 ? undefined : await readUses(this.#broker);
-    this.entities.recordAll(entities.map((entity) => toReading(entity, uses)));
+    await this.entities.recordAll(entities.map((entity) => toReading(entity, uses)));
     return sumOf(entities.map(({ active, deadLetter }) => ({ active, dead_letters: deadLetter })));
   }
 }
