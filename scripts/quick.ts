@@ -1,12 +1,12 @@
 /** Selects the slow test files of `.ci/run --quick`. */
 import type { Cost, Costs } from "./costs.ts";
 
-/** The slow tests' share of 20 minutes: 650 seconds of two cores, and of five workers. */
-export const BUDGET: Cost = [2 * 650, 5 * 650];
+/** The slow tests' share of 20 minutes: 330 seconds of two cores, and of five workers. */
+export const BUDGET: Cost = [2 * 330, 5 * 330];
 /** A file below both costs always runs. A file that only waits still occupies a worker. */
 const CHEAP: Cost = [10, 30];
 /** A longer file does not fill the budget, because it could run alone at the end. */
-const MAX_FILL_DURATION_SECONDS = 240;
+const MAX_FILL_DURATION_SECONDS = 120;
 /** A file that has not been measured counts as a little above the average. */
 const ASSUMED_COST: Cost = [20, 60];
 
