@@ -7,10 +7,11 @@ import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { verifyArchive } from "../src/backup/archive.ts";
 import { backUp } from "../src/backup/backup.ts";
-import { type Job, OWNER_BUCKET, OWNER_STREAM } from "../src/backup/job.ts";
+import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS } from "../src/backup/job.ts";
 import { archiveRunning } from "../src/backup/live.ts";
 import { checkTarget, restore } from "../src/backup/restore.ts";
 import { SnapshotApi } from "../src/storage/snapshots.ts";
+import { skipPauses } from "./pauses.ts";
 
 async function deployment() {
   const server = await startNats();
@@ -162,5 +163,47 @@ describe("a restore", () => {
     await expect(restore({ ...job, progress }, { ...manifest, streams }, undefined)).rejects.toThrow("still waiting");
     expect(begin.mock.lastCall?.[0].config.metadata?.[OWNER_BUCKET]).toBe("(unfinished restore)");
     expect(update).not.toHaveBeenCalled();
+  });
+
+  it("unlocks the streams, and admits gateways only when all replicas have stayed current", async () => {
+    const { job, api, manifest, streams } = await emptied();
+    const locks = { sealed: true, deny_delete: true, deny_purge: true, placement: { cluster: "source" } };
+    const archived = manifest.streams
+      .slice(0, 1)
+      .map((each) => ({ ...each, consumers: ["q"], config: { ...each.config, ...locks } }));
+    const follower = { current: true };
+    const whole = { leader: "a", replicas: [follower, follower] };
+    const lagging = { leader: "a", replicas: [follower, { current: true, lag: 1 }] };
+    // One server stores the stream. Each pause brings the next report on the replicas of the stream and of its consumer.
+    const reports = [
+      [whole, whole],
+      [lagging, whole],
+      [{ ...whole, leader: undefined }, whole],
+      [{ ...whole, replicas: [follower] }, whole],
+      [{ ...whole, replicas: [follower, { current: false }] }, whole],
+      [undefined, whole],
+      [whole, lagging],
+      [whole, whole],
+    ];
+    skipPauses([POLL_INTERVAL_MS, 3_000], () => reports.shift());
+    const [begin, update] = [api.beginRestore.bind(api), api.update.bind(api)];
+    api.beginRestore = ({ config, state }) => begin({ config: { ...config, num_replicas: 1 }, state });
+    const find = async () => ({
+      ...(await streams.info("AMQP")),
+      cluster: reports[0]?.[0] ?? (await Promise.reject(new Error("election"))),
+    });
+    vi.spyOn(api, "stream").mockReturnValue({ find, delete: () => streams.delete("AMQP") } as never);
+    api.consumers = async () => [{ name: "q", cluster: reports[0]?.[1] }] as never;
+    api.update = (config) => {
+      expect([reports.length, config.num_replicas, config.placement]).toEqual([1, 3, undefined]);
+      return update({ ...config, num_replicas: 1 });
+    };
+    await restore(job, { ...manifest, streams: archived }, 3);
+    expect((await streams.info("AMQP")).config).toMatchObject({
+      sealed: false,
+      deny_delete: false,
+      deny_purge: false,
+      metadata: { [OWNER_BUCKET]: "amqp" },
+    });
   });
 });

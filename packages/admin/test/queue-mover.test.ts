@@ -1,11 +1,12 @@
 // A migration takes a message from RabbitMQ only when it is stored here.
 import { refuse } from "@amqp/core/ports";
 import type { Relay } from "@amqp/protocols";
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { until } from "../../../e2e/harness/patience.ts";
 import { QueueMover } from "../src/migrate/queue-mover.ts";
 import { StoredMessages } from "../src/migrate/stored-messages.ts";
 import type { RemoteDelivery } from "../src/shovels/remote.ts";
+import { skipPauses } from "./pauses.ts";
 
 const REFUSAL = refuse("transactions");
 
@@ -75,3 +76,67 @@ it.each([
   stored.connectionLost({ willReturn });
   expect([..."baa"].map((text) => stored.recognise(delivery(text, fields)))).toEqual([false, isSkipped, false]);
 });
+
+it.for([
+  ["while it stores", { isForced: false, hasIds: false }, "abcd", 0],
+  ["while it stores", { isForced: true, hasIds: true }, "abcd", 0],
+  ["while it stores", { isForced: true, hasIds: false }, "abcdbcd", 3],
+  ["while the destination is full", { isForced: false, hasIds: false }, "abcd", 0],
+  ["with the acknowledgement", { isForced: false, hasIds: true }, "abcd", 0],
+  ["with the acknowledgement", { isForced: false, hasIds: false }, "abcdbcd", 3],
+] as const)(
+  "a mover that loses RabbitMQ %s, with %j, stores %s",
+  async ([moment, { isForced, hasIds }, expected, uncertain]) => {
+    skipPauses([1_000]);
+    const ready = [..."abcd"];
+    let [arrived, connections, isLost] = ["", 0, false];
+    let report: (error: Error) => void;
+    const losesAt = (now: typeof moment): boolean => {
+      if (now !== moment || connections > 1 || ready[0] === "a" || isLost) return false;
+      isLost = true;
+      report(new Error("lost"));
+      return true;
+    };
+    const source = {
+      count: async () => (isLost ? Promise.reject(new Error("lost")) : { messages: ready.length, consumers: 0 }),
+      subscribe: async (_: string, { prefetch }: { prefetch: number }, deliver: (each: RemoteDelivery) => void) => {
+        await undefined;
+        for (const text of ready.slice(0, prefetch))
+          deliver(delivery(text, { isRedelivered: connections > 1, ...(hasIds && { messageId: text }) }));
+        return async () => undefined;
+      },
+      acknowledge: (last: RemoteDelivery) => {
+        if (!losesAt("with the acknowledgement") && !isLost) ready.splice(0, ready.indexOf(last.digest()) + 1);
+      },
+      release: vi.fn(),
+      close: vi.fn(),
+    };
+    const store: Relay["store"] = async (messages, stored) => {
+      if (losesAt("while the destination is full")) throw new Error("full");
+      for (const [index, { body }] of messages.entries()) {
+        arrived += isLost ? "(returned already)" : body;
+        stored(index);
+      }
+      if (arrived.endsWith("d")) losesAt("while it stores");
+    };
+    const mover = new QueueMover({
+      queue: { name: "q", vhost: "/" },
+      deliveryLimit: Number.POSITIVE_INFINITY,
+      isForced,
+      turns: { take: async () => ({ end: vi.fn() }) } as never,
+      openSource: async (lost) => {
+        [report, isLost] = [lost, false];
+        connections++;
+        return source as never;
+      },
+      destination: async () => ({ store }) as Relay,
+      mayCopy: false,
+      waits: vi.fn(),
+    });
+    onTestFinished(() => mover.stop());
+    await until(() => ready.length === 0);
+    await mover.stop();
+    expect([arrived, mover.moved, mover.uncertain]).toEqual([expected, expected.length, uncertain]);
+    expect(source.close).toHaveBeenCalledTimes(2);
+  },
+);

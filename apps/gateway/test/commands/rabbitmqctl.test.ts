@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, vi } from "vitest";
 import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { EXIT } from "../../src/cli/rabbitmqctl/api.ts";
 import { CHANGES } from "../../src/cli/rabbitmqctl/changes.ts";
@@ -17,6 +17,29 @@ async function ctl(line: string): Promise<unknown> {
   const command = CHANGES.find(({ usage }) => usage.split(" ")[0] === name);
   if (command === undefined) throw new Error(`there is no command ${name}`);
   return await command.run({ vhost: "/", ...values }, ...args);
+}
+
+/** Runs the whole program in this process, and returns its errors and its exit code. The query makes Node.js evaluate it again. */
+async function runProgram(line: string): Promise<[errors: string, exitCode: unknown]> {
+  const exit = vi.spyOn(process, "exit").mockReturnValue(undefined as never);
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const spies = [
+    exit,
+    write,
+    vi.spyOn(process.stdout, "write").mockReturnValue(true),
+    vi.spyOn(process.stdout, "on").mockReturnThis(),
+  ];
+  const { argv } = process;
+  process.argv = ["node", "rabbitmqctl", ...line.split(" ")];
+  try {
+    const url = new URL("../../src/cli/rabbitmqctl/rabbitmqctl.ts", import.meta.url);
+    url.search = crypto.randomUUID();
+    await import(url.href);
+    return [write.mock.calls.join(), exit.mock.lastCall?.[0] ?? 0];
+  } finally {
+    process.argv = argv;
+    for (const spy of spies) spy.mockRestore();
+  }
 }
 
 describe.skipIf(process.platform === "win32")("rabbitmqctl", () => {
@@ -130,5 +153,27 @@ describe.skipIf(process.platform === "win32")("rabbitmqctl", () => {
     await ctl(line);
     const ask = () => Promise.allSettled(channels.map(async (channel) => channel.checkExchange("amq.direct")));
     await expect.poll(async () => (await ask()).map(({ status }) => status)).toEqual(expected);
+  });
+
+  it.for([
+    ["purge_queue kept", "", 0, ""],
+    ["purge_queue kept --help", "", 0, "a"],
+    ["purge_queue kept -p shop", "no queue", EXIT.data, "a"],
+    ["purge_queue kept shop", "number of arguments", EXIT.usage, "a"],
+    ["purge_queue kept --if-unused", "has no option", EXIT.usage, "a"],
+    ["purge_queue kept --formatter csv", "cannot be csv", EXIT.usage, "a"],
+    ["delete_queue kept --if-emty", "Unknown option", EXIT.usage, "a"],
+    ["purge kept", "not supported", EXIT.usage, "a"],
+    ["set_permissions plain c w", "number of arguments", EXIT.usage, "a"],
+    ["set_user_tags plain one two", "", 0, "a"],
+    ['set_policy low ^x {"max-length":1} --priority -1', "", 0, "a"],
+    ['set_policy low ^x {"max-length":1} --priority high', "cannot be high", EXIT.usage, "a"],
+  ] as const)("the program answers %s with %j and the exit code %i", async ([line, error, exitCode, left]) => {
+    await api.fill("kept", "a");
+    expect([...(await runProgram(line)), await api.drain("kept")]).toEqual([
+      expect.stringContaining(error),
+      exitCode,
+      left,
+    ]);
   });
 });

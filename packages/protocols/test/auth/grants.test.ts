@@ -1,6 +1,7 @@
 // Which resource server judges a token, which NATS subjects a right opens, and which users a start removes.
 import { SignJWT } from "jose";
 import { expect, it, vi } from "vitest";
+import { withOtherVhosts } from "../../src/auth/users/default-user.ts";
 import { openTokens } from "../../src/auth/users/oauth.ts";
 import { UserStore } from "../../src/auth/users/store.ts";
 import { permittedSubjects } from "../../src/auth/users/subjects.ts";
@@ -91,3 +92,12 @@ it.for<Partial<User>>([{ passwordHash: "new" }, { tags: [] }, { permissions: "al
     await expect(store.change("ada", () => user("ada", fields))).rejects.toThrow("settings define");
   },
 );
+
+it("restricting a user of all virtual hosts in one keeps the others, and restores no revoked one", () => {
+  const before = user("ada", { permissions: "all", revokedVhosts: ["c"] });
+  const narrow = { vhost: "a", configure: "^$", write: "^$", read: "^q$" };
+  const edit = (permissions: User["permissions"]) =>
+    withOtherVhosts(before, user("ada", { permissions }), ["a", "b", "c"]).permissions;
+  expect(edit([narrow])).toMatchObject([narrow, { vhost: "b", read: ".*" }]);
+  expect(edit([])).toEqual([]);
+});
