@@ -1,6 +1,5 @@
 // The leader deletes a queue or a consumer only on proof, and flags the messages that a restored consumer repeats.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { KeyedMutex } from "@amqp/util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Cleanup } from "../../src/leader/cleanup.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
@@ -12,69 +11,7 @@ import { Queues } from "../../src/leader/queues.ts";
 import { Repair } from "../../src/leader/repair.ts";
 import { createStream, deleteOrphanStreams } from "../../src/leader/stream-queues.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
-
-const QUEUE = { name: "q", id: 1, state: "ready", type: "classic", durable: true, exclusive: null, from: 0 };
-const PROOF = { holds: () => true };
-
-/** Returns the context of a leader with one empty, unused queue in a stream of 20 messages. */
-function leader(fields: object = {}) {
-  const queue = { ...QUEUE, ...fields };
-  const count = vi.fn().mockResolvedValue({ messages: 0 });
-  return {
-    queue,
-    count,
-    log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
-    mutex: new KeyedMutex(),
-    lifetime: { after: vi.fn(), every: vi.fn() },
-    election: { requireLease: vi.fn(), mayWrite: true, isLeader: true },
-    purgeFence: { passed: vi.fn() },
-    topology: {
-      root: "amqp",
-      revision: 5,
-      queue: vi.fn().mockReturnValue(queue),
-      queues: () => [queue],
-      sync: vi.fn(),
-      wasDeleted: vi.fn(),
-      updateQueue: (_: object, change: object) => Object.assign(queue, change),
-      removeQueue: vi.fn(),
-      levelsOf: () => [],
-      bindingsOf: () => [],
-      filters: () => [],
-      routed: { to: () => [] },
-    },
-    jetstream: {
-      isClustered: true,
-      streamState: vi.fn().mockResolvedValue({}),
-      lastSequence: async () => 20,
-      consumerState: vi.fn(),
-      deleteConsumer: vi.fn(),
-    },
-    replicas: {
-      areCurrent: true,
-      hasLostCounts: true,
-      others: [],
-      owns: vi.fn().mockReturnValue(true),
-      untilReturned: vi.fn(),
-      wasVisitor: vi.fn(),
-      barrier: vi.fn(),
-      askAll: vi.fn().mockResolvedValue([0]),
-      callAll: async () => ({ answers: [] }),
-    },
-    verdicts: {
-      hasDoubt: vi.fn(),
-      unused: async (isUsed: () => Promise<boolean>) => ((await isUsed()) ? undefined : PROOF),
-    },
-    localQueues: {
-      find: () => ({}),
-      of: () => ({ count }),
-      useCount: vi.fn(),
-      position: vi.fn(),
-      consumerChanged: vi.fn(),
-    },
-    streamQueues: { consumerCount: vi.fn() },
-  };
-}
-type Leader = ReturnType<typeof leader>;
+import { type Leader, leader, PROOF, QUEUE } from "./context.ts";
 
 function queuesOf(context: Leader): Queues {
   const lifecycle = Reflect.construct(QueueLifecycle, [context, { forget: vi.fn() }]);

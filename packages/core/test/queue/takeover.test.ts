@@ -1,0 +1,266 @@
+// What a queue's new owner recovers, and what it treats as settled.
+import { describe, expect, it, vi } from "vitest";
+import { NO_CHECKPOINT } from "../../src/ports/checkpoint.ts";
+import { sendDeferred, Takeover } from "../../src/queue/owner/consumer/takeover.ts";
+import { takeOver } from "../../src/queue/owner/reader/takeover.ts";
+import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
+
+const clock = { after: (_: number, task: () => void) => setImmediate(task) };
+
+describe("the takeover of a consumer that has delivered 3 to 5", () => {
+  function stage({ acks = [] as number[], known = [] as number[], fields = {}, reason = "empty" } = {}) {
+    const unacked = new Set([3, 4, 5]);
+    const requeued: number[] = [];
+    const state = { ackFloor: 2, delivered: 5, deliveredSequence: 5, filters: ["own"] };
+    const entries = new Map(known.map((sequence) => [sequence, { sequence, ackSubject: "ack" }]));
+    const jetstream = {
+      consumerState: vi.fn(async (): Promise<object | undefined> => ({ ...state, ackPending: unacked.size })),
+      ackOrphan: vi.fn((_: string, sequence: number) => unacked.delete(sequence)),
+      nakOrphan: vi.fn((_: string, sequence: number) => unacked.has(sequence) && requeued.push(sequence)),
+      settled: vi.fn(async () => true),
+      subjectsOn: async () => ["record.4"],
+      nextAbove: async (_: string, above: number) => above + 1,
+      openPull: (_: string, sink: Record<"message" | "ended", (...args: unknown[]) => void>) => ({
+        drain: vi.fn(),
+        request(count: number) {
+          const sent = requeued.splice(0, count);
+          for (const sequence of sent) {
+            state.deliveredSequence++;
+            state.delivered = Math.max(state.delivered, sequence);
+            unacked.add(sequence);
+            sink.message({ sequence, ackSubject: "ack" });
+          }
+          if (sent.length < count) sink.ended(count - sent.length, reason);
+        },
+      }),
+    };
+    const ledger = { entries, entriesOf: () => [...entries.values()] };
+    const parts = { clock, jetstream, acks: { all: acks }, topology: { queue: vi.fn() }, state: { ledger } };
+    const level = {
+      name: "q",
+      position: 0,
+      highestDelivered: 0,
+      progress: { checkpoint: NO_CHECKPOINT },
+      ready: [],
+      deferred: [],
+      takeDeferred: () => [],
+      ...fields,
+    };
+    const arrived = (entry: { sequence: number; ackSubject: string }) => entries.set(entry.sequence, entry);
+    const steps = { check: vi.fn(), began: vi.fn(), mayRequeue: vi.fn(), arrived };
+    return {
+      jetstream,
+      steps,
+      entries,
+      requeued,
+      run: () => new Takeover(parts as never, level as never, steps as never).run(),
+    };
+  }
+
+  it.for<[object, number[], number[]]>([
+    [{}, [], [3, 4, 5]],
+    [{ known: [4] }, [], [3, 5]],
+    [{ known: [3, 4, 5] }, [], []],
+    [{ known: [3, 4, 6] }, [], [5]],
+    [{ known: [3, 4], fields: { deferred: [{ entry: { sequence: 5, ackSubject: "ack" } }] } }, [], []],
+    [{ known: [4], acks: [2, 3, 5, 6] }, [3, 5], []],
+    [{ known: [3, 4], acks: [3] }, [3], [3, 5]],
+  ])("with %j acknowledges %j and requeues %j", async ([scene, acked, naked]) => {
+    const { jetstream, run } = stage(scene);
+    expect(await run()).toMatchObject({ undeliverable: 0 });
+    expect([...new Set(jetstream.ackOrphan.mock.calls.map(([, sequence]) => sequence))]).toEqual(acked);
+    expect(jetstream.nakOrphan.mock.calls).toEqual(naked.map((sequence) => ["q", sequence, 6]));
+  });
+
+  it("repeats acknowledgements that may be lost", async () => {
+    const { jetstream, entries, run } = stage({ acks: [3] });
+    jetstream.ackOrphan.mockReturnValueOnce(false);
+    jetstream.settled.mockResolvedValueOnce(false);
+    await run();
+    expect([...entries.keys()]).toEqual([4, 5]);
+  });
+
+  it.for([{ position: 6 }, { highestDelivered: 6 }, { progress: { checkpoint: { settled: [[5, 6]] } } }])(
+    "pulls a delivery again that the server has forgotten, by %j",
+    async (fields) => {
+      const { requeued, run } = stage({ known: [3, 4, 5], fields });
+      requeued.push(6, 7);
+      expect(await run()).toMatchObject({ delivered: 6 });
+    },
+  );
+
+  it("reads the transactions for one ready message", async () => {
+    expect((await stage({ fields: { ready: [4] } }).run()).committed).toEqual(new Set([4]));
+  });
+
+  it.for(["empty", "lost", "gone"])("writes messages off only after empty pulls (%s)", async (reason) => {
+    const { jetstream, run } = stage({ reason });
+    jetstream.nakOrphan.mockReturnValue(false);
+    if (reason === "empty") expect(await run()).toMatchObject({ undeliverable: 3 });
+    else await expect(run()).rejects.toThrow("does not deliver");
+  });
+
+  it.for(["began", "mayRequeue"] as const)("requeues nothing before the step %s has succeeded", async (step) => {
+    const { jetstream, steps, run } = stage();
+    steps[step].mockRejectedValue(new Error("interrupted"));
+    await expect(run()).rejects.toThrow("interrupted");
+    expect(jetstream.nakOrphan).not.toHaveBeenCalled();
+  });
+
+  it("fails without the consumer", async () => {
+    const { jetstream, run } = stage();
+    jetstream.consumerState.mockResolvedValue(undefined);
+    await expect(run()).rejects.toThrow(ConsumerMissing);
+  });
+
+  it("sends deferred settlements with and without a delivery", () => {
+    const jetstream = { ackOrphan: vi.fn(), settle: vi.fn() };
+    const takeDeferred = () => [{ entry: { sequence: 3 } }, { entry: { ackSubject: "four" }, how: "term" }];
+    sendDeferred({ jetstream } as never, { name: "q", takeDeferred } as never);
+    expect(jetstream.ackOrphan.mock.calls).toEqual([["q", 3, 1]]);
+    expect(jetstream.settle.mock.calls).toEqual([["four", "term"]]);
+  });
+});
+
+describe("the takeover of a queue of the reader", () => {
+  function stage({
+    firstSequence = 1,
+    from = 0,
+    progress = {},
+    fields = {},
+    reported = [],
+    deaths = [],
+    hasInherited = false,
+  } = {}) {
+    const settled = new Set<number>();
+    const learnSettled = (sequences: number[]) => sequences.map((sequence) => settled.add(sequence)).length > 0;
+    const level = {
+      name: "q",
+      isSynced: false,
+      position: 5,
+      flaggedUpTo: 0,
+      ready: [],
+      passed: vi.fn(),
+      inherited: vi.fn(),
+      takeDeferred: vi.fn(),
+      progress: { checkpoint: NO_CHECKPOINT, learnSettled, ...progress },
+      ...fields,
+    };
+    const feed = { takenUpTo: 0, sequences: { first: 1, length: 9 }, moveTo: vi.fn() };
+    const storage = {
+      level,
+      feed,
+      hasInherited,
+      faults: 0,
+      isActive: true,
+      unread: [] as number[],
+      allowance: { inherit: vi.fn(), spend: vi.fn() },
+      census: vi.fn(),
+      bindingChanged: vi.fn(),
+      takeFirst() {
+        feed.takenUpTo = feed.sequences.first++;
+        return true;
+      },
+    };
+    const facts = {
+      committed: { read: vi.fn(async () => new Set([5, 6])) },
+      read: vi.fn(async () => ({ firstSequence })),
+      isEmpty: (above: number, end: number) => above >= end,
+      deletedUpTo: vi.fn(),
+    };
+    const takeoverCompleted = vi.fn(() => Object.assign(level, { isSynced: true }));
+    const parts = {
+      clock,
+      changed: vi.fn(),
+      acks: { all: [7] },
+      log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
+      recoveries: { runReader: (work: () => unknown) => work() },
+      jetstream: { lastOn: vi.fn(), readMessage: vi.fn() },
+      topology: { root: "amqp", sync: vi.fn(), queue: () => ({ from }) },
+      peers: { suspectUpTo: async () => 12 },
+      sorter: { facts, add: vi.fn(), reach: vi.fn() },
+      conditions: { until: (condition: () => boolean) => condition() },
+      state: { deaths, takeoverCompleted, ledger: { entriesOf: () => reported.map((sequence) => ({ sequence })) } },
+    };
+    return { parts, storage, facts, settled, takeoverCompleted, run: () => takeOver(parts as never, storage as never) };
+  }
+
+  it.for<[object, number]>([
+    [{}, 0],
+    [{ firstSequence: 4 }, 3],
+    [{ from: 4 }, 4],
+    [
+      {
+        progress: {
+          checkpoint: {
+            settled: [
+              [0, 2],
+              [3, 9],
+            ],
+          },
+        },
+      },
+      2,
+    ],
+  ])("with %j starts above %i", async ([scene, position]) => {
+    const { storage, facts, run } = stage(scene);
+    await run();
+    expect(storage.census).toHaveBeenCalledBefore(facts.read);
+    expect(storage.feed.moveTo.mock.calls).toEqual([[position]]);
+    expect(storage.allowance.inherit).toHaveBeenCalledWith(undefined, 12);
+  });
+
+  it.for<[object, number[]]>([
+    [{}, [7]],
+    [{ fields: { flaggedUpTo: 1 } }, [6, 7]],
+    [{ progress: { epoch: "e" } }, [6, 7]],
+    [{ hasInherited: true, fields: { ready: [1] } }, [6, 7]],
+  ])("with %j learns that %j are settled", async ([scene, expected]) => {
+    const { settled, storage, run } = stage(scene);
+    await run();
+    expect([...settled]).toEqual(expected);
+    expect(storage.allowance.spend).toHaveBeenCalled();
+  });
+
+  it.for<[object, number]>([
+    [{ reported: [3, 1] }, 3],
+    [
+      {
+        reported: [1],
+        deaths: [
+          [4, 0, "q"],
+          [8, 0, "other"],
+        ],
+      },
+      4,
+    ],
+  ])("with %j takes the messages up to %i, and learns of acknowledgements meanwhile", async ([scene, end]) => {
+    const { parts, storage, settled, run } = stage(scene);
+    parts.sorter.reach.mockRejectedValue(new Error("read twice")).mockImplementationOnce(() => parts.acks.all.push(9));
+    await run();
+    expect(storage.feed.takenUpTo).toBe(end);
+    expect(settled).toContain(9);
+  });
+
+  it.for([
+    [{}, 1, 1],
+    [{ faults: 1 }, 2, 1],
+    [{ isActive: false }, 1, 0],
+  ] as const)("that meets %j makes %i attempts and completes %i", async ([change, attempts, completions]) => {
+    const { storage, facts, takeoverCompleted, run } = stage({ fields: { ready: [1] } });
+    storage.bindingChanged.mockImplementation(() => Object.assign(storage, change));
+    await run();
+    expect(facts.committed.read).toHaveBeenCalledTimes(attempts);
+    expect(takeoverCompleted).toHaveBeenCalledTimes(completions);
+    expect(storage.feed.moveTo).toHaveBeenCalledOnce();
+  });
+
+  it("reads a message again until its deletion is proven", async () => {
+    const { parts, storage, facts, run } = stage();
+    storage.unread.push(3);
+    facts.deletedUpTo.mockRejectedValueOnce(new Error("a server lags"));
+    await run();
+    expect(parts.jetstream.readMessage.mock.calls).toEqual([[3], [3]]);
+    expect(storage.unread).toEqual([]);
+  });
+});

@@ -1,0 +1,116 @@
+// When the trim runs, and how far it goes.
+import { expect, it, onTestFinished, vi } from "vitest";
+import { ConsumerStates } from "../../src/retention/consumer-states.ts";
+import { Trim } from "../../src/retention/trim.ts";
+
+const STREAM = {
+  created: "once",
+  firstSequence: 1,
+  lastSequence: 20,
+  messages: 20,
+  bytes: 600,
+  subjects: 1,
+  maxBytes: Number.POSITIVE_INFINITY,
+  canPurge: true,
+};
+const IDLE = { queueId: 1, ackPending: 0, pending: 0, ackFloor: 20, delivered: 20, deliveredSequence: 20 };
+const USUAL = {
+  state: {},
+  isLeader: true,
+  isRedelivering: false,
+  replicas: [],
+  tenants: [],
+  keep: undefined,
+  consumers: [],
+  marker: undefined,
+  before: (_: Trim): unknown => undefined,
+};
+const older = [["old", { value: {} }]];
+
+it.for<[string, number, object]>([
+  ["nobody needs a message", 20, {}],
+  ["one message is left", 20, { state: { firstSequence: 20, messages: 1 } }],
+  ["another gateway leads", 0, { isLeader: false }],
+  ["a deposed leader may answer", 0, { state: { mayHaveDeposedLeader: true } }],
+  ["an older gateway runs", 0, { replicas: older }],
+  ["an older gateway serves a tenant", 0, { tenants: older }],
+  ["a consumer redelivers", 0, { isRedelivering: true }],
+  ["a consumer redelivers in a full stream", 20, { isRedelivering: true, state: { maxBytes: 1_000 } }],
+  ["NATS was rolled back", 0, { before: (trim: Trim) => trim.keepAfterRollback() }],
+  ["a repair is due", 0, { before: (trim: Trim) => trim.awaitRepair() }],
+  ["history is kept", 0, { keep: { milliseconds: 1 } }],
+  ["a consumer has no leader", 0, { consumers: [{ ...IDLE, queue: "q", filters: ["a"], isLeaderless: true }] }],
+  ["a commit may still arrive", 8, { consumers: [{ ...IDLE, queue: "q", filters: ["a"] }], marker: 9 }],
+])("when %s, the trim removes up to %i", async ([, upTo, scene]) => {
+  const { state, isLeader, isRedelivering, replicas, tenants, keep, consumers, marker, before } = {
+    ...USUAL,
+    ...scene,
+  };
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  const removed = [0];
+  const stream = {
+    streamState: async () => ({ ...STREAM, ...state }),
+    allConsumers: async () => consumers,
+    subjects: async () => new Map(),
+    nextAbove: async () => marker,
+    announceMissing: vi.fn(),
+    trim: (sequence: number) => removed.push(sequence),
+    remove: (sequences: number[]) => removed.push(...sequences),
+  };
+  const every = vi.fn();
+  const context = {
+    log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
+    lifetime: { every, signal: new AbortController().signal },
+    election: { isLeader },
+    purgeFence: { lift: async () => undefined },
+    readerStates: { read: async () => [] },
+    topology: {
+      root: "amqp",
+      sync: vi.fn(),
+      queue: vi.fn(),
+      queues: () => [],
+      tenants: () => new Map(),
+      replicas: () => replicas,
+      tenantReplicas: () => tenants,
+    },
+  };
+  const trim: Trim = Reflect.construct(Trim, [context, { stream, keep }, { isRedelivering }]);
+  before(trim);
+  // The second check finds the stream quiet.
+  for (let checks = 0; checks < 2; checks++) await every.mock.lastCall?.[1]();
+  await trim.idle();
+  expect(Math.max(...removed)).toBe(upTo);
+});
+
+it("among many consumers, only an idle and unchanged one without messages is not read again", async () => {
+  const changes = [
+    { ackPending: 1 },
+    { isLeaderless: true },
+    { queueId: 2 },
+    { filters: ["changed"] },
+    { filters: ["amqp.x.k"] },
+    { filters: ["amqp.x.*"] },
+    { server: "other" },
+  ];
+  const all = Array.from({ length: 110 }, (_, index) => ({
+    ...IDLE,
+    queue: `q${index}`,
+    filters: ["quiet"],
+    ...changes[index],
+  }));
+  const stream = {
+    allConsumers: async () => all,
+    consumerNames: async () => [...all.map(({ queue }) => queue), "new"],
+    subjects: async () => new Map([["amqp.x.k", 1]]),
+    durableConsumer: vi.fn(async (queue: string) => ({ queue })),
+  };
+  const topology = { root: "amqp", queue: () => ({ id: 1, server: { name: "own" } }) };
+  const states = new ConsumerStates({ topology } as never, stream as never, {
+    isRedelivering: false,
+    match: (_, [filter]) => filter !== "changed",
+  });
+  await states.read(STREAM as never);
+  expect(await states.read(STREAM as never)).toHaveLength(111);
+  expect(stream.durableConsumer.mock.calls.flat()).toEqual([...changes.map((_, index) => `q${index}`), "new"]);
+});

@@ -1,0 +1,112 @@
+// An operator's move completes an original only with its copy, and returns every other message.
+import { expect, it, vi } from "vitest";
+import { AmqpQueueExplorer } from "../../src/management/explorer.ts";
+import type { MessageSelection } from "../../src/message/explorer.ts";
+
+const ALL = [1, 2, 3];
+const USUAL = {
+  selection: {} as MessageSelection,
+  options: {},
+  policy: {},
+  host: {},
+  /** The messages that are ready after the count. */
+  ready: ALL,
+  /** The answers to the first commits and publishes. The later ones are stored. */
+  answers: [] as string[],
+};
+const looping = { looping: true, sequences: new Set(ALL) };
+
+// Both queues have three messages of one byte.
+it.for<[string, number[], Partial<typeof USUAL>, string?]>([
+  ["everything", ALL, {}],
+  ["a count", [1, 2], { selection: { count: 2 } }],
+  ["one message", [2], { selection: { sequences: new Set([2]) } }],
+  ["a queue that has changed", [3], { ready: [3, 4, 5] }],
+  ["a cancelled request", [], { options: { signal: AbortSignal.abort() } }],
+  ["unroutable messages", [], { host: { routable: () => false } }],
+  ["a stream queue", [], { host: { isStreamQueue: () => true } }, "stream queue"],
+  [
+    "a user without rights",
+    [],
+    { host: { rights: { check: () => ({ kind: "refusal", text: "no write" }) } } },
+    "no write",
+  ],
+  ["too large a batch", ALL, { answers: ["too-many"] }],
+  ["a target that fills up", [1], { answers: ["rejected", "stored", "rejected", "rejected"] }, "is full"],
+  ["an unanswered commit", [], { answers: ["unknown"] }, "did not answer"],
+  ["separate copies", [1, 3], { answers: ["not-atomic", "stored", "unknown"] }, "did not answer"],
+  ["exactly the target's room", ALL, { policy: { maxLength: 6, maxBytes: 6 } }],
+  ["a message too many", [], { policy: { maxLength: 5 } }, "would drop"],
+  ["a byte too many", [], { policy: { maxBytes: 5 } }, "would drop"],
+  ["an overflow into a queue", ALL, { policy: { maxLength: 5, deadLetter: { exchange: "", key: "dead" } } }],
+  [
+    "an overflow into no queue",
+    [],
+    { policy: { maxLength: 5, deadLetter: { exchange: "", key: "gone" } } },
+    "would drop",
+  ],
+  ["looping messages", [1, 2], { selection: { ...looping, count: 2 } }],
+  ["a refused looping message", [1], { selection: looping, answers: ["stored", "full"] }, "is full"],
+  ["looping messages without room", [], { selection: looping, policy: { maxLength: 3 } }, "would drop"],
+])("a move of %s moves %j", async ([, moved, change, failure]) => {
+  const { selection, options, policy, host, ...scene } = { ...USUAL, ...change };
+  const [ready, answers] = [[...scene.ready], [...scene.answers]];
+  const settled = { complete: [] as number[], release: [] as number[] };
+  const delivery = (sequence: number) => ({
+    sequence,
+    exchange: "",
+    routingKey: "from",
+    properties: new Uint8Array(2),
+    body: new Uint8Array(1),
+    settle: (how: keyof typeof settled) => settled[how].push(sequence),
+  });
+  type Delivery = ReturnType<typeof delivery>;
+  let copies = 0;
+  const store = (count: number) => {
+    const answer = answers.shift() ?? "stored";
+    if (answer === "stored") copies += count;
+    return answer;
+  };
+  const all = () => ALL.map(delivery);
+  const virtualHost = {
+    maxMessageSize: 1e6,
+    encodedSize: Number,
+    sync: vi.fn(),
+    requeue: vi.fn(),
+    describeQueue: () => ({}),
+    route: () => ({ kind: "route" }),
+    routable: () => true,
+    queuesReached: () => ["to"],
+    checkQueue: async () => ({ messages: 3 }),
+    inspector: {
+      queue: async () => ({ policy, ready: 3 }),
+      queuesFor: async (_: string, key: string) => (key === "dead" ? [key] : []),
+    },
+    browse: async () => ({
+      read: all,
+      looping: all,
+      close: vi.fn(),
+      removeLooping: (each: Delivery) => each.settle("complete"),
+    }),
+    get: async () => ({ delivery: ready.splice(0, 1).map(delivery)[0] }),
+    publish: (
+      ...[, , , sink, tag]: [unknown, unknown, unknown, { published(tag: number, outcome: string): void }, number]
+    ) => sink.published(tag, store(1)),
+    async commit(messages: object[], settlements: { delivery: Delivery; outcome: "complete" }[]) {
+      const answer = store(messages.length);
+      if (answer === "stored") for (const each of settlements) each.delivery.settle(each.outcome);
+      return answer;
+    },
+    ...host,
+  };
+  const moving = new AmqpQueueExplorer(virtualHost as never, {} as never, "from").move(
+    selection,
+    { kind: "queue", name: "to" },
+    options,
+  );
+  if (failure === undefined) expect(await moving).toMatchObject({ moved: moved.length });
+  else await expect(moving).rejects.toThrow(failure);
+  const release = scene.ready.filter((sequence) => !ready.includes(sequence) && !moved.includes(sequence));
+  expect(settled).toEqual({ complete: moved, release });
+  expect(copies).toBe(moved.length);
+});

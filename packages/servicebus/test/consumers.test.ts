@@ -1,0 +1,81 @@
+// Which consumers of entities are replaced or deleted. The stream ends at 9.
+import { expect, it, onTestFinished, vi } from "vitest";
+import { EntityConsumers } from "../src/nats/consumers.ts";
+
+const SESSION = `q$s${"0".repeat(18)}`;
+const at = (ms: number) => new Date(ms).toJSON();
+
+function stage(change: object) {
+  const scene = {
+    name: SESSION,
+    filter: "sb.q.m.session._a",
+    leases: 0,
+    position: 5,
+    end: 9,
+    first: 5,
+    ageMs: 250,
+    pending: 1,
+    isLeaderless: false,
+    ...change,
+  };
+  const info = {
+    created: at(0),
+    ts: at(scene.ageMs),
+    config: { filter_subject: scene.filter },
+    num_ack_pending: scene.pending,
+    delivered: { stream_seq: scene.position, consumer_seq: 1 },
+    ack_floor: { stream_seq: 2 },
+  };
+  const listed = scene.isLeaderless ? "leaderless" : info;
+  const deleted = vi.fn();
+  const stream = {
+    state: async () => ({ lastSequence: 9 }),
+    isBeyondEnd: async (sequence: number) => sequence > scene.end,
+    nextAbove: async () => scene.first,
+    subjects: async (subject: string) => ({ size: subject === "sb.q.s._a" ? scene.leases : 0 }),
+    consumers: {
+      delete: deleted,
+      pullSubject: String,
+      names: async () => [scene.name],
+      durable: async () => [[scene.name, listed]],
+      require: async () => info,
+      infoOrLeaderless: async () => listed,
+      create: async (_: object, terms: { isMisplaced(info: object): Promise<boolean> }) =>
+        (await terms.isMisplaced(info)) && deleted(),
+    },
+  };
+  const connection = { wire: { subscribe: () => ({ unsubscribe: vi.fn() }) }, follow: () => vi.fn() };
+  const consumers = new EntityConsumers({ stream, connection, log: { error: vi.fn() } } as never);
+  onTestFinished(() => consumers.close());
+  return { consumers, deleted };
+}
+
+it.for([
+  ["repair", { position: 9 }, 0],
+  ["repair", { position: 10 }, 1],
+  ["repair", { position: 10, end: 10 }, 0],
+  ["repair", { isLeaderless: true }, 0],
+  ["open", {}, 0],
+  ["open", { position: 10 }, 1],
+  ["open", { ageMs: 249 }, 1],
+  ["open", { ageMs: 249, first: 6 }, 0],
+  ["deleteLeftovers", {}, 1],
+  ["deleteLeftovers", { leases: 1 }, 0],
+  ["deleteLeftovers", { name: "q" }, 0],
+  ["deleteLeftovers", { filter: "sb.q.m.active" }, 0],
+  ["deleteLeftovers", { isLeaderless: true }, 0],
+] as const)("%s with %j deletes %i", async ([method, change, deletions]) => {
+  const { consumers, deleted } = stage(change);
+  await consumers[method]("q", "subject", 1);
+  expect(deleted).toHaveBeenCalledTimes(deletions);
+});
+
+it.for([
+  [{}, [5], 5],
+  [{ pending: 0 }, [], 0],
+  [{ isLeaderless: true }, [5, 6], 5],
+] as const)("with %j, the messages %j may be pending", async ([change, pending, last]) => {
+  const { consumers } = stage(change);
+  expect(await consumers.mayBePending("q", [5, 6])).toEqual(pending);
+  expect(await consumers.pendingRange("q")).toMatchObject({ first: 3, last });
+});
