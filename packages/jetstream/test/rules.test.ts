@@ -1,7 +1,10 @@
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { StreamGuard } from "../src/provision/guard.ts";
+import { Provisioner } from "../src/provision/provisioner.ts";
 import {
   creationRefusal,
+  fitToAccount,
   initialSettings,
   planStream,
   type StreamSettings,
@@ -103,4 +106,47 @@ it("an account with tiers needs R1 too, for consumers with one replica", () => {
     creationRefusal({ ...OWNED, replicas: 3 }, { tiers: Object.fromEntries(names.map((name) => [name, {}])) }, []);
   expect(refusal("R3")).toContain("no tier R1");
   expect(refusal("R1", "R3")).toBeUndefined();
+});
+
+const edited = (edits: object) => ({
+  config: { ...initialSettings(OWNED, {}), ...edits },
+  state: { bytes: 900, messages: 1, last_seq: 1 },
+});
+
+it.for<[object, string]>([
+  [{ sealed: true }, "sealed"],
+  [{ mirror: {} }, "copy of another"],
+  [{ sources: [] }, "copy of another"],
+  [{ storage: "memory" }, "in memory"],
+  [{ retention: "workqueue" }, "was edited"],
+  [{ subjects: ["other"] }, "was edited"],
+  [{ metadata: {}, description: "", max_age: 1 }, "something else"],
+])("refuses a bucket with %j", ([edits, cause]) => {
+  expect(planStream(OWNED, edited(edits), {})).toMatchObject({ changes: [], refusal: expect.stringContaining(cause) });
+});
+
+it("a required size drops no stored message", () => {
+  const account = { limits: { max_bytes_required: true, max_storage: 2_000 } };
+  const present = edited({ discard: "old", max_bytes: -1 });
+  expect(fitToAccount(present.config, 900, OWNED.requiredSize, account).max_bytes).toBeGreaterThan(900);
+  expect(planStream(OWNED, present, account).changes[0]?.update.max_bytes).toBeGreaterThan(900);
+});
+
+it.for([
+  { visits: false, fails: false, refuses: false },
+  { visits: false, fails: true, refuses: true },
+  { visits: true, fails: false, refuses: true },
+])("publishes are refused until a setting that drops messages is restored: %j", async ({ visits, fails, refuses }) => {
+  const update = vi.spyOn(Provisioner.prototype, "update").mockResolvedValue(edited({}) as never);
+  onTestFinished(() => update.mockRestore());
+  if (fails) update.mockRejectedValue(new Error("denied"));
+  const subscribe = vi.fn().mockReturnValue({ unsubscribe: vi.fn() });
+  const requests = { connection: { client: { subscribe } }, read: () => edited({ max_age: 1 }), toStreamApi: vi.fn() };
+  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const guard = new StreamGuard(requests as never, OWNED, edited({}), { visits, log });
+  onTestFinished(() => guard.close());
+  subscribe.mock.lastCall?.[1].callback(null);
+  expect(guard.mayDrop).toBe(true);
+  await guard.check();
+  expect([guard.refusesPublishes, guard.mayDrop]).toEqual([refuses, refuses]);
 });

@@ -23,37 +23,27 @@ const USUAL = {
   keep: undefined,
   consumers: [],
   marker: undefined,
+  subjects: [],
   before: (_: Trim): unknown => undefined,
 };
 const older = [["old", { value: {} }]];
 
-it.for<[string, number, object]>([
-  ["nobody needs a message", 20, {}],
-  ["one message is left", 20, { state: { firstSequence: 20, messages: 1 } }],
-  ["another gateway leads", 0, { isLeader: false }],
-  ["a deposed leader may answer", 0, { state: { mayHaveDeposedLeader: true } }],
-  ["an older gateway runs", 0, { replicas: older }],
-  ["an older gateway serves a tenant", 0, { tenants: older }],
-  ["a consumer redelivers", 0, { isRedelivering: true }],
-  ["a consumer redelivers in a full stream", 20, { isRedelivering: true, state: { maxBytes: 1_000 } }],
-  ["NATS was rolled back", 0, { before: (trim: Trim) => trim.keepAfterRollback() }],
-  ["a repair is due", 0, { before: (trim: Trim) => trim.awaitRepair() }],
-  ["history is kept", 0, { keep: { milliseconds: 1 } }],
-  ["a consumer has no leader", 0, { consumers: [{ ...IDLE, queue: "q", filters: ["a"], isLeaderless: true }] }],
-  ["a commit may still arrive", 8, { consumers: [{ ...IDLE, queue: "q", filters: ["a"] }], marker: 9 }],
-])("when %s, the trim removes up to %i", async ([, upTo, scene]) => {
-  const { state, isLeader, isRedelivering, replicas, tenants, keep, consumers, marker, before } = {
+/** Runs the trim, and returns its deletions. */
+async function check(scene: object) {
+  const { state, isLeader, isRedelivering, replicas, tenants, keep, consumers, marker, subjects, before } = {
     ...USUAL,
     ...scene,
   };
   const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
   onTestFinished(() => clock.mockRestore());
   const removed = [0];
+  const purges: string[] = [];
   const stream = {
     streamState: async () => ({ ...STREAM, ...state }),
     allConsumers: async () => consumers,
-    subjects: async () => new Map(),
+    subjects: async () => new Map(subjects.map((subject) => [subject, 1])),
     nextAbove: async () => marker,
+    purge: (filter: string, below: number) => purges.push(`${filter} ${below}`),
     announceMissing: vi.fn(),
     trim: (sequence: number) => removed.push(sequence),
     remove: (sequences: number[]) => removed.push(...sequences),
@@ -61,7 +51,7 @@ it.for<[string, number, object]>([
   const every = vi.fn();
   const context = {
     log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
-    lifetime: { every, signal: new AbortController().signal },
+    lifetime: { every, sleep: vi.fn(), signal: new AbortController().signal },
     election: { isLeader },
     purgeFence: { lift: async () => undefined },
     readerStates: { read: async () => [] },
@@ -80,7 +70,57 @@ it.for<[string, number, object]>([
   // The second check finds the stream quiet.
   for (let checks = 0; checks < 2; checks++) await every.mock.lastCall?.[1]();
   await trim.idle();
+  return { removed, purges };
+}
+
+it.for<[string, number, object]>([
+  ["nobody needs a message", 20, {}],
+  ["one message is left", 20, { state: { firstSequence: 20, messages: 1 } }],
+  ["another gateway leads", 0, { isLeader: false }],
+  ["a deposed leader may answer", 0, { state: { mayHaveDeposedLeader: true } }],
+  ["an older gateway runs", 0, { replicas: older }],
+  ["an older gateway serves a tenant", 0, { tenants: older }],
+  ["a consumer redelivers", 0, { isRedelivering: true }],
+  ["a consumer redelivers in a full stream", 20, { isRedelivering: true, state: { maxBytes: 1_000 } }],
+  ["NATS was rolled back", 0, { before: (trim: Trim) => trim.keepAfterRollback() }],
+  ["a repair is due", 0, { before: (trim: Trim) => trim.awaitRepair() }],
+  ["history is kept", 0, { keep: { milliseconds: 1 } }],
+  ["a consumer has no leader", 0, { consumers: [{ ...IDLE, queue: "q", filters: ["a"], isLeaderless: true }] }],
+  ["a commit may still arrive", 8, { consumers: [{ ...IDLE, queue: "q", filters: ["a"] }], marker: 9 }],
+])("when %s, the trim removes up to %i", async ([, upTo, scene]) => {
+  const { removed } = await check(scene);
   expect(Math.max(...removed)).toBe(upTo);
+});
+
+const crowd = (first: object = {}) =>
+  Array.from({ length: 100 }, (_, index) => ({
+    ...IDLE,
+    queue: `q${index}`,
+    filters: [`amqp.q.${index}`],
+    ...(index === 0 && first),
+  }));
+const below = (...ends: number[]) => ends.flatMap((end) => [`amqp.x ${end}`, `amqp.$record ${end}`]);
+const unacked = crowd({ ackPending: 2, ackFloor: 5 });
+
+it.for<[string, string[], object]>([
+  ["small messages", below(21), {}],
+  [
+    "large messages",
+    below(8, 15, 21),
+    {
+      state: { bytes: 4e7 },
+      consumers: crowd({ filters: Array.from({ length: 300 }, (_, index) => `amqp.k.${index}`) }),
+    },
+  ],
+  ["a stream that refuses them", [], { state: { canPurge: false } }],
+  ["a consumer that refuses them", [], { consumers: crowd({ canPurge: false }) }],
+  ["unacknowledged messages", below(21), { consumers: unacked }],
+  ["unacknowledged messages and a gap", [], { consumers: unacked, state: { messages: 19 } }],
+  ["a wildcard in a subject", [], { subjects: ["amqp.x.*"] }],
+])("with %s, the filtered purges are %j", async ([, expected, scene]) => {
+  const { removed, purges } = await check({ consumers: crowd(), subjects: ["amqp.$record", "amqp.x"], ...scene });
+  expect([...new Set(purges)]).toEqual(expected);
+  expect(Math.max(...removed)).toBe(expected.length === 0 ? 20 : 0);
 });
 
 it("among many consumers, only an idle and unchanged one without messages is not read again", async () => {

@@ -14,6 +14,15 @@ const USUAL = {
   /** The answers to the first commits and publishes. The later ones are stored. */
   answers: [] as string[],
 };
+const HOST = {
+  maxMessageSize: 1e6,
+  encodedSize: Number,
+  sync: vi.fn(),
+  requeue: vi.fn(),
+  describeQueue: () => ({}),
+  route: () => ({ kind: "route" }),
+  routable: () => true,
+};
 const looping = { looping: true, sequences: new Set(ALL) };
 
 // Both queues have three messages of one byte.
@@ -69,13 +78,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   };
   const all = () => ALL.map(delivery);
   const virtualHost = {
-    maxMessageSize: 1e6,
-    encodedSize: Number,
-    sync: vi.fn(),
-    requeue: vi.fn(),
-    describeQueue: () => ({}),
-    route: () => ({ kind: "route" }),
-    routable: () => true,
+    ...HOST,
     queuesReached: () => ["to"],
     checkQueue: async () => ({ messages: 3 }),
     inspector: {
@@ -109,4 +112,56 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   const release = scene.ready.filter((sequence) => !ready.includes(sequence) && !moved.includes(sequence));
   expect(settled).toEqual({ complete: moved, release });
   expect(copies).toBe(moved.length);
+});
+
+// A delivery limit lets a move hold 10,000 messages.
+it.for<[string, string[], object, string?]>([
+  ["moves in place", ["copy", "removal"], {}],
+  ["stays if its copy is refused", ["copy"], { answer: "full" }, "is full"],
+  ["stays if it cannot be removed", [], { isRemovable: false }, "can be held"],
+  ["does not move with another", [], { sequences: [10_002, 10_003] }, "can be held"],
+  ["needs room in its own queue", [], { maxLength: 10_003 }, "would drop"],
+  ["may be in both queues after a failure", ["copy"], { fails: true }, "may still be"],
+])("a distant message %s", async ([, expected, change, failure]) => {
+  const scene = { answer: "stored", isRemovable: true, sequences: [10_002], deliveryLimit: 1, fails: false, ...change };
+  const bytes = new Uint8Array(2);
+  const steps: string[] = [];
+  let sequence = 0;
+  const browser = {
+    close: vi.fn(),
+    read: (length: number) =>
+      Array.from({ length }, () => ({
+        sequence: ++sequence,
+        exchange: "",
+        routingKey: "q",
+        properties: bytes,
+        body: bytes,
+      })),
+    async remove(delivery: { sequence: number }, copy: () => Promise<void>) {
+      expect(delivery.sequence).toBe(10_002);
+      if (!scene.isRemovable) return false;
+      await copy();
+      if (scene.fails) throw new Error("away");
+      steps.push("removal");
+      return true;
+    },
+  };
+  const virtualHost = {
+    ...HOST,
+    queuesReached: () => ["q"],
+    checkQueue: () => ({ messages: 10_003 }),
+    inspector: { queue: () => ({ policy: scene, ready: 10_003 }) },
+    browse: () => browser,
+    commit(copies: object[], settlements: object[]) {
+      steps.push(...copies.map(() => "copy"), ...settlements.map(() => "settlement"));
+      return scene.answer;
+    },
+  };
+  const moving = new AmqpQueueExplorer(virtualHost as never, {} as never, "q").move(
+    { sequences: new Set(scene.sequences) },
+    { kind: "queue", name: "q" },
+  );
+  if (failure === undefined) expect(await moving).toMatchObject({ moved: 1 });
+  else await expect(moving).rejects.toThrow(failure);
+  expect(steps).toEqual(expected);
 });

@@ -151,3 +151,9 @@ it("a discard is recorded, and announced to the holders of locks", async () => {
   expect(store.discarded).toHaveBeenCalledOnce();
   expect(JSON.stringify(store.append.mock.calls)).toContain("$removed");
 });
+
+it("the target's size limit applies to the edited message", async () => {
+  const { move, removed } = stage({ options: { edit: { body: new Uint8Array(100) } } });
+  expect(await move()).toMatchObject({ skipped: [{ cause: expect.stringContaining("too large") }] });
+  expect(removed).toEqual([]);
+});

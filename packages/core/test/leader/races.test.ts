@@ -1,0 +1,60 @@
+// The leader's work spares what has replaced its subject, and survives a failure.
+import { expect, it, vi } from "vitest";
+import { changeQueue } from "../../src/leader/context.ts";
+import { Rebuilds } from "../../src/leader/rebuilds.ts";
+import { removeRouted } from "../../src/leader/routed-bindings.ts";
+import { SubscriptionRegistry } from "../../src/leader/subscriptions.ts";
+import { leader, QUEUE } from "./context.ts";
+
+it.for<[object, number]>([
+  [{}, 9],
+  [{ id: 2 }, 0],
+  [{ state: "deleting" }, 0],
+])("a change of a queue that now has %j leaves its start at %i", async ([fields, from]) => {
+  const context = leader(fields);
+  await changeQueue(context as never, QUEUE as never, () => ({ from: 9, durable: true }));
+  expect(context.queue.from).toBe(from);
+});
+
+it.for<[object, number, string[]]>([
+  [{}, 2, ["x"]],
+  [{ id: 2 }, 0, []],
+  [{ autoDelete: false }, 2, []],
+  [{ state: "deleting" }, 2, []],
+])("an unbind that finds %j writes %i times, and may delete %j", async ([fields, writes, sources]) => {
+  const context = leader();
+  const find = () => ({ id: 1, state: "ready", autoDelete: true, ...fields });
+  const remove = vi.fn().mockResolvedValueOnce("conflict");
+  Object.assign(context.topology, { routed: { find }, exchange: find, removeRouted: remove });
+  expect(await removeRouted(context as never, [{ id: 1, source: "x", sourceId: 1 } as never])).toEqual(sources);
+  expect(remove).toHaveBeenCalledTimes(writes);
+});
+
+it.for([true, false])("a failed rebuild is repeated while this gateway leads: %s", async (mayWrite) => {
+  const context = leader();
+  const check = vi.fn().mockRejectedValue(new Error("away"));
+  const rebuilds = new Rebuilds(context as never, check, () => false);
+  rebuilds.add([QUEUE, QUEUE] as never);
+  await expect(rebuilds.request("q")).rejects.toThrow("away");
+  context.election.mayWrite = mayWrite;
+  context.lifetime.after.mock.lastCall?.[1]();
+  await new Promise(setImmediate);
+  expect(check).toHaveBeenCalledTimes(mayWrite ? 2 : 1);
+});
+
+it("a queue is in use until its last gateway leaves, under any of its ids", () => {
+  const ids = new Map([
+    ["a", "a"],
+    ["b", "b"],
+  ]);
+  const registry = new SubscriptionRegistry((id) => ids.get(id));
+  for (const id of ["a", "b", "dead"]) registry.add("q", id, id === "a");
+  ids.set("a", "renamed").set("renamed", "renamed");
+  const admitted = (isExclusive: boolean) => ["a", "b"].filter((id) => registry.maySubscribe("q", id, isExclusive));
+  expect([admitted(false), admitted(true)]).toEqual([["a"], []]);
+  registry.remove("q", "b");
+  registry.removeAbsent();
+  expect(registry.has("q")).toBe(true);
+  registry.remove("q", "a");
+  expect(registry.has("q")).toBe(false);
+});

@@ -1,0 +1,82 @@
+// Which consumers get a single copy, and when that copy counts as lost.
+import { afterEach, expect, it, vi } from "vitest";
+import { Servers } from "../../src/leader/servers.ts";
+import { SingleCopyQueues } from "../../src/leader/single-copy.ts";
+import { leader, QUEUE } from "./context.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const server = { name: "n1", id: "first" };
+
+function stage({ queue = {}, replicas = {}, jetstream = {}, election = {}, topology = {} }) {
+  const context = leader({ server, ...queue });
+  const other = { ...QUEUE, name: "replicated" };
+  Object.assign(context.replicas, { wantCheckpoints: true }, replicas);
+  Object.assign(
+    context.jetstream,
+    { allowsSingleCopies: true, askServers: vi.fn(), isUnserved: async () => false },
+    jetstream,
+  );
+  Object.assign(context.election, election);
+  Object.assign(context.topology, { queues: () => [context.queue, other] }, topology);
+  const lost = vi.fn();
+  return { context, lost, copies: new SingleCopyQueues(context as never, lost) };
+}
+
+it.for<[object, boolean | undefined, boolean]>([
+  [{}, true, true],
+  [{ queue: { type: "quorum" } }, false, false],
+  [{ queue: { exclusive: {} } }, false, true],
+  [{ replicas: { wantCheckpoints: false } }, false, false],
+  [{ replicas: { wantCheckpoints: false }, queue: { durable: false } }, true, true],
+  [{ replicas: { wantCheckpoints: undefined } }, undefined, false],
+  [{ replicas: { wantCheckpoints: undefined }, queue: { epoch: 1 } }, undefined, true],
+  [{ replicas: { areCurrent: false }, queue: { durable: false } }, undefined, false],
+  [{ jetstream: { allowsSingleCopies: false }, queue: { durable: false } }, false, false],
+])("with %j: checkpoints %s, single copy %s", ([scene, ...expected]) => {
+  const { copies, context } = stage(scene);
+  expect([copies.wantsCheckpoints(context.queue as never), copies.takes(context.queue as never)]).toEqual(expected);
+});
+
+it.for([
+  { run: server, hasAnswered: true, hasRestarted: false, offline: [] },
+  { run: { ...server, id: "second" }, hasAnswered: true, hasRestarted: true, offline: [] },
+  { run: undefined, hasAnswered: true, hasRestarted: false, offline: ["q"] },
+  { run: undefined, hasAnswered: false, hasRestarted: false, offline: ["q"] },
+])("judges a server by its answer: %j", async ({ run, hasAnswered, hasRestarted, offline }) => {
+  vi.spyOn(Servers.prototype, "run").mockResolvedValue(run);
+  vi.spyOn(Servers.prototype, "hasAnswered").mockReturnValue(hasAnswered);
+  const { copies } = stage({});
+  expect(await copies.run("n1")).toBe(run);
+  expect(copies.takes(QUEUE as never)).toBe(hasAnswered);
+  expect(await copies.hasRestarted(server)).toBe(hasRestarted);
+  expect(await copies.offline()).toEqual(offline);
+  expect(await copies.mayWatch()).toBe(run !== undefined);
+});
+
+const unserved = { jetstream: { isUnserved: async () => true } };
+
+it.for<[string, boolean, object]>([
+  ["is served", false, {}],
+  ["is not served", true, unserved],
+  ["has lost its server", true, { hasEnded: true }],
+  ["is another leader's", false, { hasEnded: true, election: { isLeader: false } }],
+  ["is being created", false, { hasEnded: true, queue: { state: "making" } }],
+  [
+    "was rebuilt meanwhile",
+    false,
+    { ...unserved, topology: { queue: () => ({ ...QUEUE, server: { id: "second" } }) } },
+  ],
+  ["is being deleted", false, { ...unserved, topology: { queue: () => ({ server, state: "deleting" }) } }],
+  ["moves", false, { moves: true }],
+  ["may move to a silent server", true, { moves: true, isSilent: true }],
+])("a consumer that %s is lost: %s", async ([, isLost, scene]) => {
+  vi.spyOn(Servers.prototype, "hasEnded").mockReturnValue("hasEnded" in scene);
+  vi.spyOn(Servers.prototype, "isAnySilent", "get").mockReturnValue("isSilent" in scene);
+  const { context, copies, lost } = stage(scene);
+  if ("moves" in scene) copies.moving.add("q");
+  context.lifetime.every.mock.lastCall?.[1]();
+  await new Promise(setImmediate);
+  expect(lost.mock.calls.flat(2)).toEqual(isLost ? [context.queue] : []);
+  expect([copies.explainsSilence(0), copies.explainsSilence(1e6)]).toEqual([false, "isSilent" in scene]);
+});
