@@ -30,6 +30,8 @@ export interface HoldersQuery {
   readonly deliveries?: readonly number[];
   /** The asking replica will requeue the messages that nobody holds. */
   readonly isRecovery?: boolean;
+  /** A lock that began before this version of its message's record has been settled, although its replica may not know that. */
+  readonly recordVersion?: number | undefined;
 }
 
 export interface HeldSequences {

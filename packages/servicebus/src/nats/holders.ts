@@ -11,7 +11,7 @@ export interface HoldersOptions {
 }
 
 /** `delivery` is the consumer sequence of the asking replica's delivery, or 0. */
-type Holds = (sequence: number, delivery: number) => boolean;
+type Holds = (sequence: number, delivery: number, recordVersion?: number) => boolean;
 
 interface Batch {
   readonly sequences: number[];
@@ -50,11 +50,12 @@ export class Holders {
     };
   }
 
-  async heldHere({ queue, sequences, deliveries = [], isRecovery = false }: HoldersQuery): Promise<readonly number[]> {
+  async heldHere(query: HoldersQuery): Promise<readonly number[]> {
+    const { queue, sequences, deliveries = [], isRecovery = false, recordVersion } = query;
     this.sawRecovery ||= isRecovery;
     if (this.sawRecovery) await this.#options.flush();
     const holds = this.#local.get(queue);
-    return holds === undefined ? [] : sequences.filter((sequence, index) => holds(sequence, deliveries[index] ?? 0));
+    return sequences.filter((sequence, index) => holds?.(sequence, deliveries[index] ?? 0, recordVersion));
   }
 
   /** Asks which of these messages other replicas hold. Undefined if a silent replica may hold any of them. */
@@ -62,10 +63,11 @@ export class Holders {
     queue: string,
     sequences: readonly number[],
     terms: QuestionTerms,
+    recordVersion?: number,
   ): Promise<ReadonlySet<number> | undefined> {
     if (sequences.length === 0) return new Set();
     this.sawRecovery = true;
-    const { held, isComplete } = await this.#options.ask({ queue, sequences, isRecovery: true }, terms);
+    const { held, isComplete } = await this.#options.ask({ queue, sequences, isRecovery: true, recordVersion }, terms);
     return isComplete ? new Set(held) : undefined;
   }
 

@@ -235,7 +235,7 @@ export class Queue implements Target {
     if (!this.isSession) {
       const { holders, consumers } = this.#store;
       this.#unregister ??= [
-        holders.register(this.subject, (sequence, delivery) => this.#holds(sequence, delivery)),
+        holders.register(this.subject, (...question) => this.#holds(...question)),
         this.orphans.register(),
       ];
       consumers.reconnectListeners.add(this.#reconnected);
@@ -259,9 +259,10 @@ export class Queue implements Target {
   }
 
   /** Of two replicas that are checking the same message, the one with the later delivery gets it. */
-  #holds(sequence: number, otherDelivery: number): boolean {
+  #holds(sequence: number, otherDelivery: number, recordVersion: number = 0): boolean {
     if ((this.#checking.get(sequence)?.deliverySequence ?? 0) < otherDelivery) this.#checking.delete(sequence);
-    return this.#checking.has(sequence) || this.settlement.holderOf(sequence) !== undefined;
+    const holder = this.settlement.holderOf(sequence);
+    return this.#checking.has(sequence) || (holder !== undefined && holder.recordVersion >= recordVersion);
   }
 
   readonly #reconnected = (): void => {
@@ -594,13 +595,13 @@ export class Queue implements Target {
   /** Registers as the holder of a pending delivery before it asks the other replicas, so that at most one of them succeeds. */
   async #claim(held: HeldMessage): Promise<boolean> {
     const { consumers, holders } = this.#store;
-    const { sequence } = held;
+    const { sequence, recordVersion } = held;
     await this.open();
     const { first, last, ackSubjectOf } = await consumers.pendingRange(this.#consumer);
-    if (sequence < first || sequence > last || this.#holds(sequence, 0)) return false;
+    if (sequence < first || sequence > last || this.#holds(sequence, 0, recordVersion)) return false;
     held.ackSubject = ackSubjectOf(sequence);
     this.#holders.set(sequence, held);
-    const elsewhere = await holders.heldByOthers(this.subject, [sequence], UNTIL_LEASE_ENDS);
+    const elsewhere = await holders.heldByOthers(this.subject, [sequence], UNTIL_LEASE_ENDS, recordVersion);
     if (elsewhere === undefined) throw silentHolder();
     if (elsewhere.size > 0) return false;
     const leased = await this.lockLeases.find(sequence);

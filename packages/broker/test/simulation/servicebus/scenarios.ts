@@ -1,4 +1,5 @@
-// Random runs whose plan makes a known fault likely. Each title begins with that fault's name in planted.ts.
+// Runs that make a known fault likely. A title's prefix is that fault's name in planted.ts.
+import { adoptBesideOutdatedHolder } from "./outdated-holder.ts";
 import { randomRun } from "./run.ts";
 
 const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
@@ -10,4 +11,6 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
   "adoption-unstored: a returning gateway leaves a moved lock alone": () =>
     randomRun({ ...JOBS, maxDeliveryCount: 1, faults: ["cut"], faultMs: [15_000] }),
   "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
+  "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
+  "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),
 };
