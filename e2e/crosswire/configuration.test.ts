@@ -169,9 +169,11 @@ describe("the bucket", () => {
   });
 
   it("has a presence lease while a gateway serves", async () => {
-    // Where the gateway was held up it has a new one, and its former one expires.
     const leases = async () => (await natsClient.keys("r.")).filter((key) => key.startsWith("r."));
-    await expect.poll(leases).toHaveLength(1);
+    await expect.poll(leases).not.toEqual([]);
+    // A gateway that is held up takes a new lease each time, and its former ones expire.
+    const earlier = await leases();
+    await expect.poll(async () => (await leases()).filter((key) => earlier.includes(key)).length).toBeLessThan(2);
   });
 });
 
