@@ -10,9 +10,10 @@ import { random, sleep, until } from "./time.ts";
 const stored = ({ nats }: Site) => nats.messages.filter(({ subject }) => !subject.includes("$")).length;
 
 /** The follower consumes from its queue among other traffic, until its lane has filters. */
-async function filterLane() {
+async function filterLane(keys: readonly string[] = []) {
   setLimit("reader/lane.ts FILTER_COST_MESSAGES", 4);
   const { site, client } = await prepare();
+  for (const key of keys) await client.bind("work", key);
   const received: string[] = [];
   await client.consume("work", 1_000, ({ seen }) => received.push(seen.id));
   for (let round = 0; round < 12; round++) for (const queue of ["unread", "work"]) await client.publish("", queue);
@@ -23,7 +24,7 @@ async function filterLane() {
     ),
     "no filters",
   );
-  return { client, received };
+  return { site, client, received };
 }
 
 export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
@@ -33,6 +34,20 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     const ids = [(await client.publish(EXCHANGE, "new")).id, (await client.publish("", "work")).id];
     await sleep(3_000);
     deepStrictEqual(received.slice(12), ids);
+  },
+
+  "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
+    setLimit("reader/sorter.ts MAX_LANE_FILTERS", 2);
+    const { site, client, received } = await filterLane(["one", "other"]);
+    const filters = [...site.nats.cursors].flatMap(({ spec }) => spec.filters).filter((filter) => filter !== ">");
+    deepStrictEqual(
+      filters.map((filter) => /^amqp\.[^.]+\.>$/.test(filter)),
+      [true, true],
+    );
+    await client.publish(EXCHANGE, "unbound");
+    const { id } = await client.publish(EXCHANGE, "one");
+    await sleep(3_000);
+    deepStrictEqual(received.slice(12), [id]);
   },
 
   "filter-joined: a queue that joins a lane gets the messages that its filters have left out": async () => {

@@ -12,6 +12,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "consumer/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
   "reader/sorter.ts": {
     MAX_LANES: [2],
+    MAX_LANE_FILTERS: [2, 4],
     NEAR_SEQUENCES: [0, 3],
     SEEK_COST_MESSAGES: [0],
     REPORT_COST_MESSAGES: [0],

@@ -32,7 +32,7 @@ const SEEK_COST_MESSAGES = 500;
  * share a lane, which transfers those messages, but only once.
  */
 const MAX_BACKLOG_SEEKS = 2;
-/** Filters save traffic, but NATS has to match each of them. A lane that would need more reads everything. */
+/** Filters save traffic, but NATS has to match each of them. A lane that would need more reads whole exchanges. */
 const MAX_LANE_FILTERS = 256;
 const TICK_MS = 1_000;
 /** An idle lane stays open this long, to save a new cursor. It must close before NATS deletes its unused cursor. */
@@ -252,10 +252,19 @@ export class Sorter {
     return this.facts.latest !== undefined && !HeaderScan.reads(this.facts.latest);
   }
 
+  /** Returns the feeds' filters or, if those are too many, their whole exchanges. Even that leaves out all checkpoints. */
   #filtersOf({ feeds }: Lane<Feed>): readonly string[] | undefined {
-    if (!this.#mayFilter || feeds.size > MAX_LANE_FILTERS) return undefined;
-    const filters = [...feeds].flatMap(({ owner }) => owner.topology.filters(owner.name));
-    return filters.length <= MAX_LANE_FILTERS ? antichain(filters) : undefined;
+    if (!this.#mayFilter) return undefined;
+    const exact = new Set<string>();
+    const exchanges = new Set<string>();
+    for (const { owner } of feeds) {
+      for (const filter of owner.topology.filters(owner.name)) {
+        exact.add(filter);
+        exchanges.add(widenToExchange(filter, owner.topology.root));
+      }
+    }
+    const filters = [exact, exchanges].find(({ size }) => size <= MAX_LANE_FILTERS);
+    return filters && antichain(filters);
   }
 
   #skipOthers(lane: Lane<Feed>): void {
@@ -476,6 +485,11 @@ export class Sorter {
     }
     this.#changed();
   }
+}
+
+function widenToExchange(filter: string, root: string): string {
+  const end = filter.indexOf(".", root.length + 1);
+  return end < 0 ? filter : `${filter.slice(0, end)}.>`;
 }
 
 function needsLane({ isWanted, waiters, isFull }: Feed): boolean {
