@@ -206,7 +206,7 @@ describe("an owner", () => {
     const state = {
       levels: [],
       consumers: {},
-      ledger: { entries: new Map(), entriesOf: () => [] },
+      ledger: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
       sessions: { remove: () => true },
       purge: vi.fn(),
       endPurge: vi.fn(),

@@ -166,7 +166,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const { level } = storage;
       return {
         upTo: storage.report(0)?.delivered ?? level.position,
-        sequences: state.ledger.entriesOf(level).map(({ sequence }) => sequence),
+        sequences: state.ledger.sequencesOf(level),
       };
     },
     checkpoint: async ({ level: name }) => {

@@ -78,6 +78,11 @@ export class Ledger {
     return this.hasLevels ? entries.filter((entry) => entry.level === level) : entries;
   }
 
+  /** Lists the sequences of {@link entriesOf}. For a million entries, reading only the keys is several times faster. */
+  sequencesOf(level: Level): number[] {
+    return this.hasLevels ? this.entriesOf(level).map(({ sequence }) => sequence) : [...this.entries.keys()];
+  }
+
   has(entry: Entry): boolean {
     return this.entries.get(entry.sequence) === entry;
   }

@@ -13,5 +13,6 @@ export interface StateView extends Readonly<Omit<QueueState, "levels" | "ledger"
   readonly ledger: Readonly<Pick<Ledger, "has" | "newMessages" | "dying" | "removed" | "hasEvicted">> & {
     readonly entries: ReadonlyMap<number, Entry>;
     entriesOf(level: Level): Entry[];
+    sequencesOf(level: Level): number[];
   };
 }

@@ -191,7 +191,7 @@ export class ConsumerStorage implements LevelStorage {
   #settledRanges(): readonly Range[] {
     const { level } = this;
     if (!level.isSynced) return [];
-    const unsettled = this.#parts.state.ledger.entriesOf(level).map(({ sequence }) => sequence);
+    const unsettled = this.#parts.state.ledger.sequencesOf(level);
     return [...unsettled.filter((sequence) => sequence <= level.position).sort((a, b) => a - b), level.position + 1]
       .map((sequence, index, all): Range => [all[index - 1] ?? 0, sequence - 1])
       .filter(([above, until]) => above < until)

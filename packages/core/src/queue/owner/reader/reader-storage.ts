@@ -192,9 +192,9 @@ export class ReaderStorage implements LevelStorage, Recovering {
     const { level, feed } = this;
     const { state, topology } = this.#parts;
     if (!level.isSynced || !this.isActive || !state.verify()) return undefined;
-    const entries = state.ledger.entriesOf(level);
+    const unsettled = state.ledger.sequencesOf(level);
     const delivered = feed.takenUpTo;
-    const ackFloor = entries.reduce((min, { sequence }) => Math.min(min, sequence - 1), delivered);
+    const ackFloor = unsettled.reduce((min, sequence) => Math.min(min, sequence - 1), delivered);
     // Estimates an earlier owner's settlements, which are known only as ranges.
     const inherited = Math.max(0, Math.min(level.flaggedUpTo, lastSettled(level.progress.checkpoint)) - ackFloor);
     return {
@@ -203,9 +203,9 @@ export class ReaderStorage implements LevelStorage, Recovering {
       queueId: topology.queue(level.name)?.id ?? 0,
       ackFloor,
       delivered,
-      ackPending: entries.length,
+      ackPending: unsettled.length,
       pending: feed.sequences.length + this.#count.unlisted,
-      settledAbove: Math.min(delivered - ackFloor - entries.length, state.ledger.removed + inherited),
+      settledAbove: Math.min(delivered - ackFloor - unsettled.length, state.ledger.removed + inherited),
       isCounted: this.#count.covers(end),
     };
   }
