@@ -1,4 +1,5 @@
 /** The repair of the embedded server's files after a power cut, on stores that a real nats-server wrote. */
+
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -11,6 +12,7 @@ import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { needs } from "../../../e2e/harness/platform.ts";
 import { createStreamSync } from "../src/disk/confirm-sync.ts";
+import { flushFile } from "../src/disk/flush.ts";
 import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/disk/layout.ts";
 import { findSyncObstacle } from "../src/disk/probe.ts";
 import { recoverStream } from "../src/disk/recovery.ts";
@@ -123,6 +125,14 @@ it("rejects when the system refuses the sync, and logs that once", async () => {
   expect(lines).toEqual([expect.stringContaining("persistent messages are refused")]);
   rmSync(folder, { recursive: true });
   await sync("S");
+});
+
+it("only a missing file counts as deleted, not one that cannot be opened", async () => {
+  needs("Linux's /dev and /proc");
+  const path = join(temporaryFolder("disk"), "block");
+  expect(await flushFile(path)).toBe(false);
+  symlinkSync(path, path);
+  await expect(flushFile(path)).rejects.toThrow("ELOOP");
 });
 
 it("does not trust a server whose messages do not reach the expected files", async () => {
