@@ -16,8 +16,8 @@ beforeAll(async () => {
   const Properties = { RequiresSession: true, LockDuration: "PT30S" };
   ({ port } = await startNamespace([
     ...NAMES.map((Name) => ({ Name, Properties })),
-    { Name: "short", Properties: { ...Properties, LockDuration: "PT1S" } },
-    { Name: "renewed", Properties: { ...Properties, LockDuration: "PT2S" } },
+    { Name: "short", Properties: { ...Properties, LockDuration: "PT4S" } },
+    { Name: "renewed", Properties: { ...Properties, LockDuration: "PT4S" } },
     { Name: "poison", Properties: { ...Properties, MaxDeliveryCount: 3 } },
     { Name: "again", Properties: { ...Properties, MaxDeliveryCount: 2_000 } },
   ]));
