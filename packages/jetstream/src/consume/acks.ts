@@ -66,15 +66,23 @@ export class Acks {
    */
   async settled(consumer: string): Promise<boolean> {
     const probe = (timeoutMs: number): Promise<boolean> => this.#stream.consumers.probe(consumer, timeoutMs);
-    const deadline = performance.now() + this.#timeout;
+    let deadline = performance.now() + this.#timeout;
+    let fewestPending: number | undefined;
     let isFirstAnswered = false;
     const first = probe(FIRST_PROBE_TIMEOUT_MS).then((isAnswered) => {
       isFirstAnswered = isAnswered;
     });
     await atMost(ATTEMPT_MS, first);
     while (!isFirstAnswered) {
+      const info = await this.#stream.consumers.info(consumer);
       // A deleted consumer answers nothing, and has nothing to process.
-      if ((await this.#stream.consumers.info(consumer)) === undefined) return true;
+      if (info === undefined) return true;
+      // NATS can need a minute for half a million acknowledgements. While their number falls, it is not silent.
+      fewestPending ??= info.num_ack_pending;
+      if (info.num_ack_pending < fewestPending) {
+        fewestPending = info.num_ack_pending;
+        deadline = performance.now() + this.#timeout;
+      }
       if (performance.now() >= deadline)
         throw new JetStreamError(`settlements of ${consumer}: no answer`, { code: 0, timeout: true });
       if (await probe(ATTEMPT_MS)) break;
