@@ -19,13 +19,6 @@ async function rebuild(): Promise<undefined> {
   });
 }
 
-it("a get outlasts a repair that has to wait for an election", async () => {
-  await stage.publish(1);
-  await stage.site.js.deleteConsumer(stage.name);
-  stage.site.repair = () => sleep(3_000).then(rebuild);
-  expect(numberOf(await stage.take())).toBe(0);
-});
-
 it("a get outlasts a cluster that denies the consumer after several successful repairs", async () => {
   const isClustered = vi.spyOn(stage.site.js, "isClustered", "get").mockReturnValue(true);
   onTestFinished(() => isClustered.mockRestore());

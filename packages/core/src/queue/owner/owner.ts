@@ -40,9 +40,10 @@ const PROGRESS_TICKS = 120;
 const PROGRESS_PARTS = 12;
 /** How long a graceful stop waits for dead letters, and for JetStream. */
 const STOP_TIMEOUT_MS = 2_000;
-/** An operation waits for so many attempts to rebuild a missing consumer. One attempt can last as long as an election. */
-const MAX_FAILED_REPAIRS = 8;
-const SERVING_CHECK_MS = 500;
+/** How long an operation waits for the leader to rebuild a missing consumer. */
+const REPAIR_WAIT_MS = 2_000;
+/** On a cluster the rebuild may need an election. This wait still ends before that for an outage, so a damaged queue can be deleted. */
+const CLUSTER_REPAIR_WAIT_MS = 15_000;
 /** The wall clock may be corrected while the timer for the next expiry runs. */
 const MAX_TIMER_MS = 5_000;
 
@@ -452,12 +453,14 @@ export class Owner {
     const { conditions, clock, jetstream } = this.#parts;
     const name = shownName(this.#queue);
     const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
+    const repairWaitMs = jetstream.isClustered ? CLUSTER_REPAIR_WAIT_MS : REPAIR_WAIT_MS;
     while (!this.#isServing) {
-      if (this.#ordered.some(({ failedRepairs }) => failedRepairs > MAX_FAILED_REPAIRS))
+      const now = clock.elapsed();
+      if (this.#ordered.some(({ missingSince = now }) => now - missingSince > repairWaitMs))
         throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
-      if (this.#hasEnded || clock.elapsed() > deadline)
+      if (this.#hasEnded || now > deadline)
         throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream is unavailable`);
-      await conditions.until(() => this.#isServing || this.#hasEnded, SERVING_CHECK_MS);
+      await conditions.until(() => this.#isServing || this.#hasEnded, REPAIR_WAIT_MS / 4);
     }
     this.#advance();
     if (this.state.isInterrupted) await this.#serving();

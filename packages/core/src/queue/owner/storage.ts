@@ -62,8 +62,8 @@ export interface LevelStorage {
   readonly faults: number;
   /** It has read what the previous owner left. */
   readonly hasInherited: boolean;
-  /** How many attempts in a row have not restored its missing consumer. */
-  readonly failedRepairs: number;
+  /** By the monotonic clock: since when it has waited for the leader to repair it. */
+  readonly missingSince: number | undefined;
   /** How far it has read, for `Handover.levels`. */
   readonly mark: number | undefined;
   /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted. */

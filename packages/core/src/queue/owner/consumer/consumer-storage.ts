@@ -62,7 +62,8 @@ export class ConsumerStorage implements LevelStorage {
   hasInherited: boolean = false;
   /** When `Level.pending` was announced, by the monotonic clock. */
   pendingAt: number = Number.NEGATIVE_INFINITY;
-  failedRepairs: number = 0;
+  /** By the monotonic clock: since when the consumer is missing. */
+  missingSince: number | undefined;
   readonly #parts: QueueParts;
   readonly #steps: OwnerSteps;
   readonly #replay: Replay;
@@ -337,8 +338,7 @@ export class ConsumerStorage implements LevelStorage {
           continue;
         }
         if (error instanceof ConsumerMissing || (this.#needsRepair && !isUnanswered(error))) {
-          // A server that has just returned may deny a consumer that the leader has rebuilt.
-          if (!(error instanceof ConsumerMissing && this.#parts.jetstream.isClustered)) this.failedRepairs++;
+          this.missingSince ??= this.#parts.clock.elapsed();
           this.#needsRepair = true;
         }
         this.#status.failed(error);
@@ -376,7 +376,7 @@ export class ConsumerStorage implements LevelStorage {
       check,
       began: async (first) => {
         await prepareReplay(first);
-        this.failedRepairs = 0;
+        this.missingSince = undefined;
         if (!this.hasInherited) this.#steps.inherit(level, first);
         this.hasInherited = true;
       },

@@ -36,7 +36,7 @@ export class ReaderStorage implements LevelStorage, Recovering {
   readonly allowance: Allowance | undefined;
   readonly census: () => Promise<void>;
   readonly unread: number[] = [];
-  readonly failedRepairs: number = 0;
+  readonly missingSince: undefined;
   readonly mark: undefined;
   faults: number = 0;
   arrivals: number = 0;
