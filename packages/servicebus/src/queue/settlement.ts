@@ -379,6 +379,9 @@ export class Settlement implements Settler {
     const isTakenOver = await (this.#mayMove(held)
       ? lockLeases.isTakenOver(held)
       : leases.yieldIfTakenOver(held.sequence));
+    // Other gateways do not wait for the answer of one without a lease, so they may be adopting the lock right now.
+    const catchingUp = isTakenOver ? undefined : this.#store.catchUp();
+    if (catchingUp !== undefined) return await catchingUp.then(() => this.#expireLock(held));
     if (!isTakenOver) await this.fail(held, "lock_expired");
     else if (this.#holders.get(held.sequence) === held) this.#holders.delete(held.sequence);
   }

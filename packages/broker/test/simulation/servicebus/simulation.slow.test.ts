@@ -14,6 +14,10 @@ it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
   expect(await simulate("1", "20", "--servicebus")).toBe("0 of 20 runs failed\n");
 });
 
+it("a gateway without a lease does not end a lock that another one adopts after an outage", TIMEOUT, async () => {
+  expect(await simulate("23527", "1", "--servicebus")).toBe("0 of 1 runs failed\n");
+});
+
 it("each scenario ends well", TIMEOUT, async () => {
   expect(await simulate("1", "2", "--servicebus", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
 });
