@@ -1,5 +1,4 @@
 // A client's operation waits while the leader rebuilds the queue's consumer, unless the leader cannot.
-import { setTimeout as sleep } from "node:timers/promises";
 import { implicitFilter } from "@amqp/translator";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { numberOf } from "./client.ts";
