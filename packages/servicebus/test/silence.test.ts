@@ -1,11 +1,26 @@
 // A silent gateway may hold any lock and use any entity, so its silence is never taken for a "no".
-import { connect } from "@nats-io/transport-node";
+import type { Gateways } from "@amqp/core/ports";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { Announcements } from "../src/nats/announcements.ts";
 import { Holders } from "../src/nats/holders.ts";
 
 const TERMS = { graceMs: 0, timeoutMs: 10 };
+
+function announcing(connection: NatsConnection, known: Partial<Gateways>) {
+  const gateways = {
+    own: ["own"],
+    others: [],
+    lapsed: [],
+    absent: () => [],
+    follow: () => vi.fn(),
+    follows: async () => undefined,
+    ...known,
+  };
+  const follower = { changed: vi.fn(), idle: () => undefined };
+  return new Announcements(connection, gateways as never, follower, { warn: vi.fn() } as never);
+}
 
 it.each([true, false])("a message is free only if all gateways have answered: %s", async (isComplete) => {
   const holders = new Holders({ ask: async () => ({ held: [1], isComplete }), flush: async () => undefined });
@@ -28,16 +43,7 @@ it.each([
   [["silent"], [undefined, undefined, undefined, { held: [], isComplete: false }]],
 ])("beside the gateways %j, idle time, links and locks are %j", async (others, expected) => {
   const connection = await connect({ servers: (await startNats()).url });
-  const gateways = {
-    own: ["own"],
-    others,
-    lapsed: [],
-    absent: () => [],
-    follow: () => vi.fn(),
-    follows: async () => undefined,
-  };
-  const follower = { changed: vi.fn(), idle: () => undefined };
-  const asker = new Announcements(connection, gateways as never, follower, { warn: vi.fn() } as never);
+  const asker = announcing(connection, { others });
   onTestFinished(() => connection.close());
   const answers = await Promise.all([
     asker.idle("q", 1_000),
@@ -47,4 +53,34 @@ it.each([
   ]);
   asker.close(true);
   expect(answers).toEqual(expected);
+});
+
+it.each([
+  { greeting: "late", lostAt: -100, isComplete: false },
+  { greeting: "lost", lostAt: -100, isComplete: false },
+  { greeting: "lost", lostAt: -60_000, isComplete: true },
+  // The asker has seen this loss itself, and that the gateway has returned.
+  { greeting: "lost", lostAt: 3_000, isComplete: true },
+])("a gateway learns of a loss $lostAt ms from its start, with a $greeting greeting", async (row) => {
+  const connection = await connect({ servers: (await startNats()).url });
+  onTestFinished(() => connection.close());
+  let now = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
+  onTestFinished(() => clock.mockRestore());
+  const startPeer = () =>
+    announcing(connection, { own: ["peer"], absent: (ms) => (now - ms < row.lostAt ? ["lost"] : []) });
+  const peer = row.greeting === "late" ? startPeer() : undefined;
+  const asker = announcing(connection, { others: ["peer"] });
+  await connection.flush();
+  now = 4_000;
+  if (peer === undefined) {
+    const greet = vi.spyOn(Announcements.prototype, "greet").mockReturnValue();
+    startPeer();
+    greet.mockRestore();
+  } else peer.close(true);
+  await connection.flush();
+  expect(await asker.held({ queue: "q", sequences: [1] }, { graceMs: 25_000 })).toEqual({
+    held: [],
+    isComplete: row.isComplete,
+  });
 });

@@ -57,7 +57,7 @@ interface Sender {
   readonly from: string;
   /** See {@link Gateways.own}. Earlier releases do not name their leases. */
   readonly leases?: readonly string[];
-  /** In a greeting and its answer: how long ago a gateway was lost whose locks may still last. */
+  /** In a greeting, its answer, and the answer to a {@link HoldersQuery}: how long ago a gateway was lost whose locks may still last. */
   readonly lostMsAgo?: number | undefined;
 }
 
@@ -109,6 +109,8 @@ export interface Follower {
 }
 
 const SUBJECT = "amqp-sb-changed";
+/** Stands for a question's number in the reply subject of a greeting. */
+const GREETING = "0";
 /** A replica's own requests to NATS take no longer. */
 const REPLY_TIMEOUT_MS = 2_500;
 /** A gateway that has not answered by then is asked whether it serves this stream at all. */
@@ -139,6 +141,7 @@ export class Announcements {
   #isClosed = false;
   readonly #unfollow: () => void;
   #greetings = 0;
+  #greetedAt = 0;
   readonly #inbox: string = createInbox();
   readonly #waiting: Map<string, Waiting> = new Map<string, Waiting>();
   readonly #follower: Follower;
@@ -176,6 +179,7 @@ export class Announcements {
 
   get #lostMsAgo(): number | undefined {
     const earlierMs = performance.now() - this.#earlierLossAt;
+    if (earlierMs >= MAX_GRACE_MS && !this.hasLostGateway(MAX_GRACE_MS)) return undefined;
     for (let ms = 0; ms < MAX_GRACE_MS; ms += LOSS_PRECISION_MS)
       if (earlierMs < ms + LOSS_PRECISION_MS || this.hasLostGateway(ms + LOSS_PRECISION_MS)) return ms;
     return undefined;
@@ -187,7 +191,8 @@ export class Announcements {
 
   /** Tells the others to await this gateway's answers. */
   greet(): void {
-    this.#say({ from: this.#id, says: "here", lostMsAgo: this.#lostMsAgo }, `${this.#inbox}.0`);
+    this.#greetedAt = performance.now();
+    this.#say({ from: this.#id, says: "here", lostMsAgo: this.#lostMsAgo }, `${this.#inbox}.${GREETING}`);
   }
 
   /** Resolves when every other gateway has applied the change, or has lost its lease. */
@@ -230,7 +235,9 @@ export class Announcements {
 
   /** The sequences that other replicas hold. */
   async held(holders: HoldersQuery, terms: QuestionTerms): Promise<HeldSequences> {
+    const askedAt = performance.now();
     const { answers, isComplete } = await this.#ask({ from: this.#id, says: "holders", holders }, terms);
+    for (const answer of answers) this.#learnLoss(answer, askedAt);
     const knowsAll = performance.now() - this.#earlierLossAt >= terms.graceMs;
     return { held: answers.flatMap(({ held }) => held ?? []), isComplete: isComplete && knowsAll };
   }
@@ -308,9 +315,14 @@ export class Announcements {
     leases.add(lease);
   }
 
-  #expect({ leases = this.#gateways.others, lostMsAgo }: Sender): void {
-    const lostAt = performance.now() - (lostMsAgo ?? Number.POSITIVE_INFINITY);
-    if (lostAt < this.#startedAt + LOSS_PRECISION_MS) this.#earlierLossAt = Math.max(this.#earlierLossAt, lostAt);
+  /** Records a reported loss that may precede this gateway's start. The report was written between `askedAt` and now. */
+  #learnLoss({ lostMsAgo }: Sender, askedAt: number): void {
+    const startedBy = this.#startedAt + LOSS_PRECISION_MS;
+    if (lostMsAgo === undefined || askedAt - lostMsAgo >= startedBy) return;
+    this.#earlierLossAt = Math.max(this.#earlierLossAt, Math.min(performance.now() - lostMsAgo, startedBy));
+  }
+
+  #expect({ leases = this.#gateways.others }: Sender): void {
     for (const lease of leases) {
       this.#excused.delete(lease);
       this.#silent.delete(lease);
@@ -338,6 +350,7 @@ export class Announcements {
     }
     if (says === "here") this.#greetings++;
     this.#expect(announcement);
+    this.#learnLoss(announcement, performance.now());
     if (says === "changed" && leases === undefined) await this.#follower.changed(path);
     const idle = says === "idle" && path !== undefined ? this.#idleHere(path, announcement) : undefined;
     const isKept = says === "idle" && path !== undefined ? this.#follower.isKept?.(path) : undefined;
@@ -357,14 +370,16 @@ export class Announcements {
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
     const answer: Answer = { from: this.#id, settled, held, isKept, accessedAt, ...(idle !== undefined && { idle }) };
-    const lostMsAgo = says === "here" ? this.#lostMsAgo : undefined;
+    const lostMsAgo = says === "here" || says === "holders" ? this.#lostMsAgo : undefined;
     message.respond(JSON.stringify({ ...answer, lostMsAgo, leases: this.#gateways.own }));
   }
 
   #answered(message: Msg): void {
     const answer = parse<Answer>(message);
     this.#expect(answer);
-    const waiting = this.#waiting.get(message.subject.slice(this.#inbox.length + 1));
+    const number = message.subject.slice(this.#inbox.length + 1);
+    if (number === GREETING) this.#learnLoss(answer, this.#greetedAt);
+    const waiting = this.#waiting.get(number);
     waiting?.answers.push(answer);
     waiting?.check();
   }
