@@ -17,7 +17,9 @@ const notFast = [...defaultExclude, SLOW];
 
 /** The packages' part of `npm test`. Most of their other files start servers, and belong to `npm run test:integration`. */
 const QUICK_PACKAGES = [
-  "packages/{codec,codec10,engine10,selector,translator,util,jetstream,protocols,admin,embedded-nats}/test/**/*",
+  "packages/{codec,codec10,engine10,selector,translator,util,jetstream,protocols,embedded-nats}/test/**/*",
+  "packages/admin/test/{admission,imports}/*",
+  "packages/admin/test/!(backup|large-definitions|measuring)",
   "packages/topology/test/{cache,manifest}",
   "packages/core/test/{rules,retention,util}/*",
   "packages/core/test/{reader,queue/checkpoint}",
