@@ -24,7 +24,7 @@ let port = 0;
 let client: ServiceBusClient;
 
 beforeAll(async () => {
-  const short = { LockDuration: "PT1S", MaxDeliveryCount: 2 };
+  const short = { LockDuration: "PT3S", MaxDeliveryCount: 2 };
   const expiring = { DefaultMessageTimeToLive: "PT1S", DeadLetteringOnMessageExpiration: true };
   ({ port } = await startNamespace(
     [
