@@ -262,9 +262,9 @@ export class Sorter {
         exact.add(filter);
         exchanges.add(widenToExchange(filter, owner.topology.root));
       }
+      if (exchanges.size > MAX_LANE_FILTERS) return undefined;
     }
-    const filters = [exact, exchanges].find(({ size }) => size <= MAX_LANE_FILTERS);
-    return filters && antichain(filters);
+    return antichain(exact.size <= MAX_LANE_FILTERS ? exact : exchanges);
   }
 
   #skipOthers(lane: Lane<Feed>): void {
