@@ -37,6 +37,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "queue/step-pace.ts": { STEPS_PER_TURN: [1, 3] },
   "src/slices.ts": { SLICE_ITEMS: [1, 2, 3] },
   "owner/dying-entries.ts": { MAX_ATTEMPTS: [1, 3] },
+  "consumer/nak-window.ts": { MAX_LISTED: [1, 3] },
   "owner/evicted.ts": { BATCH_MESSAGES: [1, 2] },
   "state/idle-bodies.ts": { MAX_KEPT_BODY_BYTES: [0], IDLE_MS: [1] },
   "state/recent-acks.ts": { MIN_REMEMBERED: [] },

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { Delivery } from "../../src/ports/message.ts";
 import { Ledger } from "../../src/queue/state/ledger.ts";
-import { Client } from "./client.ts";
+import { Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";
 
@@ -36,4 +37,40 @@ it("spreads a large requeue and the purge of its messages over several turns of 
     await until(() => counts.reduce((sum, each) => sum + each, 0) === COUNT);
     expect(Math.max(...counts)).toBeLessThan(10_000);
   }
+});
+
+/** Returns a function that counts the NAKs since the requeue. */
+async function requeueAll() {
+  const client = new Client(COUNT);
+  const subscription = stage.subscribe(client);
+  await stage.publish(COUNT);
+  await until(() => client.got.length === COUNT);
+  subscription.cancel();
+  const settle = vi.spyOn(stage.site.js, "settle");
+  onTestFinished(() => settle.mockRestore());
+  requeue(client.got);
+  return () => settle.mock.calls.filter(([, how]) => how === "nak").length;
+}
+
+it("purges requeued messages without listing them all for redelivery in NATS, which takes quadratic time", async () => {
+  const naks = await requeueAll();
+  expect(await stage.cursor.purge()).toBe(COUNT);
+  expect(naks()).toBeLessThan(COUNT / 2);
+  expect(await stage.site.js.consumerState(stage.name)).toMatchObject({ ackPending: 0 });
+});
+
+it("sends the delayed NAKs as messages leave, and keeps the order", async () => {
+  const naks = await requeueAll();
+  const received: Delivery[] = [];
+  while (received.length < COUNT) {
+    const client = new Client(1_000);
+    const subscription = stage.subscribe(client);
+    await until(() => client.got.length === 1_000);
+    subscription.cancel();
+    for (const delivery of client.got) delivery.settle("complete");
+    received.push(...client.got);
+  }
+  expect(received.map(numberOf)).toEqual(numbers(COUNT));
+  expect(received.every(({ redelivered }) => redelivered)).toBe(true);
+  expect(naks()).toBe(COUNT);
 });

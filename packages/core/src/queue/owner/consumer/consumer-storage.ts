@@ -2,6 +2,7 @@
  * Connects one level of the state to its JetStream consumer: one pull for what the state demands, and a takeover whenever the
  * consumer may have delivered a message that did not arrive.
  */
+
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Range } from "../../../ports/checkpoint.ts";
 import {
@@ -22,6 +23,7 @@ import { Membership } from "../membership.ts";
 import type { LevelStorage, QueueParts } from "../storage.ts";
 import type { StreamEnd } from "../stream-end.ts";
 import { ConsumerCount } from "./consumer-count.ts";
+import { NakWindow } from "./nak-window.ts";
 import { PendingCount } from "./pending-count.ts";
 import { Replay } from "./replay.ts";
 import { sendDeferred, Takeover } from "./takeover.ts";
@@ -69,6 +71,7 @@ export class ConsumerStorage implements LevelStorage {
   readonly #replay: Replay;
   readonly #count: ConsumerCount;
   readonly #status: TaskStatus;
+  readonly #naks: NakWindow = new NakWindow();
   #pull: Pull | undefined;
   #outstanding = 0;
   #isSyncing: boolean = false;
@@ -109,6 +112,7 @@ export class ConsumerStorage implements LevelStorage {
     const { state, jetstream } = this.#parts;
     const { level } = this;
     loadEvicted(this.#parts, this);
+    this.#naks.release(this.#nakIfReady);
     const count = state.startPull(level, this.#outstanding, now);
     if (count === 0) return;
     this.#outstanding += count;
@@ -128,8 +132,15 @@ export class ConsumerStorage implements LevelStorage {
     this.#pull.request(count, /* wait */ true);
   }
 
-  settle({ ackSubject }: Entry, how: Settlement): void {
+  readonly #nakIfReady = (sequence: number): void => {
+    const entry = this.#parts.state.ledger.entries.get(sequence);
+    if (entry?.isReady === true) this.settle(entry, "nak");
+  };
+
+  settle({ ackSubject, sequence }: Entry, how: Settlement): void {
     if (ackSubject === undefined) return;
+    if (how !== "nak") this.#naks.remove(sequence);
+    else if (!this.#naks.admit(sequence)) return;
     this.#sent++;
     // The next takeover repeats an acknowledgement that cannot be sent.
     if (this.#parts.isActive()) this.#parts.jetstream.settle(ackSubject, how);
@@ -305,6 +316,7 @@ export class ConsumerStorage implements LevelStorage {
   #arrived(message: PulledMessage): void {
     if (this.#parts.hasEnded()) return;
     this.arrivals++;
+    this.#naks.remove(message.sequence);
     const entry = this.#parts.state.arrived(this.level, message, this.membership.holds(message));
     if (entry?.isUndecided === true) this.membership.decide(entry, message.subject);
     this.#parts.changed();
@@ -396,6 +408,7 @@ export class ConsumerStorage implements LevelStorage {
     this.#deliverySequence = state.deliveredSequence;
     this.#proved = this.#sent;
     this.#parts.state.takeoverCompleted(level, state);
+    this.#naks.prune((sequence) => this.#parts.state.ledger.entries.has(sequence));
     this.#sent += level.deferred.length;
     sendDeferred(this.#parts, level);
   }
