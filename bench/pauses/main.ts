@@ -75,8 +75,12 @@ async function measure({ run }: Scenario, size: number): Promise<void> {
     await stage.start();
     await run(stage, size);
   } catch (error) {
-    printRow([`${run.name} failed: ${error}`, size]);
-    process.exitCode = 1;
+    const needsProfile = values.hip === true && `${error}`.includes("AMQP_PROFILE=rabbitmq");
+    printRow([
+      needsProfile ? `${run.name}: further rows need the RabbitMQ profile` : `${run.name} failed: ${error}`,
+      size,
+    ]);
+    if (!needsProfile) process.exitCode = 1;
   } finally {
     await stage.stop();
     await releaseAll();

@@ -3,9 +3,12 @@
  * renewed in between. Small work runs at once. All users of an instance share its budget, and take turns.
  */
 import { Fifo } from "./fifo.ts";
+import { atMost } from "./wait.ts";
 
 /** An item is a message, which takes some microseconds. A larger slice lengthens the pause of other clients, and saves few turns. */
 const SLICE_ITEMS = 4_096;
+/** A hold delays the work of all users, so a silent receiver must not prolong it. */
+const MAX_HOLD_MS = 250;
 
 /** The cost of an item that is a whole queue, binding or consumer, in messages. */
 export const OBJECT_COST = 16;
@@ -15,6 +18,8 @@ export class Slices {
   readonly #waiting: Fifo<() => void> = new Fifo();
   #spent = 0;
   #isScheduled: boolean = false;
+  /** A hold ends only with a slice, so that a series of holds cannot starve the work. */
+  #hold: "none" | "waiting" | "ending" = "none";
 
   /** Counts one item. Returns false if this slice is full: the caller then stops, and continues with {@link later}. */
   admit(cost: number = 1): boolean {
@@ -33,6 +38,16 @@ export class Slices {
   later(task: () => void): void {
     this.#waiting.push(task);
     this.#schedule();
+  }
+
+  /** Delays the next slice until the receiver of the work has caught up. `catchUp` is not called during another hold. */
+  hold(catchUp: () => Promise<unknown>): void {
+    if (this.#hold !== "none") return;
+    this.#hold = "waiting";
+    void atMost(MAX_HOLD_MS, catchUp()).then(() => {
+      this.#hold = "ending";
+      this.#schedule();
+    });
   }
 
   /** Runs a generator to its end, and begins at once. Each of its steps is an item. */
@@ -72,13 +87,15 @@ export class Slices {
 
   readonly #turn = (): void => {
     this.#spent = 0;
+    if (this.#hold === "ending") this.#hold = "none";
+    const due = this.#hold === "waiting" ? 0 : this.#waiting.length;
     try {
-      for (let left = this.#waiting.length; left > 0 && this.#spent < SLICE_ITEMS; left--) this.#waiting.shift()?.();
+      for (let left = due; left > 0 && this.#spent < SLICE_ITEMS; left--) this.#waiting.shift()?.();
     } finally {
       // New work gets a budget of its own, so that it does not wait behind long work.
       this.#spent = 0;
       this.#isScheduled = false;
-      if (this.#waiting.length > 0) this.#schedule();
+      if (this.#waiting.length > 0 && this.#hold !== "waiting") this.#schedule();
     }
   };
 }

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { Slices } from "../src/slices.ts";
 import { nextTurn } from "../src/wait.ts";
 
@@ -29,4 +29,37 @@ it("rejects the job that throws in a later slice, and completes the others", asy
   const other = slices.map(LONG, String);
   await expect(failing).rejects.toThrow("failed");
   expect((await other).length).toBe(LONG.length);
+});
+
+it.each(["resolve", "reject", "silence"] as const)("holds long work, but no short work, until a %s", async (end) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const slices = new Slices();
+  const receiver = { ...Promise.withResolvers<void>(), silence: () => vi.advanceTimersByTime(1_000) };
+  let visits = 0;
+  const job = slices.forEach(LONG, () => visits++);
+  slices.hold(() => receiver.promise);
+  const before = visits;
+  for (let turn = 0; turn < 3; turn++) {
+    await nextTurn();
+    expect(slices.admit()).toBe(true);
+  }
+  expect(visits).toBe(before);
+  receiver[end]();
+  await job;
+  expect(visits).toBe(LONG.length);
+});
+
+it("advances between holds that follow each other at once", async () => {
+  const slices = new Slices();
+  let visits = 0;
+  void slices.forEach(LONG, () => visits++);
+  for (let turn = 0; turn < 100; turn++) {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    slices.hold(() => promise);
+    await nextTurn();
+    resolve();
+    for (let tick = 0; tick < 20; tick++) await undefined;
+  }
+  expect(visits).toBe(LONG.length);
 });

@@ -51,6 +51,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "commit-replayed": [["consumer/replay.ts", "progress.learnSettled([...committed]);", ""]],
   "void-ack": [["channel/ack-proof.ts", 'if (lapse === "void")', "if (false)"]],
   "conversion-behind": [["leader/conversion.ts", "if (!isCaughtUp)", "if (false)"]],
+  "takeover-timeout": [["owner/owner.ts", "now - quietSince", "now - startedAt"]],
   "held-unreached": [["consumer/takeover.ts", "mustReach ||", ""]],
   "binding-unannounced": [["leader/bindings.ts", "await this.#announceOpening(", "void ("]],
   "doubt-displaces": [["reader/allowance.ts", "dropHeadLimit(state.policy) !== undefined", "false"]],

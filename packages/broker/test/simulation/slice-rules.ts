@@ -1,6 +1,6 @@
 // Work that is cut into slices, and what a gateway reads for idle queues. A scenario's name begins with its fault in planted.ts.
 import { deepStrictEqual, ok } from "node:assert";
-import type { Received } from "./client.ts";
+import { Client, type Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import type { Site } from "./site.ts";
 import { setLimit } from "./source.ts";
@@ -47,6 +47,22 @@ export const SLICE_RULES: Readonly<Record<string, () => Promise<void>>> = {
       received,
       held.map(({ seen }) => seen.id),
     );
+  },
+
+  "takeover-timeout: an operation waits for as long as a takeover advances": async () => {
+    setLimit("consumer/takeover.ts FETCH_MESSAGES", 1);
+    const { site, leader, follower, handle } = await prepare({}, { profile: "hip" });
+    await handle("h".repeat(150));
+    follower.kill();
+    const count = new Client(site, leader).count("work");
+    const slowDown = async () => {
+      for (let step = 0; step < 150; step++) {
+        leader.link.delivering.holdBack(400);
+        await sleep(400);
+      }
+    };
+    const [ready] = await Promise.all([count, slowDown()]);
+    deepStrictEqual(ready, 150);
   },
 
   "slice-unproved: a count waits for sliced acknowledgements, which then survive a crash": async () => {

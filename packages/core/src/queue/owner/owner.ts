@@ -452,13 +452,15 @@ export class Owner {
   async #serving(): Promise<void> {
     const { conditions, clock, jetstream } = this.#parts;
     const name = shownName(this.#queue);
-    const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
+    const startedAt = clock.elapsed();
     const repairWaitMs = jetstream.isClustered ? CLUSTER_REPAIR_WAIT_MS : REPAIR_WAIT_MS;
     while (!this.#isServing) {
       const now = clock.elapsed();
       if (this.#ordered.some(({ missingSince = now }) => now - missingSince > repairWaitMs))
         throw new ConsumerMissing(`queue '${name}' cannot be read: its consumer is missing in JetStream`);
-      if (this.#hasEnded || now > deadline)
+      // JetStream needs about a minute to redeliver a million unacknowledged messages.
+      const quietSince = Math.max(startedAt, ...this.#ordered.flatMap(({ advancedAt }) => advancedAt ?? []));
+      if (this.#hasEnded || now - quietSince > jetstream.outageTimeoutMs)
         throw new JetStreamUnavailable(`queue '${name}' cannot be read: JetStream is unavailable`);
       await conditions.until(() => this.#isServing || this.#hasEnded, REPAIR_WAIT_MS / 4);
     }

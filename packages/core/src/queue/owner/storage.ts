@@ -64,6 +64,8 @@ export interface LevelStorage {
   readonly hasInherited: boolean;
   /** By the monotonic clock: since when it has waited for the leader to repair it. */
   readonly missingSince: number | undefined;
+  /** By the monotonic clock: when a takeover last got further than its earlier attempts. */
+  readonly advancedAt?: number;
   /** How far it has read, for `Handover.levels`. */
   readonly mark: number | undefined;
   /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted. */

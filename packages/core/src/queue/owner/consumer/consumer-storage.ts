@@ -35,6 +35,8 @@ const TRANSIT_MS = 500;
 const FIRST_AUDIT_TICKS = 3;
 const AUDIT_INTERVAL_TICKS = 30;
 
+/** After so many, sliced work waits for JetStream. Otherwise the pulls of other queues would wait behind a flood of settlements. */
+const PACED_SETTLEMENTS = 4_096;
 const COUNTED_MESSAGES = 64;
 /** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
@@ -66,6 +68,9 @@ export class ConsumerStorage implements LevelStorage {
   pendingAt: number = Number.NEGATIVE_INFINITY;
   /** By the monotonic clock: since when the consumer is missing. */
   missingSince: number | undefined;
+  advancedAt: number = Number.NEGATIVE_INFINITY;
+  /** The most steps of any attempt since the last complete takeover. */
+  #mostSteps = 0;
   readonly #parts: QueueParts;
   readonly #steps: OwnerSteps;
   readonly #replay: Replay;
@@ -143,8 +148,14 @@ export class ConsumerStorage implements LevelStorage {
     else if (!this.#naks.admit(sequence)) return;
     this.#sent++;
     // The next takeover repeats an acknowledgement that cannot be sent.
-    if (this.#parts.isActive()) this.#parts.jetstream.settle(ackSubject, how);
+    if (this.#parts.isActive()) this.#send(ackSubject, how);
     else if (this.level.isSynced) this.resync();
+  }
+
+  #send(ackSubject: string, how: Settlement): void {
+    const { jetstream, slices } = this.#parts;
+    jetstream.settle(ackSubject, how);
+    if (this.#sent % PACED_SETTLEMENTS === 0) slices.hold(() => jetstream.settled(this.level.name));
   }
 
   /** The stream also reports a read error as a missing message. A takeover brings the message again if it exists. */
@@ -374,9 +385,13 @@ export class ConsumerStorage implements LevelStorage {
 
   async #takeOver(faults: number, isRepaired: boolean): Promise<void> {
     const { level } = this;
+    let steps = 0;
     const check = (): void => {
       if (faults !== this.faults || !this.#parts.isActive())
         throw new JetStreamUnavailable("a takeover was interrupted");
+      if (++steps <= this.#mostSteps) return;
+      this.#mostSteps = steps;
+      this.advancedAt = this.#parts.clock.elapsed();
     };
     check();
     // A server has restarted while this takeover waited for its turn.
@@ -407,6 +422,7 @@ export class ConsumerStorage implements LevelStorage {
     this.membership.forget();
     this.#deliverySequence = state.deliveredSequence;
     this.#proved = this.#sent;
+    this.#mostSteps = 0;
     this.#parts.state.takeoverCompleted(level, state);
     this.#naks.prune((sequence) => this.#parts.state.ledger.entries.has(sequence));
     this.#sent += level.deferred.length;
