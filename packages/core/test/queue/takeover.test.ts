@@ -8,10 +8,10 @@ import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
 const clock = { after: (_: number, task: () => void) => setImmediate(task) };
 
 describe("the takeover of a consumer that has delivered 3 to 5", () => {
-  function stage({ acks = [] as number[], known = [] as number[], fields = {}, reason = "empty" } = {}) {
-    const unacked = new Set([3, 4, 5]);
+  function stage({ acks = [] as number[], known = [] as number[], fields = {}, reason = "empty", last = 5 } = {}) {
+    const unacked = new Set(Array.from({ length: last - 2 }, (_, index) => index + 3));
     const requeued: number[] = [];
-    const state = { ackFloor: 2, delivered: 5, deliveredSequence: 5, filters: ["own"] };
+    const state = { ackFloor: 2, delivered: last, deliveredSequence: last, filters: ["own"] };
     const entries = new Map(known.map((sequence) => [sequence, { sequence, ackSubject: "ack" }]));
     const jetstream = {
       consumerState: vi.fn(async (): Promise<object | undefined> => ({ ...state, ackPending: unacked.size })),
@@ -47,7 +47,7 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
       ...fields,
     };
     const arrived = (entry: { sequence: number; ackSubject: string }) => entries.set(entry.sequence, entry);
-    const steps = { check: vi.fn(), began: vi.fn(), mayRequeue: vi.fn(), arrived };
+    const steps = { check: vi.fn(), began: vi.fn(), mayRequeue: vi.fn(), arrived, findRepeats: async () => [] };
     return {
       jetstream,
       steps,
@@ -70,6 +70,33 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
     expect(await run()).toMatchObject({ undeliverable: 0 });
     expect([...new Set(jetstream.ackOrphan.mock.calls.map(([, sequence]) => sequence))]).toEqual(acked);
     expect(jetstream.nakOrphan.mock.calls).toEqual(naked.map((sequence) => ["q", sequence, 6]));
+  });
+
+  it("naks each of 30,000 messages about once, although purges keep cancelling naks", async () => {
+    const { jetstream, requeued, entries, run } = stage({ last: 30_002 });
+    let batches = 0;
+    jetstream.settled.mockImplementation(async () => {
+      if (++batches % 4 === 0) requeued.length = 0;
+      return true;
+    });
+    expect(await run()).toMatchObject({ undeliverable: 0 });
+    expect(entries.size).toBe(30_000);
+    expect(jetstream.nakOrphan.mock.calls.length).toBeLessThanOrEqual(45_000);
+  });
+
+  it("sends 30,000 deferred settlements and their repeats in batches", async () => {
+    const acks = Array.from({ length: 30_000 }, (_, index) => index + 3);
+    const deferred = acks.map((sequence) => ({ entry: { sequence }, how: "ack" }));
+    const fields = { deferred, takeDeferred: (most = deferred.length) => deferred.splice(0, most) };
+    const { jetstream, run } = stage({ last: 30_002, acks, fields });
+    const batches: number[] = [];
+    jetstream.settled.mockImplementation(async () => {
+      batches.push(jetstream.ackOrphan.mock.calls.length);
+      jetstream.ackOrphan.mockClear();
+      return true;
+    });
+    expect(await run()).toMatchObject({ ackPending: 0 });
+    expect(Math.max(...batches)).toBeLessThanOrEqual(10_000);
   });
 
   it("repeats acknowledgements that may be lost", async () => {

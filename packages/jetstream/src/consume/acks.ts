@@ -56,8 +56,14 @@ export class Acks {
     } else wire.settle(token, how === "term" ? TERM : PROGRESS);
   }
 
+  /**
+   * Settles a delivery that this process has not received. A nak is plain, and a restart may forget it: a delayed nak of a message
+   * that is requeued already takes time in proportion to all requeued messages.
+   */
   settleOrphan(consumer: string, sequence: number, deliverySequence: number, how: Settlement): void {
-    this.settle(toAckSubject(this.#stream.name, consumer, sequence, deliverySequence), how);
+    const token = toAckSubject(this.#stream.name, consumer, sequence, deliverySequence);
+    if (how === "nak" && this.#connection.isUp) this.#connection.wire.settle(token, NAK);
+    else this.settle(token, how);
   }
 
   /**

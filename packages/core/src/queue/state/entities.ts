@@ -81,7 +81,7 @@ export class Level {
   /** Those messages lie at or below this sequence, and have no entries. */
   unknownUpTo: number = 0;
   /** Settled while it was not synced. */
-  deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
+  readonly deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
   /** The highest sequence that JetStream has delivered. */
   position: number = 0;
   /** A rebuilt consumer delivers settled messages up to this sequence again. */
@@ -172,10 +172,8 @@ export class Level {
     this.reserved += count;
   }
 
-  takeDeferred(): Level["deferred"] {
-    const { deferred } = this;
-    this.deferred = [];
-    return deferred;
+  takeDeferred(most: number = Number.POSITIVE_INFINITY): Level["deferred"] {
+    return this.deferred.splice(0, most);
   }
 }
 

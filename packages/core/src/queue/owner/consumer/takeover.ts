@@ -11,13 +11,13 @@ import type { Entry, Level } from "../../state/view.ts";
 import type { OwnerParts } from "../parts.ts";
 
 const FETCH_MESSAGES = 1_000;
-/** Naks after which JetStream's answer is awaited. */
-const NAK_BATCH = 5_000;
+/** Settlements after which JetStream's answer is awaited. */
+const BATCH_SETTLEMENTS = 5_000;
 /** A rebuilt consumer delivers the whole history again, which must not be read into memory. */
 const MAX_FORGOTTEN_ENTRIES = 10_000;
 
 export interface TakeoverSteps {
-  /** Throws if the takeover has to begin again. */
+  /** Called before each step. Throws if the takeover has to begin again. */
   check(): void;
   /** Gets the first state, before any message has been pulled. */
   began(state: ConsumerState): Promise<void>;
@@ -92,7 +92,7 @@ export class Takeover {
     return {
       ...state,
       isBehind: (mustReach || ledger.entries.size < maxEntries) && (await this.#hasForgotten(state)),
-      missing: state.ackPending - this.#known(state).size,
+      missing: state.ackPending - this.#known(state).length,
       hasAbsent: lacksDelivery(state.ackFloor, state.delivered),
       wasUndisturbed: state.deliveredSequence === this.#expectedSequence,
     };
@@ -107,19 +107,42 @@ export class Takeover {
   }
 
   /** JetStream ignores the acknowledgements that it has already. */
-  async #acknowledgeAgain({ ackFloor, delivered }: ConsumerState): Promise<ConsumerState> {
-    const { jetstream, acks } = this.#parts;
-    const { name } = this.#level;
+  async #acknowledgeAgain(state: ConsumerState): Promise<ConsumerState> {
+    const { jetstream } = this.#parts;
+    const level = this.#level;
+    const repeated = new Set<number>();
+    let isPrompt: boolean;
     do {
+      isPrompt = true;
       this.#steps.check();
-      sendDeferred(this.#parts, this.#level);
-      for (const sequence of new Set(acks.all))
-        if (sequence > ackFloor && sequence <= delivered) {
-          jetstream.ackOrphan(name, sequence, 1);
-          this.#acknowledged.add(sequence);
-        }
-    } while (!(await jetstream.settled(name)));
+      for (const _batch of this.#sendAcknowledgements(state, repeated)) {
+        isPrompt = await jetstream.settled(level.name);
+        if (!isPrompt) break;
+        this.#steps.check();
+      }
+      if (!isPrompt) repeated.clear();
+      // The settlements that remain deferred are sent all at once when the takeover ends.
+    } while (!isPrompt || level.deferred.length > BATCH_SETTLEMENTS);
     return await this.#readState();
+  }
+
+  /** Sends the deferred settlements, and the recent acknowledgements that are not yet in `repeated`. Yields after each batch. */
+  *#sendAcknowledgements({ ackFloor, delivered }: ConsumerState, repeated: Set<number>): Generator<void> {
+    const { jetstream, acks } = this.#parts;
+    const level = this.#level;
+    while (level.deferred.length > BATCH_SETTLEMENTS) {
+      sendDeferred(this.#parts, level, BATCH_SETTLEMENTS);
+      yield;
+    }
+    sendDeferred(this.#parts, level);
+    for (const sequence of [...acks.all]) {
+      if (sequence <= ackFloor || sequence > delivered || repeated.has(sequence)) continue;
+      jetstream.ackOrphan(level.name, sequence, 1);
+      this.#acknowledged.add(sequence);
+      repeated.add(sequence);
+      if (repeated.size % BATCH_SETTLEMENTS === 0) yield;
+    }
+    yield;
   }
 
   /** A server that was killed does not know its latest deliveries, and ignores their acknowledgements until it has made them again. */
@@ -128,37 +151,41 @@ export class Takeover {
   }
 
   /** The sequences that the state certainly counts as unacknowledged. */
-  #known({ delivered }: ConsumerState): ReadonlySet<number> {
-    const level = this.#level;
-    const known = new Set<number>();
-    const add = ({ ackSubject, sequence }: Entry): void => {
-      const isCounted = ackSubject !== undefined && sequence <= delivered && !this.#acknowledged.has(sequence);
-      if (isCounted) known.add(sequence);
-    };
-    for (const entry of this.#parts.state.ledger.entriesOf(level)) add(entry);
-    for (const { entry } of level.deferred) add(entry);
-    return known;
+  #known({ delivered }: ConsumerState): readonly number[] {
+    const { ledger } = this.#parts.state;
+    const counted = (entries: readonly Entry[]): number[] =>
+      entries
+        .filter(({ ackSubject, sequence }) => ackSubject !== undefined && sequence <= delivered)
+        .map(({ sequence }) => sequence)
+        .filter((sequence) => !this.#acknowledged.has(sequence));
+    const deferred = new Set(counted(this.#level.deferred.map(({ entry }) => entry)));
+    return counted(ledger.entriesOf(this.#level))
+      .filter((sequence) => !deferred.has(sequence))
+      .concat([...deferred]);
   }
 
   async #requeue(state: ConsumerState, { by, count }: Step & { kind: "requeue" }, attempt: number): Promise<void> {
     await this.#steps.mayRequeue();
     this.#steps.check();
-    const known = this.#known(state);
+    const known = new Set(this.#known(state));
     const hasExpired = by === "expiry" && (await this.#parts.peers.redeliver(this.#level.name, attempt));
-    if (!hasExpired) await this.#nakSpan(state, known);
-    // An expiry brings the known messages again, too.
-    let left = count;
-    let copies = hasExpired ? state.ackPending - count : 0;
-    while (left > 0) {
-      const messages = await this.#fetch(left + Math.max(0, copies), state.delivered);
-      if (messages === undefined) return;
-      const found = messages.filter(({ sequence }) => !known.has(sequence)).length;
-      left -= found;
-      copies -= messages.length - found;
+    const target = known.size + count;
+    if (!hasExpired) await this.#nakSpan(state, known, target);
+    // An expiry brings the known messages again, too. Many of them must not stay listed: see nak-window.ts.
+    let listed = hasExpired ? state.ackPending : target - known.size;
+    while (known.size < target || listed > BATCH_SETTLEMENTS) {
+      const fetched = await this.#fetch(Math.max(listed, target - known.size), state.delivered, known);
+      if (fetched === undefined) return;
+      listed -= fetched;
     }
   }
 
-  async #nakSpan({ ackFloor, delivered, deliveredSequence }: ConsumerState, known: ReadonlySet<number>): Promise<void> {
+  /**
+   * Naks the unknown sequences. While `known` is far from the size `target`, each batch is pulled at once, before a purge can
+   * cancel its naks.
+   */
+  async #nakSpan(state: ConsumerState, known: Set<number>, target: number): Promise<void> {
+    const { ackFloor, delivered, deliveredSequence } = state;
     const { jetstream } = this.#parts;
     const { name } = this.#level;
     for (let sequence = ackFloor + 1, sent = 0; sequence <= delivered; sequence++) {
@@ -166,16 +193,31 @@ export class Takeover {
       if (known.has(sequence)) continue;
       // JetStream ignores a consumer sequence up to its ack floor, which a purge can raise to the latest delivery.
       jetstream.nakOrphan(name, sequence, deliveredSequence + 1);
-      if (++sent % NAK_BATCH === 0) await jetstream.settled(name);
+      if (++sent % BATCH_SETTLEMENTS !== 0) continue;
+      await jetstream.settled(name);
+      if (target - known.size > BATCH_SETTLEMENTS) await this.#fetchBatch(delivered, known);
     }
     await jetstream.settled(name);
   }
 
-  /** Pulls up to `count` messages. Undefined if JetStream has no more messages up to that sequence. */
-  async #fetch(count: number, upTo: number): Promise<readonly PulledMessage[] | undefined> {
+  async #fetchBatch(upTo: number, known: Set<number>): Promise<void> {
+    let left = BATCH_SETTLEMENTS;
+    while (left > 0) {
+      const fetched = await this.#fetch(left, upTo, known);
+      if (fetched === undefined) return;
+      left -= fetched;
+    }
+  }
+
+  /**
+   * Pulls up to `count` messages, and adds those up to the sequence `upTo` to `known`. Returns their number, or undefined if
+   * JetStream has no more of them.
+   */
+  async #fetch(count: number, upTo: number, known?: Set<number>): Promise<number | undefined> {
     this.#steps.check();
     const arrived = (message: PulledMessage): void => {
       this.#expectedSequence++;
+      if (message.sequence <= upTo) known?.add(message.sequence);
       this.#steps.arrived(message);
     };
     const fetch = new Fetch<PulledMessage>((sink) => this.#parts.jetstream.openPull(this.#level.name, sink), arrived);
@@ -183,7 +225,7 @@ export class Takeover {
     for (const message of messages) arrived(message);
     await fetch.close();
     if (reason === "lost" || reason === "gone") this.#expectedSequence = Number.NaN;
-    return reason === undefined && messages.every(({ sequence }) => sequence <= upTo) ? messages : undefined;
+    return reason === undefined && messages.every(({ sequence }) => sequence <= upTo) ? messages.length : undefined;
   }
 
   async #readCommitted(): Promise<Recovered["committed"]> {
@@ -193,8 +235,8 @@ export class Takeover {
   }
 }
 
-export function sendDeferred({ jetstream }: OwnerParts, level: Level): void {
-  for (const { entry, how } of level.takeDeferred())
+export function sendDeferred({ jetstream }: OwnerParts, level: Level, most?: number): void {
+  for (const { entry, how } of level.takeDeferred(most))
     if (entry.ackSubject === undefined) jetstream.ackOrphan(level.name, entry.sequence, 1);
     else jetstream.settle(entry.ackSubject, how);
 }
