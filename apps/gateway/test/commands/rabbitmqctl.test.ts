@@ -80,6 +80,7 @@ describe.skipIf(process.platform === "win32")("rabbitmqctl", () => {
     ["change_password missing new", EXIT.noUser],
     ["clear_permissions missing", EXIT.noUser],
     ["clear_permissions plain -p missing", EXIT.unavailable],
+    ["clear_permissions admin -p missing", EXIT.unavailable],
     ["authenticate_user admin wrong", EXIT.data],
     ["delete_vhost missing", EXIT.data],
     ["purge_queue missing", EXIT.data],

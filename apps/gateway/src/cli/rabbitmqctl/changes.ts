@@ -140,7 +140,8 @@ async function grant({ vhost }: Options, ...[user, configure, write, read]: stri
 /** Rights that are absent already are no error, but a mistyped name is one. */
 async function revoke(user: string, vhost: string, route: string): Promise<void> {
   await findUser(user);
-  if ((await callIfFound(route)) === undefined) await call(at`GET vhosts/${vhost}/permissions`);
+  await call(at`GET vhosts/${vhost}/permissions`);
+  await callIfFound(route);
 }
 
 /** The API sets one limit at a time, so all are checked before the first. */
