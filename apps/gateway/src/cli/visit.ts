@@ -305,7 +305,9 @@ export async function manage<T>(
       const refusal =
         error instanceof Refused ? error.refusal : error instanceof ExplorerError ? error.cause : undefined;
       if (isRefusal(refusal)) throw new BootError(textIn(refusal, vhost), await suggestion(refusal, management));
-      throw error instanceof ExplorerError ? new BootError(textIn({ text: error.message }, vhost)) : error;
+      if (error instanceof BootError || error instanceof ExplorerError)
+        error.message = textIn({ text: error.message }, vhost);
+      throw error instanceof ExplorerError ? new BootError(error.message) : error;
     } finally {
       await management.close();
     }

@@ -70,6 +70,9 @@ export function localEndpoint(
     if (isRefusal(answer)) throw new Error(textIn(answer, vhost));
     return answer;
   };
+  const failInVhost = (error: Error): never => {
+    throw isRefusal(error.cause) ? new Error(textIn(error.cause, vhost), { cause: error.cause }) : error;
+  };
   const requireRoom = (kind: "queues" | "bindings"): void => {
     const lack = lackOfRoom(management, limits, kind, 1);
     if (lack !== undefined) throw new Error(lack);
@@ -92,10 +95,10 @@ export function localEndpoint(
       return name;
     },
     consume: async (queue, options, receiver) => {
-      cancel = await relay.consume(queue, options, receiver);
+      cancel = await relay.consume(queue, options, receiver).catch(failInVhost);
       if (isClosed) await cancel();
     },
-    store: (messages, stored) => relay.store(messages, stored),
+    store: (messages, stored) => relay.store(messages, stored).catch(failInVhost),
     close: async () => {
       isClosed = true;
       await cancel?.().catch(() => undefined);
