@@ -284,3 +284,41 @@ it("repairs a message behind more than 256 MiB, and leaves the others whole and 
   }
   expect(await channel.deleteQueue("deep")).toEqual({ messageCount: 220 });
 });
+
+it("applies the size limit to a new body, but not to one that is kept", async () => {
+  const limit = { AMQP_MAX_MESSAGE_SIZE: "2000" };
+  const { http, channel, gateway } = await startSite({ env: limit });
+  const run = (env: object, ...args: string[]) =>
+    start(args, { NATS_URL: gateway.natsUrl, ...env }, "x".repeat(2_001)).end;
+  for (const queue of ["parked", "work"]) await channel.assertQueue(queue);
+  await run({}, "publish", "", "parked");
+  const [{ sequence }] = await http.get("queues/%2F/parked/peek");
+  const edit = (fields: object) =>
+    http.ask("POST", "queues/%2F/parked/repair", { sequence, to_queue: "work", ...fields });
+  const reason = "message size 2001 is larger than the maximum (2000)";
+  expect(await edit({ payload: "y".repeat(2_001) })).toMatchObject({ status: 400, body: { reason } });
+  const command = ["queue", "repair", "parked", "--sequence", `${sequence}`, "--to", "work", "--body-file", "-"];
+  expect((await run(limit, ...command)).err).toContain(reason);
+  expect((await edit({ properties: { type: "fixed" } })).body).toMatchObject({ moved: 1 });
+});
+
+it("names the virtual host that refuses a line of publish --json, or a shovel", async () => {
+  const { http, gateway } = await startSite({ args: ["--profile", "rabbitmq"] });
+  await http.ask("PUT", "vhosts/shop");
+  await http.ask("PUT", "exchanges/shop/inner", { type: "direct", internal: true });
+  await http.ask("PUT", "queues/shop/source", {});
+  const message = { payload: "x", payload_encoding: "string", properties: {} };
+  const command = ["publish", "inner", "key", "--json", "--vhost", "shop"];
+  const { err } = await start(command, { NATS_URL: gateway.natsUrl }, JSON.stringify(message)).end;
+  const reason = "internal exchange 'inner' in vhost 'shop'";
+  expect.soft(err).toContain(reason);
+  await http.ask("POST", "exchanges/shop/amq.default/publish", { ...message, routing_key: "source" });
+  const value = {
+    "src-uri": "amqp:///shop",
+    "src-queue": "source",
+    "dest-uri": "amqp:///shop",
+    "dest-exchange": "inner",
+  };
+  await http.ask("PUT", "parameters/shovel/shop/blocked", { value });
+  await expect.poll(async () => JSON.stringify(await http.get("shovels/shop"))).toContain(reason);
+});

@@ -212,7 +212,7 @@ export const REFUSALS = {
   "message-too-large": {
     code: 311,
     scope: "channel",
-    text: "message size {wanted} is larger than the maximum ({present}, properties included)",
+    text: "message size {wanted} is larger than the maximum ({present})",
   },
   "properties-too-large": {
     code: 311,

@@ -22,7 +22,7 @@ import { toCount } from "./count.ts";
 import { payloadToJson } from "./message-lines.ts";
 import { formatFacts, formatMessage } from "./messages.ts";
 import { escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
-import { addPlace, manage, stoppable, visitEntities } from "./visit.ts";
+import { addPlace, manage, readMessageLimit, stoppable, visitEntities } from "./visit.ts";
 
 interface Options extends Omit<MessageSelection, "sequences"> {
   readonly sequence?: readonly number[];
@@ -216,7 +216,8 @@ async function explore(
     });
   }
   if ((state ?? session) !== undefined) throw new BootError("--state and --session need --servicebus");
-  await manage(command, machine, (management) => use(management.explore(queue)));
+  const limits = readMessageLimit(command, machine);
+  await manage(command, machine, (management) => use(management.explore(queue, limits)));
 }
 
 async function peek(explorer: QueueExplorer, options: Options, queue: string, signal: AbortSignal): Promise<void> {

@@ -210,6 +210,6 @@ export function checkSize(
   const { maxMessageSize } = virtualHost;
   const size = bodyLength + virtualHost.encodedSize(propertiesLength);
   return size > maxMessageSize
-    ? refuse("message-too-large", { wanted: `${size}`, present: `${maxMessageSize}` })
+    ? refuse("message-too-large", { wanted: `${size}`, present: `${maxMessageSize}, properties included` })
     : undefined;
 }

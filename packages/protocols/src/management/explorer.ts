@@ -84,12 +84,15 @@ export class AmqpQueueExplorer implements QueueExplorer {
   readonly #client: Client;
   readonly #queue: string;
   readonly #gate: PublishGate;
+  /** Checks what an edit supplies, as a client's publish. */
+  readonly #editGate: PublishGate;
 
-  constructor(virtualHost: VirtualHost, client: Client, queue: string) {
+  constructor(virtualHost: VirtualHost, client: Client, queue: string, maxBodyBytes?: number) {
     this.#virtualHost = virtualHost;
     this.#client = client;
     this.#queue = queue;
     this.#gate = new PublishGate({ source: "move", virtualHost, client });
+    this.#editGate = new PublishGate({ source: "client", virtualHost, client, maxBodyBytes });
   }
 
   async *scan({ looping, sequences }: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
@@ -360,12 +363,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
     const edited = editing(() => applyEdit(delivery, edit));
     const { properties } = contentOf(edited);
     // Consumers trust that the named user wrote the content.
-    const refusal = this.#gate.checkProperties(properties);
+    const refusal = this.#editGate.checkProperties(properties);
     if (refusal?.name === "foreign-user") {
       const userId = peekProperty(properties, "userId");
       throw new ExplorerError("forbidden", `an edited message cannot keep the user_id '${userId}': remove it`);
     }
     granted(refusal);
+    if (edit.body !== undefined) granted(this.#editGate.checkSize(0, edit.body.length));
     return edited;
   }
 

@@ -377,9 +377,9 @@ export class Management {
     }
   }
 
-  /** Browses and moves the messages of a queue. */
-  explore(queue: string): QueueExplorer {
-    return new AmqpQueueExplorer(this.#virtualHost, this.#client, queue);
+  /** Browses and moves the messages of a queue. `limits` apply to the new body of an edit. */
+  explore(queue: string, limits: { readonly messageSize?: number | undefined } = {}): QueueExplorer {
+    return new AmqpQueueExplorer(this.#virtualHost, this.#client, queue, limits.messageSize);
   }
 
   /**

@@ -177,7 +177,9 @@ export class Publisher implements IncomingLink, Revocable {
 
   /** Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a detach. */
   #rejectLarge(delivery: IncomingDelivery, size: number, maxBytes: number): void {
-    this.#connection.refused(refuse("message-too-large", { wanted: `${size}`, present: `${maxBytes}` }));
+    this.#connection.refused(
+      refuse("message-too-large", { wanted: `${size}`, present: `${maxBytes}, properties included` }),
+    );
     const what = `The received message (delivery-id:${delivery.id}, size:${size} bytes)`;
     const text = `${what} exceeds the limit (${maxBytes} bytes) currently allowed on the link.`;
     this.#confirms.reject(delivery, errorOf(ErrorCondition.MESSAGE_SIZE_EXCEEDED, text));

@@ -65,7 +65,8 @@ export const LIMIT_SETTINGS = group("Limit", {
     value: "BYTES",
     fallback: `${DEFAULT_LIMITS.messageSize}`,
     type: bytes(),
-    about: "maximum size of a message body; max_payload of the NATS server also applies",
+    about:
+      "maximum size of a message body, or of a whole AMQP 1.0 message; max_payload of the NATS server also applies",
   },
   consumerTimeout: {
     env: "AMQP_CONSUMER_TIMEOUT",

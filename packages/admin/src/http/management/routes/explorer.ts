@@ -134,7 +134,7 @@ export function explorerRoutes<Path extends QueuePath>(
 export const QUEUE_EXPLORER_ROUTES: readonly Route[] = explorerRoutes(
   "queues/:vhost/:queue",
   userWith({ queue: "read" }),
-  ({ management, queue }) => management.explore(queue),
+  ({ management, queue }, { limits }) => management.explore(queue, limits),
 );
 
 type Selected = v.InferOutput<typeof Selection>;
