@@ -136,6 +136,7 @@ export class Reads {
       reserved = messages;
       this.#parts.changed();
     };
+    level.countTaker(1);
     try {
       let isExhausted = false;
       while (taken < count) {
@@ -146,13 +147,13 @@ export class Reads {
         if (state.isInterrupted) continue;
         if (taken === count || result.isSpent || (isExhausted && result.blocker === undefined)) break;
         const skipped = level.ready.length;
-        // The body of a blocker is read only while a consumer or a reservation wants it.
-        if (state.delivered >= owedUpTo || result.blocker?.envelope !== undefined) reserve(skipped + count - taken);
+        if (state.delivered >= owedUpTo) reserve(skipped + count - taken);
         const isDue = (): boolean => level.ready.length > skipped || (reserved === 0 && state.delivered >= owedUpTo);
         if (result.blocker !== undefined) await this.#untilUnblocked(result.blocker);
         else isExhausted = !(await this.reach(storage, end, skipped * 2 + count - taken, isDue));
       }
     } finally {
+      level.countTaker(-1);
       reserve(0);
     }
     return taken;
@@ -174,10 +175,11 @@ export class Reads {
   async #untilUnblocked(entry: Entry): Promise<void> {
     const { conditions, state, jetstream } = this.#parts;
     const { level } = entry;
+    // The next step reads the body.
+    if (entry.envelope !== undefined) this.#parts.changed();
     const isOver = (): boolean => entry.isDeliverable || !entry.isReady || !state.ledger.has(entry);
-    if (!(await conditions.until(() => isOver() || this.#parts.hasEnded(), jetstream.outageTimeoutMs)))
-      throw new JetStreamUnavailable(
-        `queue '${shownName(level.name)}' cannot be read: a binding of it is being undone`,
-      );
+    if (await conditions.until(() => isOver() || this.#parts.hasEnded(), jetstream.outageTimeoutMs)) return;
+    const cause = entry.isUndecided ? "a binding of it is being undone" : "NATS does not return its next message";
+    throw new JetStreamUnavailable(`queue '${shownName(level.name)}' cannot be read: ${cause}`);
   }
 }

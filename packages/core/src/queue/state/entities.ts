@@ -96,6 +96,8 @@ export class Level {
   asked: number = 0;
   /** How many the consumers leave to the running gets and drains, which would otherwise wait for the end of a backlog. */
   reserved: number = 0;
+  /** The running gets and drains, including those that have reserved nothing yet. */
+  takers: number = 0;
   /** A message up to this sequence may have been delivered under an earlier owner. */
   flaggedUpTo: number = 0;
   /** A message up to this sequence may even have been acknowledged, before a crash or a restore lost the record of that. */
@@ -170,6 +172,10 @@ export class Level {
   /** A get or a drain keeps so many messages from the consumers; a negative count when it ends. */
   reserve(count: number): void {
     this.reserved += count;
+  }
+
+  countTaker(change: 1 | -1): void {
+    this.takers += change;
   }
 
   takeDeferred(most: number = Number.POSITIVE_INFINITY): Level["deferred"] {

@@ -248,7 +248,7 @@ export class QueueState {
 
   /** Whether a consumer or a get may take messages. */
   get hasTakers(): boolean {
-    return this.consumers.size > 0 || this.levels.some(({ reserved }) => reserved > 0);
+    return this.consumers.size > 0 || this.levels.some(({ takers }) => takers > 0);
   }
 
   get isCongested(): boolean {

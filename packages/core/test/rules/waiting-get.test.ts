@@ -1,0 +1,32 @@
+import { nextTurn } from "@amqp/util";
+import { expect, it, vi } from "vitest";
+import { Conditions } from "../../src/queue/clock.ts";
+import { Reads } from "../../src/queue/owner/reads.ts";
+import { TestQueue } from "./queue.ts";
+
+it("keeps a watched head's body for a get that waits behind a consumer which then leaves", async () => {
+  const queue = new TestQueue({ ttl: 60_000 }).consume(1, 1).arrive([{ bytes: 2_000, isUndecided: true }]);
+  const { state } = queue;
+  const clock = { now: () => queue.now, after: () => vi.fn() };
+  const conditions = new Conditions(clock as never);
+  const storages = () => [{ level: queue.level() }];
+  const reads = new Reads({
+    state,
+    clock,
+    conditions,
+    storages,
+    jetstream: {},
+    serving: vi.fn(),
+    changed: vi.fn(),
+    hasEnded: () => false,
+  } as never);
+  void reads.take({ gateway: queue.local, consumer: undefined, request: 1, isWanted: () => true }, 1, {} as never);
+  await nextTurn();
+  queue.cancel(1).pass(2_000);
+  state.dropIdleBodies(queue.now);
+  state.decided(queue.entry(1), { isInside: true });
+  conditions.changed();
+  await nextTurn();
+  expect(queue.delivered).toEqual(["0:1"]);
+  expect(state.hasTakers).toBe(false);
+});
