@@ -46,7 +46,7 @@ describe(".ci/run", () => {
     [["--keep-going"], "build) exit 1", "build", "0 passed, 1 failed, 0 skipped"],
     [["--keep-going"], "check) exit 1", ALL, "9 passed, 1 failed, 3 skipped"],
     [["--keep-going"], `test) ${FAILS}`, ALL, "7 passed, 2 failed, 2 skipped"],
-  ])("%j with '%s' runs %s", (args, branch, expected, totals) => {
+  ])("runs the right stages with %j (case %#)", (args, branch, expected, totals) => {
     const { calls, status, lines } = run(branch, ...args);
     expect([calls, lines.at(-1), status]).toEqual([expected, totals, branch === "" ? 0 : 1]);
   });
