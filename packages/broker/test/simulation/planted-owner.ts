@@ -8,7 +8,7 @@ export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
   "stop-not-last": [["host/replica.ts", "await this.#markFleet({ clean: false });", "undefined;"]],
   "frame-lost": [["queue/link.ts", "number !== this.#received", "false"]],
   "last-checkpoint": [["owner/owner.ts", "checkpoints.close()", "undefined"]],
-  "held-settled": [["state/progress.ts", "unsettled.sort(", "unsettled.slice(1).sort("]],
+  "held-settled": [["state/progress.ts", "of ascending(unsettled)", "of ascending(unsettled).slice(1)"]],
   "acks-forgotten": [["state/recent-acks.ts", "this.#sequences.push(sequence)", "0"]],
   "delivery-lost": [
     [
