@@ -10,7 +10,7 @@ import { randomBytes } from "node:crypto";
 import { untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import { Lifetime } from "@amqp/util";
+import { Lifetime, settledOr } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { isReplicated } from "../ports/specs.ts";
@@ -294,7 +294,10 @@ export class ReplicaLease {
           until = this.#lease?.revision ?? 0;
         }
         await this.#topology.sync();
-        await this.#listener?.renamed(former, { from, until });
+        const renaming = Promise.resolve(this.#listener?.renamed(former, { from, until }));
+        // If this lease lapses too, that work may wait for the next one, which only this loop can take.
+        await settledOr(renaming, () => !this.held());
+        if (this.held()) await renaming;
         if (this.#isReleased()) return;
       } while (!this.held());
       this.#state = "held";

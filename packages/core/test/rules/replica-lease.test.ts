@@ -1,0 +1,24 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { ReplicaLease } from "../../src/replicas/replica-lease.ts";
+
+it("takes a third lease if the second lapses while its takeover waits", async () => {
+  const lapses: (() => void)[] = [];
+  const take = async (_key: string, _value: object, lapsed: () => void) => {
+    const held = vi.fn(() => true);
+    lapses.push(() => {
+      held.mockReturnValue(false);
+      lapsed();
+    });
+    return { revision: lapses.length, held, release: vi.fn() };
+  };
+  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const lease = new ReplicaLease({ take } as never, { revision: 0, sync: vi.fn() } as never, "strict", log, false);
+  onTestFinished(() => lease.release());
+  const renamed = vi.fn().mockReturnValueOnce(Promise.withResolvers().promise);
+  await lease.take({ lost: vi.fn(), taking: vi.fn(), renamed });
+  lapses[0]?.();
+  await expect.poll(() => renamed).toHaveBeenCalledOnce();
+  lapses[1]?.();
+  await expect.poll(() => renamed).toHaveBeenCalledTimes(2);
+  expect(lease.held()).toBe(true);
+});
