@@ -56,6 +56,7 @@ export class LeaseWatch {
   readonly #expiring: Map<string, Renewal> = new Map();
   /** By the prefix of the virtual host, and then by id. */
   readonly #replicas: Map<string, Map<string, WatchedReplica>> = new Map();
+  #confirmedAt = 0;
 
   constructor(bucket: Bucket, log: Log) {
     this.#bucket = bucket;
@@ -84,6 +85,7 @@ export class LeaseWatch {
   /** Lets the time run, expires overdue leases and forgets old ones. Call it only when the watch has just been up to date. */
   confirm(): void {
     this.time.confirm();
+    this.#confirmedAt = performance.now();
     for (const [key, renewal] of this.#expiring)
       if (this.silentMs(renewal) > renewal.ttlMs + EXPIRY_DELAY_MS) this.#expire(key, renewal);
     for (const [prefix, replicas] of this.#replicas) {
@@ -96,6 +98,11 @@ export class LeaseWatch {
   /** For how much serving time a lease has gone unrenewed. */
   silentMs({ seenAt, inheritedMs }: Renewal): number {
     return inheritedMs + this.time.since(seenAt);
+  }
+
+  /** As {@link silentMs}, until the watch was last known to be up to date. A later renewal may still be on its way. */
+  provenSilentMs(renewal: Renewal): number {
+    return this.silentMs(renewal) - this.time.since(Math.max(this.#confirmedAt, renewal.seenAt));
   }
 
   /** The present and recent replicas of a virtual host, by id. */

@@ -11,7 +11,7 @@ import type { UseVerdicts, Verdict } from "../ports/verdict.ts";
 import type { LeaseWatch, Renewal } from "./lease-watch.ts";
 import type { Replicas } from "./replicas.ts";
 
-/** Leaves five of the guaranteed 15 seconds for the deletion itself. */
+/** Leaves five of the guaranteed 15 seconds for the proof of the silence, and the deletion itself. */
 const DEAD_AFTER_MS = 10_000;
 const POLL_INTERVAL_MS = 100;
 
@@ -29,7 +29,7 @@ export interface WatchedLeases {
 }
 
 function isDeadBy(watch: LeaseWatch, renewal: Renewal): boolean {
-  return watch.silentMs(renewal) >= Math.max(DEAD_AFTER_MS, renewal.ttlMs);
+  return watch.provenSilentMs(renewal) >= Math.max(DEAD_AFTER_MS, renewal.ttlMs);
 }
 
 /** Whether the lease has gone unrenewed for its time to live. An outage restarts that time, because its holder has to reconnect too. */

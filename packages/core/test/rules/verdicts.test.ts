@@ -33,11 +33,12 @@ function watching(prefix = "") {
       watch.apply({ key, value: Buffer.from(JSON.stringify(value)), revision: ++revision, ttlMs }),
     end: (key: string, how: "expired" | "released" = "expired") =>
       watch.apply({ key, value: undefined, revision: ++revision, isDeleted: how === "released" }),
-    serve(seconds: number) {
+    serve(seconds: number, { endsConfirmed = true } = {}) {
       for (let passed = 0; passed < seconds; passed++) {
         watch.confirm();
         vi.advanceTimersByTime(1_000);
       }
+      if (endsConfirmed) watch.confirm();
     },
   };
 }
@@ -63,6 +64,18 @@ it.for([
     expect(verdicts.hasDoubt()).toBe(second < row.deadAfter);
     serve(1);
   }
+});
+
+it("takes no gateway for dead while the news of its return may still be on its way", () => {
+  const { verdicts, renew, end, serve } = watching();
+  renew("r.away");
+  end("r.away");
+  serve(9);
+  vi.advanceTimersByTime(1_100);
+  expect(verdicts.dead("away")).toBeUndefined();
+  expect(verdicts.hasDoubt()).toBe(true);
+  serve(1);
+  expect(verdicts.dead("away")).toBeDefined();
 });
 
 it("a tenant's lease was last renewed with its parent", () => {
@@ -107,14 +120,14 @@ it("a verdict ends when the gateway returns, or another one vanishes", async () 
 it("idle time stops without confirmations, and restarts with the ports", () => {
   const { verdicts, serve } = watching();
   const usedAt = performance.now();
-  serve(10);
+  serve(10, { endsConfirmed: false });
   vi.advanceTimersByTime(360_000);
   expect(verdicts.idleMs(usedAt)).toBe(11_000);
   verdicts.portsClosed();
-  serve(5);
+  serve(5, { endsConfirmed: false });
   expect(verdicts.idleMs(usedAt)).toBe(0);
   verdicts.portsOpened();
-  serve(5);
+  serve(5, { endsConfirmed: false });
   expect([verdicts.idle(usedAt, 5_000)?.holds(), verdicts.idle(usedAt, 5_001)]).toEqual([true, undefined]);
 });
 
@@ -123,7 +136,7 @@ it("only a lease that has outlasted its own time to live is expired, by its revi
   renew("leader");
   renew("r.overloaded", { ttlMs: 15_000 });
   renew("q.queue");
-  serve(6);
+  serve(6, { endsConfirmed: false });
   expect(expire.mock.calls).toEqual([["leader", 1]]);
 });
 
