@@ -14,7 +14,7 @@ const RECOVERY = 15_000;
 /** How long the topology may stand still when its leader dies, milliseconds. */
 const STALL = 10_000;
 /** How long a stopped process stands still, milliseconds: longer than any lease. */
-const STOPPED = Number(process.env.AMQP_TEST_STOPPED_MS ?? 12_000);
+const STOPPED = Number(process.env.AMQP_TEST_STOPPED_MS ?? 13_000);
 
 const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, n) => `${n + from}`);
 

@@ -41,6 +41,7 @@ it.for<[string, boolean | "unknown", object]>([
     replicas: () => new Map(),
     confirm: vi.fn(),
     silentMs: () => 0,
+    provenSilentMs: () => 0,
     time: { unbrokenMs: 0 },
     beforeStart: { ttlMs: 3_000 },
   };
