@@ -17,6 +17,7 @@ export const OBJECT_COST = 16;
 export class Slices {
   readonly #waiting: Fifo<() => void> = new Fifo();
   #spent = 0;
+  #handedOn = 0;
   #isScheduled: boolean = false;
   /** A hold ends only with a slice, so that a series of holds cannot starve the work. */
   #hold: "none" | "waiting" | "ending" = "none";
@@ -48,6 +49,11 @@ export class Slices {
       this.#hold = "ending";
       this.#schedule();
     });
+  }
+
+  /** Counts an item that was handed to a receiver, and calls {@link hold} once for each slice of such items, whoever sent them. */
+  pace(catchUp: () => Promise<unknown>): void {
+    if (++this.#handedOn % SLICE_ITEMS === 0) this.hold(catchUp);
   }
 
   /** Runs a generator to its end, and begins at once. Each of its steps is an item. */

@@ -63,3 +63,10 @@ it("advances between holds that follow each other at once", async () => {
   }
   expect(visits).toBe(LONG.length);
 });
+
+it("waits for a receiver once in a slice, even if each receiver gets few items", async () => {
+  const slices = new Slices();
+  let waits = 0;
+  await slices.forEach(LONG, () => slices.pace(async () => waits++));
+  expect(waits).toBe(Math.floor(LONG.length / 4_096));
+});

@@ -68,6 +68,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "level-unknown": [["reader/reader-storage.ts", "lane?.lag === 0)", "true)"]],
   "mode-first": [["leader/conversion.ts", "await this.#checkpoint(queue);", ""]],
   "slice-overtaken": [["owner/owner.ts", " || this.#gateways.areSlicing", ""]],
+  "slice-unpaced": [["client/deliveries.ts", "this.#owner.paceSlices();", ""]],
   "body-reread": [["state/pull-policy.ts", "?.isEvicted === true", "?.message === undefined"]],
   "gap-occupied": [["reader/seek.ts", "return [...occupied];", "return [];"]],
   "filter-outdated": [["reader/sorter.ts", "feed.lane?.dropFilters();", ""]],

@@ -77,6 +77,26 @@ export const SLICE_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(await remaining(), "");
   },
 
+  "slice-unpaced: a gateway sends no further slice while the queue's owner is behind": async () => {
+    const { client, leader, follower, connect, handle, remaining } = await prepare(anyType(), {
+      profile: random.pick(["hip", "rabbitmq"]),
+    });
+    await connect().count("work");
+    await handle("h".repeat(30));
+    useTinySlices();
+    const deliveries = [...client.held].map(({ delivery }) => delivery);
+    const frozen = leader.freeze(150);
+    await follower.run(() => {
+      for (const delivery of deliveries) delivery.settle("complete");
+    });
+    await sleep(100);
+    ok(deliveries.filter(({ lapse }) => lapse === "waits").length >= 20, "the owner has been flooded");
+    await frozen;
+    await client.count("work");
+    follower.kill();
+    deepStrictEqual(await remaining(), "");
+  },
+
   "slice-leaseless: a gateway that loses its lease between two slices settles nothing more": async () => {
     useTinySlices();
     const { client, follower, handle, remaining } = await prepare(anyType());

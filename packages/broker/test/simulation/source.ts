@@ -8,7 +8,7 @@ export type Patch = readonly [file: string, text: string, replacement: string];
 const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "consumer/takeover.ts": { FETCH_MESSAGES: [1, 3], BATCH_SETTLEMENTS: [2], MAX_FORGOTTEN_ENTRIES: [1, 2] },
   "owner/backlog-reader.ts": { BATCH_MESSAGES: [1, 3] },
-  "consumer/consumer-storage.ts": { PACED_SETTLEMENTS: [2, 7], SKIP_MIN_MESSAGES: [3] },
+  "consumer/consumer-storage.ts": { SKIP_MIN_MESSAGES: [3] },
   "consumer/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
   "reader/sorter.ts": {
     MAX_LANES: [2],

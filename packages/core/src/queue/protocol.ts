@@ -97,9 +97,10 @@ export type LoopReport = Pick<DeliveryReport, "level" | "sequence" | "failures">
 export interface OwnerOperations {
   /**
    * Answered once the events before it are handled. `store` also waits for their settlements, and answers whether NATS has them;
-   * an owner of an earlier release answers null, and proves that only by a `count`.
+   * an owner of an earlier release answers null, and proves that only by a `count`. `pace` is sent between two slices of
+   * settlements, and waits only until JetStream has processed them.
    */
-  ping(request: null | "store"): Promise<boolean | null>;
+  ping(request: null | "store" | "pace"): Promise<boolean | null>;
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
   /**

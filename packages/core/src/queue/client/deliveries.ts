@@ -173,6 +173,7 @@ export class Deliveries implements Settler {
       this.#countAndEnd(delivery, delivery.outcome as Outcome);
     }
     if (deliveries.length > 0) {
+      this.#owner.paceSlices();
       slices.later(() => this.#endSlice(sliced));
       return;
     }

@@ -110,7 +110,8 @@ export class OwnerClient {
       this.#connect();
       return;
     }
-    if (event.type === "request" && this.#heldBack !== undefined) this.#heldBack.push(event);
+    const mustWait = event.type === "request" && event.request !== "pace";
+    if (mustWait && this.#heldBack !== undefined) this.#heldBack.push(event);
     else this.#outbox.push(event);
     this.#schedule();
   }
@@ -119,6 +120,11 @@ export class OwnerClient {
   beginSlices(): void {
     this.#heldBack = [];
     this.send({ type: "slicing", isSlicing: true });
+  }
+
+  /** Delays the next slice until a remote owner has caught up. It would otherwise read many slices in one turn, and flood NATS. */
+  paceSlices(): void {
+    if (this.#session?.link !== undefined) this.#context.slices.hold(() => this.request("ping", "pace"));
   }
 
   endSlices(): void {

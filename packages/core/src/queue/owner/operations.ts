@@ -61,7 +61,13 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     return await settled();
   };
   return {
-    ping: async (request) => (request === "store" ? await stored() : null),
+    ping: async (request) => {
+      if (request === "pace") {
+        const consumers = parts.storages().filter(({ usesReader }) => !usesReader);
+        await Promise.all(consumers.map(({ level }) => parts.jetstream.settled(level.name)));
+      }
+      return request === "store" ? await stored() : null;
+    },
     prepare: async () => {
       const end = await withinLimit();
       if (state.levels.length > 1) await reads.readHeads(end);

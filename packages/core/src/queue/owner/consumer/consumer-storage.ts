@@ -35,8 +35,6 @@ const TRANSIT_MS = 500;
 const FIRST_AUDIT_TICKS = 3;
 const AUDIT_INTERVAL_TICKS = 30;
 
-/** After so many, sliced work waits for JetStream. Otherwise the pulls of other queues would wait behind a flood of settlements. */
-const PACED_SETTLEMENTS = 4_096;
 const COUNTED_MESSAGES = 64;
 /** Fewer messages are pulled faster than the leader moves a consumer. */
 const SKIP_MIN_MESSAGES = 10_000;
@@ -155,8 +153,11 @@ export class ConsumerStorage implements LevelStorage {
   #send(ackSubject: string, how: Settlement): void {
     const { jetstream, slices } = this.#parts;
     jetstream.settle(ackSubject, how);
-    if (this.#sent % PACED_SETTLEMENTS === 0) slices.hold(() => jetstream.settled(this.level.name));
+    // Otherwise the pulls of other queues would wait behind a flood of settlements.
+    slices.pace(this.#probe);
   }
+
+  readonly #probe = (): Promise<boolean> => this.#parts.jetstream.settled(this.level.name);
 
   /** The stream also reports a read error as a missing message. A takeover brings the message again if it exists. */
   unreadable(entry: Entry): void {
