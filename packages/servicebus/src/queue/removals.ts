@@ -33,6 +33,8 @@ const HEAD_CHECK_INTERVAL_MS = 1_000;
 const MAX_NAK_DELAY_MS = 1_000;
 /** Bounds the memory used while a client holds the first message of a run for long. */
 const MAX_RUN_MESSAGES = 10_000;
+/** The requests of other clients wait behind these. */
+const MAX_CONCURRENT_DELETIONS = 2_048;
 
 export class Removals {
   readonly #store: Store;
@@ -130,10 +132,10 @@ export class Removals {
     while (this.#waiting.length > 0) {
       if (this.#waiting.length >= MIN_PURGE_MESSAGES && this.#mayPurge) await this.#checkHead();
       const waiting = this.#waiting.filter((removal) => this.#isTimely(removal));
-      this.#waiting = [];
       const last = this.#purgeable(waiting);
       const purged = waiting.filter(({ sequence }) => sequence <= last);
       const others = waiting.filter(({ sequence }) => sequence > last);
+      this.#waiting = others.splice(MAX_CONCURRENT_DELETIONS);
       if (purged.length > 0) this.#purging = this.#purge(purged, last);
       await Promise.all([this.#purging, ...others.map((removal) => this.#removeOne(removal))]);
     }

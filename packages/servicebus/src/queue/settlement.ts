@@ -5,7 +5,7 @@
 import { type Entries, fields, type Message, type Outcome } from "@amqp/codec10";
 import type { DiscardReason, ReturnCause } from "@amqp/core/ports";
 import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
-import { atMost, sleep, within } from "@amqp/util";
+import { atMost, Limiter, OBJECT_COST, Slices, sleep, within } from "@amqp/util";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import { unconfirmedRenewal } from "../nats/holders.ts";
@@ -34,6 +34,8 @@ const CLUSTER_REMOVAL_CHECK_TIMEOUT_MS = 500;
 const REMOVAL_CHECK_TIMEOUT_MS = 5_000;
 const RENEW_RETRY_DELAY_MS = 100;
 const REMOVAL_RETRY_DELAY_MS = 1_000;
+/** One disposition can name tens of thousands of messages. Their writes would block the gateway, and queue up before all others. */
+const MAX_CONCURRENT_OUTCOMES = 512;
 
 /** The outcome assumed when a lock expires or a client gives up a message without settling it. */
 export const FAILED: Outcome = {
@@ -73,6 +75,8 @@ export class Settlement implements Settler {
   readonly #store: Store;
   readonly #locks: Locks<HeldMessage>;
   readonly #removals: Removals;
+  readonly #outcomes: Limiter = new Limiter(MAX_CONCURRENT_OUTCOMES);
+  readonly #slices: Slices = new Slices();
   #abandoned: Promise<void> = Promise.resolve();
   readonly #holders: Map<number, HeldMessage>;
   /** The ack subjects of returned messages that are not yet redelivered. Known only while no other replica runs. */
@@ -396,8 +400,16 @@ export class Settlement implements Settler {
     return true;
   }
 
+  /** Applies an outcome when it has a turn. Outcomes that need no answer from NATS would free their turns at once. */
   #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
-    const applying = this.#orReturn(held, this.#planAndApply(held, outcome, after));
+    const apply = (): Promise<boolean> =>
+      this.#planAndApply(held, outcome, after).finally(() => this.#slices.wait(OBJECT_COST));
+    return this.#track(held, outcome, this.#outcomes.run(apply));
+  }
+
+  /** Lets a session wait for a message that is about to return. */
+  #track(held: HeldMessage, outcome: Outcome, settling: Promise<boolean>): Promise<boolean> {
+    const applying = this.#orReturn(held, settling);
     if (outcome.type === "released" || (outcome.type === "modified" && outcome.undeliverableHere !== true))
       this.#queue.reader?.awaitReturn(held.sequence, applying);
     return applying;
@@ -430,7 +442,9 @@ export class Settlement implements Settler {
   /** Counts a failed delivery for which the client sent no outcome. */
   async fail(held: HeldMessage, cause: ReturnCause): Promise<void> {
     this.#queue.use.countReturn(cause);
-    await this.#applyOutcome(held, FAILED);
+    // Locks expire no faster than they were taken, and cannot wait for a turn: JetStream redelivers their messages soon.
+    if (cause === "lock_expired") await this.#track(held, FAILED, this.#planAndApply(held, FAILED));
+    else await this.#applyOutcome(held, FAILED);
   }
 
   /** Raises the delivery count, or dead-letters the message after its last allowed delivery. */
