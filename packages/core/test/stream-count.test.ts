@@ -47,6 +47,18 @@ it("needs one temporary consumer, however many messages were repaired", async ()
   expect(calls.counts).toBe(1);
 });
 
+it("counts the messages of a removed binding while others are published with its key", async () => {
+  const subjects = ["", "b", "b", "a"];
+  const { stream } = streamOf(subjects);
+  const { count } = stream;
+  stream.count = (filters, above) => count(filters, above).finally(() => subjects.push("b"));
+  const segments = [
+    { filters: ["a", "b"], above: 0, until: 2 },
+    { filters: ["a"], above: 2, until: undefined },
+  ];
+  expect(await countByConsumers(stream, ["a", "b"], segments)).toBe(3);
+});
+
 it("counts long histories of short and long segments exactly", async () => {
   const segment = fc.record({ filters: fc.constantFrom(...FILTERS), length: fc.constantFrom(1, 1, 2, 7, 1_200) });
   await fc.assert(

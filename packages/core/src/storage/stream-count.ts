@@ -3,8 +3,10 @@ import { matches } from "@amqp/translator";
 import type { JetStream } from "../ports/jetstream.ts";
 import { anyAbove, isSame, type Segment, scan } from "./stream-search.ts";
 
-/** A segment costs up to three temporary consumers, so many short ones are cheaper to list. */
-const SCAN_MIN_SEGMENTS = 8;
+/**
+ * Short segments are listed. Counting one costs up to three temporary consumers, and the difference of two counts is wrong by the
+ * messages that were published between them.
+ */
 const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
 
 export async function countByConsumers(
@@ -53,9 +55,9 @@ async function countSegments(
   const inside = async (from: number, to: number): Promise<number> => {
     const candidates = (await above(from)) - (await above(to));
     if (candidates === 0) return 0;
-    if (to - from >= SCAN_MIN_SEGMENTS && candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
-      return await countListed(jetstream, consumerFilters, segments.slice(from, to));
     if (to - from > 1) {
+      if (candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
+        return await countListed(jetstream, consumerFilters, segments.slice(from, to));
       const middle = Math.floor((from + to) / 2);
       return (await inside(from, middle)) + (await inside(middle, to));
     }
