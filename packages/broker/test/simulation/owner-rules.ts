@@ -1,7 +1,9 @@
 // Scenarios for a queue's owner, its takeover and its sessions. A name with a colon begins with its fault in planted-owner.ts.
+
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { LocalQueues } from "../../../core/src/queue/local-queues.ts";
+import { Crashes } from "../../../core/src/replicas/crashes.ts";
 import { Client, type Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import type { Gateway } from "./site.ts";
@@ -307,5 +309,20 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     deepStrictEqual([claims, client.held.size], [0, 0]);
     site.nats.refusesKey = () => false;
     ok(await until(() => client.held.size === 1, RECOVERY_MS), "the consumer receives nothing");
+  },
+
+  "crash-unreported: a gateway that starts before a crash is recorded flags what was delivered": async () => {
+    const { site, follower, handle } = await prepare();
+    await handle("h");
+    const { record } = Crashes.prototype;
+    Crashes.prototype.record = () => sleep(20_000);
+    try {
+      follower.kill();
+      await sleep(4_500);
+    } finally {
+      Crashes.prototype.record = record;
+    }
+    const client = new Client(site, await site.start());
+    deepStrictEqual((await client.get("work"))?.seen.redelivered, true);
   },
 };

@@ -17,4 +17,5 @@ export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
       "if (this.level.isSynced && arguments.length === 0) return; this.#parts.state.takeoverNeeded(",
     ],
   ],
+  "crash-unreported": [["host/answers.ts", "replica.crashes.report()", "[]"]],
 };

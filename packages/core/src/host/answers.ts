@@ -3,6 +3,7 @@
 import type { ReplicaInspector } from "../monitoring/inspector.ts";
 import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
 import type { Claims } from "../replicas/claims.ts";
+import type { Crashes } from "../replicas/crashes.ts";
 import type { ReplicaGateways } from "../replicas/gateways.ts";
 import { UNKNOWN_QUESTION, type UseQuestion } from "../replicas/rpc.ts";
 import type { WatchedLeases } from "../replicas/verdicts.ts";
@@ -28,6 +29,7 @@ interface Answering {
   readonly gateways: ReplicaGateways;
   readonly leases: WatchedLeases;
   readonly claims: Claims;
+  readonly crashes: Crashes;
   readonly inspector: ReplicaInspector;
   displace(queue: string, name: string): Promise<boolean>;
 }
@@ -45,6 +47,8 @@ export function answer(replica: Answering, question: string, details: unknown): 
       return localQueues.report();
     case "silences":
       return replica.leases.watch.report();
+    case "crashes":
+      return replica.crashes.report();
     case "summon":
       return localQueues.summoned(queue);
     case "reconnected":

@@ -90,6 +90,7 @@ export class Replica {
   readonly clients: Clients;
   readonly exclusiveQueues: ExclusiveQueues;
   readonly claims: Claims;
+  readonly crashes: Crashes;
   readonly gateways: ReplicaGateways;
   readonly leases: WatchedLeases;
   readonly inspector: ReplicaInspector;
@@ -160,7 +161,7 @@ export class Replica {
       // Checks again, because another replica may have started at the same time.
       lease.requireSameNames();
       replica.#actingId = lease.id;
-      await watched.watch.join(replica.context.replicas);
+      await Promise.all([watched.watch.join(replica.context.replicas), visits ? undefined : replica.crashes.inherit()]);
       if (starting || flaggedUpTo > 0 || (!visits && topology.fleet().clean))
         await replica.#markFleet({
           clean: false,
@@ -219,8 +220,8 @@ export class Replica {
       () => this.routing.flushed(),
     );
     replicas.gatewayLeases = options.gatewayLeases;
-    const crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
-    const peers = this.#createPeers(options, topology, replicas, crashes);
+    this.crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
+    const peers = this.#createPeers(options, topology, replicas);
     this.#election = this.#createElection(options, topology, replicas);
     this.context = this.#createContext(options, { topology, replicas, headerScan, lifetime }, peers);
     this.#stalls = watchStalls(this.context, vhost);
@@ -244,7 +245,7 @@ export class Replica {
       isRolledBack: () => options.witness?.isRolledBack === true,
     });
     this.exclusiveQueues = this.#createExclusiveQueues();
-    topology.listen(this.#topologyListener(options, crashes));
+    topology.listen(this.#topologyListener(options));
     health.attach(this.#healthListener());
   }
 
@@ -270,15 +271,10 @@ export class Replica {
     };
   }
 
-  #createPeers(
-    { jetstream, rpc }: ResolvedOptions,
-    topology: Topology,
-    replicas: Replicas,
-    crashes: Crashes,
-  ): ReplicaPeers {
+  #createPeers({ jetstream, rpc }: ResolvedOptions, topology: Topology, replicas: Replicas): ReplicaPeers {
     return new ReplicaPeers({
       repair: (queue) => this.#repair(queue),
-      crashes,
+      crashes: this.crashes,
       topology,
       replicas,
       rpc,
@@ -377,7 +373,7 @@ export class Replica {
   }
 
   /** Passes each change of the bucket's records to the parts that depend on it. */
-  #topologyListener({ witness }: ResolvedOptions, crashes: Crashes): TopologyListener {
+  #topologyListener({ witness }: ResolvedOptions): TopologyListener {
     const { replicas, localQueues } = this.context;
     return {
       queueChanged: (name, queue, before) => {
@@ -410,7 +406,7 @@ export class Replica {
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);
-          if (!isReleased && !this.#visits) void crashes.expired(id);
+          if (!isReleased && !this.#visits) void this.crashes.expired(id);
         }
         this.#checkOlder();
       },

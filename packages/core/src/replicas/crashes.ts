@@ -11,6 +11,7 @@ import type { StreamReader } from "../ports/jetstream.ts";
 import type { Replicas } from "./replicas.ts";
 
 const RETRY_DELAY_MS = 1_000;
+const ASK_TIMEOUT_MS = 500;
 
 interface CrashContext {
   readonly jetstream: StreamReader;
@@ -44,6 +45,22 @@ export class Crashes {
       if (!replicas.owns(id)) await this.record();
     });
     this.#unrecorded.delete(id);
+  }
+
+  /** Lists the expired leases that `Fleet.suspect` may not cover yet, for a replica that has just started. */
+  async report(): Promise<readonly string[]> {
+    await this.#context.topology.sync();
+    return [...this.#unrecorded];
+  }
+
+  /** Learns of the crashes before this replica's start, because it may take over a queue before the others have recorded them. */
+  async inherit(): Promise<void> {
+    const { replicas } = this.#context;
+    const asking = replicas.serving.map(async (peer) => {
+      const ids = await replicas.ask<readonly string[]>(peer, "crashes", null, ASK_TIMEOUT_MS);
+      for (const id of ids ?? []) void this.expired(id);
+    });
+    await Promise.allSettled(asking);
   }
 
   async record(): Promise<void> {
