@@ -3,8 +3,8 @@ import { parseArgs } from "node:util";
 import { BIN } from "../../e2e/harness/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
-import { amqp10, close, commit, expiry, reject, requeue, takeover } from "./messages.ts";
-import { bindings, broadcast, definitions, ENTITY, queues, servicebus } from "./objects.ts";
+import { amqp10, close, commit, evict, expiry, reject, remote, requeue, takeover } from "./messages.ts";
+import { bindings, broadcast, definitions, ENTITY, queues, servicebus, spread } from "./objects.ts";
 import { type Measurement, Stage } from "./stage.ts";
 
 interface Scenario {
@@ -20,10 +20,13 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   commit: { run: commit, sizes: MESSAGES },
   expiry: { run: expiry, sizes: MESSAGES },
   reject: { run: reject, sizes: MESSAGES },
+  remote: { run: remote, sizes: MESSAGES },
+  evict: { run: evict, sizes: MESSAGES },
   takeover: { run: takeover, sizes: MESSAGES },
   // A connection of AMQP 1.0 may have 65,536 unsettled deliveries.
   amqp10: { run: amqp10, sizes: [6_000, 60_000] },
   queues: { run: queues, sizes: OBJECTS },
+  spread: { run: spread, sizes: [100, 1_000] },
   bindings: { run: bindings, sizes: OBJECTS },
   definitions: { run: definitions, sizes: [45_000, 450_000] },
   servicebus: { run: servicebus, sizes: OBJECTS },

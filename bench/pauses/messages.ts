@@ -128,14 +128,46 @@ export async function reject(stage: Stage, count: number): Promise<void> {
   });
 }
 
-export async function takeover(stage: Stage, count: number): Promise<void> {
-  const owner = await stage.addGateway();
-  const channel = await (await stage.connect(owner.url)).createChannel();
+/** A consumer keeps the queue on that gateway. Its one message fills its prefetch. */
+async function pinQueue(stage: Stage, url: string): Promise<void> {
+  const channel = await (await stage.connect(url)).createChannel();
   await channel.assertQueue(QUEUE);
-  // A consumer keeps the queue on that gateway. Its one message fills its prefetch.
   await channel.prefetch(1);
   channel.sendToQueue(QUEUE, BODY);
   await new Promise((resolve) => void channel.consume(QUEUE, resolve));
+}
+
+/** The measured gateway owns the queue, and the worker is connected to another one. */
+export async function remote(stage: Stage, count: number): Promise<void> {
+  await pinQueue(stage, stage.url);
+  stage.url = (await stage.addGateway()).url;
+  const first = await hold(stage, count);
+  await stage.row("multiple nack through another gateway", async () => {
+    await first.basicNack(count, /* requeue */ true, /* multiple */ true);
+    await untilReady(first, count);
+  });
+  const second = await receive(stage, count);
+  await stage.row("multiple ack through another gateway", async () => {
+    await second.basicAck(count, /* multiple */ true);
+    await untilReady(second, 0);
+  });
+}
+
+export async function evict(stage: Stage, count: number): Promise<void> {
+  await pinQueue(stage, stage.url);
+  const observer = await openChannel(stage);
+  const other = await stage.addGateway();
+  stage.url = other.url;
+  await hold(stage, count);
+  await stage.row("requeue the deliveries of a killed gateway", async () => {
+    await other.crash();
+    await untilReady(observer, count);
+  });
+}
+
+export async function takeover(stage: Stage, count: number): Promise<void> {
+  const owner = await stage.addGateway();
+  await pinQueue(stage, owner.url);
   const worker = await hold(stage, count);
   await stage.row("take over from a killed gateway", async () => {
     await owner.crash();

@@ -2,13 +2,14 @@
 import { rejects } from "node:assert";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import rhea, { type Connection } from "rhea";
+import rhea, { type Connection, type Delivery, type EventContext } from "rhea";
 import { putToken } from "../own/service-bus.ts";
 import { type Stage, waitUntil } from "./stage.ts";
 
 export const ENTITY = "entity";
 /** Long enough for every queue to get an owner and to read its head. */
 const WATCH_MS = 8_000;
+const SPREAD_MESSAGES = 1_000;
 
 function openConnection({ port }: Stage, sessionSize: number = 2_048): Connection {
   const login = { host: "127.0.0.1", port, username: "guest", password: "guest", reconnect: false };
@@ -57,6 +58,22 @@ export async function queues(stage: Stage, count: number): Promise<void> {
   await stage.row("a health check", () => stage.http("GET", "/api/status"));
 }
 
+/** Each queue has less than one slice of deliveries. */
+export async function spread(stage: Stage, count: number): Promise<void> {
+  const names = await importQueues(stage, count);
+  const channel = await (await stage.connect()).createConfirmChannel();
+  let received = 0;
+  for (const name of names) await channel.consume(name, () => received++);
+  await stage.row(`deliver ${SPREAD_MESSAGES} messages from each queue`, async () => {
+    for (let sent = 0; sent < SPREAD_MESSAGES; sent++) channel.publish("amq.fanout", "", Buffer.alloc(64));
+    await waitUntil(() => received >= count * SPREAD_MESSAGES);
+  });
+  await stage.row("multiple ack of all those", async () => {
+    channel.ackAll();
+    await channel.close();
+  });
+}
+
 export async function bindings(stage: Stage, count: number): Promise<void> {
   const keys = Array.from({ length: count }, (_, index) => `device.${index}.*`);
   await stage.row("import the bindings of one queue", () =>
@@ -82,7 +99,8 @@ export async function definitions(stage: Stage, count: number): Promise<void> {
 }
 
 export async function servicebus(stage: Stage, count: number): Promise<void> {
-  let received = 0;
+  const deliveries: Delivery[] = [];
+  let settled = 0;
   const connection = openConnection(stage, 2 * count);
   await putToken(connection, stage.port);
   const sender = connection.open_sender(ENTITY);
@@ -91,11 +109,31 @@ export async function servicebus(stage: Stage, count: number): Promise<void> {
     sender.send({ message_id: `${sent}`, body: "x" });
   }
   await stage.row("Service Bus: lock messages", async () => {
-    const options = { source: ENTITY, credit_window: count, autoaccept: false, rcv_settle_mode: 1 } as const;
-    connection.open_receiver(options).on("message", () => received++);
-    await waitUntil(() => received >= count);
+    const receiver = connection.open_receiver({
+      source: ENTITY,
+      credit_window: 0,
+      autoaccept: false,
+      rcv_settle_mode: 1,
+    });
+    receiver.on("message", ({ delivery }: EventContext) => deliveries.push(delivery as Delivery));
+    receiver.on("settled", () => settled++).add_credit(count);
+    await waitUntil(() => deliveries.length >= count);
   });
-  await stage.row("Service Bus: close their connection", () => closeConnection(connection));
+  const third = Math.floor(count / 3);
+  const settleThird = async (settle: (delivery: Delivery) => void): Promise<void> => {
+    for (const delivery of deliveries.splice(0, third)) settle(delivery);
+    await waitUntil(() => settled + deliveries.length >= count);
+  };
+  await stage.row("Service Bus: abandon a third", () => settleThird((delivery) => delivery.modified()));
+  await stage.row("Service Bus: complete a third", () => settleThird((delivery) => delivery.accept()));
+  await stage.row("Service Bus: close the connection with the rest", () => closeConnection(connection));
+  const next = openConnection(stage, 2 * count);
+  await putToken(next, stage.port);
+  await stage.row("Service Bus: their locks expire", async () => {
+    let received = 0;
+    next.open_receiver({ source: ENTITY, snd_settle_mode: 1 }).on("message", () => received++);
+    await waitUntil(() => received >= count - third);
+  });
 }
 
 export async function broadcast(stage: Stage, count: number): Promise<void> {
