@@ -1,6 +1,7 @@
 // What the management API gets from scanners, mistaken scripts and hostile users: it answers, and nobody else notices.
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
@@ -109,5 +110,22 @@ it("says that NATS is away, rather than that the gateway has a bug", async () =>
   const answer = await api.ask("GET", "queues/%2F/jobs");
   // The request's timeout and the wait for a reconnect both end after two seconds.
   const reason = expect.stringMatching(/^NATS (does not answer|is disconnected): try again/);
+  expect(answer).toMatchObject({ status: 503, body: { reason } });
+});
+
+it("names a pause of the gateway when a request times out after it", async () => {
+  const nats = await startNats();
+  const paused = await startGateway({
+    env: { NATS_URL: nats.url, AMQP_NATS_TIMEOUT: "2" },
+    args: ["--management-port", "0"],
+  });
+  const api = new Http(managementUrl(paused));
+  await api.ask("PUT", "queues/%2F/jobs", {});
+  process.kill(paused.pid, "SIGSTOP");
+  await sleep(3_500);
+  nats.freeze();
+  process.kill(paused.pid, "SIGCONT");
+  const answer = await api.ask("GET", "queues/%2F/jobs").finally(() => nats.thaw());
+  const reason = expect.stringMatching(/^the gateway stood still for [\d.]+ s: try again/);
   expect(answer).toMatchObject({ status: 503, body: { reason } });
 });
