@@ -47,16 +47,30 @@ it("needs one temporary consumer, however many messages were repaired", async ()
   expect(calls.counts).toBe(1);
 });
 
-it("counts the messages of a removed binding while others are published with its key", async () => {
-  const subjects = ["", "b", "b", "a"];
+/** Counts the `held` messages of a removed binding. `later` ones have its key, and `rate` more follow each count. */
+function countBesidePublisher(held: number, later: number, rate: number) {
+  const subjects = ["", ...Array(held + later).fill("b")];
   const { stream } = streamOf(subjects);
   const { count } = stream;
-  stream.count = (filters, above) => count(filters, above).finally(() => subjects.push("b"));
+  stream.count = (filters, above) => count(filters, above).finally(() => subjects.push(...Array(rate).fill("b")));
   const segments = [
-    { filters: ["a", "b"], above: 0, until: 2 },
-    { filters: ["a"], above: 2, until: undefined },
+    { filters: ["a", "b"], above: 0, until: held },
+    { filters: ["a"], above: held, until: undefined },
   ];
-  expect(await countByConsumers(stream, ["a", "b"], segments)).toBe(3);
+  return countByConsumers(stream, ["a", "b"], segments);
+}
+
+it.for([1, 5, 300, 5_000])("counts %i messages of a removed binding while its key is published", async (held) => {
+  for (const later of [0, 1_000])
+    for (const rate of [0, 1, 5, 300])
+      expect(await countBesidePublisher(held, later, rate), `${later} ${rate}`).toBe(held);
+});
+
+it("may count too many messages of a long removed binding, but never too few", async () => {
+  expect(await countBesidePublisher(20_000, 1_000, 0)).toBe(20_000);
+  const count = await countBesidePublisher(20_000, 1_000, 5);
+  expect(count).toBeGreaterThanOrEqual(20_000);
+  expect(count).toBeLessThanOrEqual(20_005);
 });
 
 it("counts long histories of short and long segments exactly", async () => {

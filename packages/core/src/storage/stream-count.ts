@@ -3,11 +3,10 @@ import { matches } from "@amqp/translator";
 import type { JetStream } from "../ports/jetstream.ts";
 import { anyAbove, isSame, type Segment, scan } from "./stream-search.ts";
 
-/**
- * Short segments are listed. Counting one costs up to three temporary consumers, and the difference of two counts is wrong by the
- * messages that were published between them.
- */
+/** A segment costs several temporary consumers, so short ones are cheaper to list. */
 const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
+/** Publishes falsify the difference of two counts. Up to this length, such a segment is listed instead. */
+const EXACT_MAX_MESSAGES = 10_000;
 
 export async function countByConsumers(
   jetstream: JetStream,
@@ -53,16 +52,17 @@ async function countSegments(
   };
   /** A thousand bindings make a thousand segments: ranges without messages are skipped as a whole. */
   const inside = async (from: number, to: number): Promise<number> => {
-    const candidates = (await above(from)) - (await above(to));
-    if (candidates === 0) return 0;
-    if (to - from > 1) {
-      if (candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
-        return await countListed(jetstream, consumerFilters, segments.slice(from, to));
-      const middle = Math.floor((from + to) / 2);
-      return (await inside(from, middle)) + (await inside(middle, to));
-    }
-    const { filters, above: start, until } = segments[from] as Segment;
-    return filters.length === 0 ? 0 : within(jetstream, filters, start, until);
+    const segment = segments[from] as Segment;
+    const before = await above(from);
+    if (before === 0) return 0;
+    // Messages may be published between the two counts, so only a third one proves that the range is empty.
+    const candidates = before - (await above(to));
+    if (candidates === 0 && (await jetstream.count(consumerFilters, segment.above)) === before) return 0;
+    if (candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
+      return await countListed(jetstream, consumerFilters, segments.slice(from, to));
+    if (to - from === 1) return await countSegment(jetstream, segment);
+    const middle = Math.floor((from + to) / 2);
+    return (await inside(from, middle)) + (await inside(middle, to));
   };
   return await inside(0, segments.length);
 }
@@ -83,14 +83,14 @@ async function countListed(
   return count;
 }
 
-async function within(
-  jetstream: JetStream,
-  filters: readonly string[],
-  above: number,
-  until: number | undefined,
-): Promise<number> {
-  const all = await jetstream.count(filters, above);
-  if (all === 0 || until === undefined) return all;
-  // On a cluster, the server that made the first count may have been behind the second one's.
-  return Math.max(0, all - (await jetstream.count(filters, until)));
+/** The result for a long segment may be too high by the messages that are published meanwhile. */
+async function countSegment(jetstream: JetStream, segment: Segment): Promise<number> {
+  const { filters, above, until } = segment;
+  const before = filters.length === 0 ? 0 : await jetstream.count(filters, above);
+  if (before === 0 || until === undefined) return before;
+  const later = await jetstream.count(filters, until);
+  const after = await jetstream.count(filters, above);
+  if (after !== before && before - later <= EXACT_MAX_MESSAGES) return await countListed(jetstream, filters, [segment]);
+  // On a cluster, each count may come from another server, which may be behind.
+  return Math.max(0, after - later);
 }
