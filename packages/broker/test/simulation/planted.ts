@@ -33,7 +33,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   ],
   "client-leaves": [["monitoring/clients.ts", "this.#commands.abort(new Discarded())", "undefined"]],
   "rebuild-skips": [["leader/consumer-restorer.ts", "settledUpTo(stored),", "stored.seenUpTo,"]],
-  "crash-unrecorded": [["host/replica.ts", "void crashes.expired(id)", "undefined"]],
+  "crash-unrecorded": [["host/replica.ts", "void this.crashes.expired(id)", "undefined"]],
   "stop-without-checkpoints": [["queue/local-queues.ts", "if (unstored.length > 0)", "if (false)"]],
   "settled-counts": [
     ["owner/membership.ts", 'isInQueue(topology, name, progress.checkpoint, message) === "yes"', "this.holds(message)"],
