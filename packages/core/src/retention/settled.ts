@@ -152,7 +152,7 @@ export class SettledMessages {
     let above = ackFloor;
     while (above < upTo && !this.#context.lifetime.hasEnded) {
       const began = performance.now();
-      const messages = await this.#stream.list(filters, above, BATCH_MESSAGES);
+      const messages = await this.#stream.list(filters, above, Math.min(BATCH_MESSAGES, upTo - above));
       const last = messages.at(-1)?.sequence ?? upTo;
       // A message that a client holds was deleted, so it is uncertain which messages are settled.
       const stored = new Set(messages.map(({ sequence }) => sequence));
