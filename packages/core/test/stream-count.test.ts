@@ -7,20 +7,26 @@ const FILTERS = [[], ["a"], ["a", "b"]];
 
 /** The message at each index has that sequence. */
 function streamOf(subjects: readonly string[]) {
-  const calls = { counts: 0 };
+  const calls = { counts: 0, listed: 0, listedByFilters: 0 };
   const stream = {
     count: async (filters: string[], above: number) => {
       calls.counts++;
       return subjects.filter((subject, sequence) => sequence > above && filters.includes(subject)).length;
     },
-    list: async (filters: string[], above: number, count: number) =>
-      subjects
-        .flatMap((subject, sequence) => (sequence > above && filters.includes(subject) ? { subject, sequence } : []))
-        .slice(0, count),
+    list: async (filters: string[], above: number, count: number) => {
+      const isAll = filters.includes(">");
+      const listed = subjects
+        .map((subject, sequence) => ({ subject, sequence }))
+        .filter(({ subject, sequence }) => sequence > above && (isAll || filters.includes(subject)))
+        .slice(0, count);
+      calls.listed += listed.length;
+      if (!isAll) calls.listedByFilters += listed.length;
+      return listed;
+    },
     lastSequence: async () => subjects.length - 1,
     nextAbove: async (filter: string, above: number) => {
-      const sequence = subjects.indexOf(filter, above + 1);
-      return sequence < 0 ? undefined : sequence;
+      const sequence = filter === ">" ? above + 1 : subjects.indexOf(filter, above + 1);
+      return subjects[sequence] === undefined ? undefined : sequence;
     },
   };
   return { calls, stream: stream as unknown as JetStream };
@@ -60,17 +66,55 @@ function countBesidePublisher(held: number, later: number, rate: number) {
   return countByConsumers(stream, ["a", "b"], segments);
 }
 
-it.for([1, 5, 300, 5_000])("counts %i messages of a removed binding while its key is published", async (held) => {
+it.for([1, 5, 300, 2_000])("counts %i messages of a removed binding while its key is published", async (held) => {
   for (const later of [0, 1_000])
     for (const rate of [0, 1, 5, 300])
       expect(await countBesidePublisher(held, later, rate), `${later} ${rate}`).toBe(held);
 });
 
-it("may count too many messages of a long removed binding, but never too few", async () => {
-  expect(await countBesidePublisher(20_000, 1_000, 0)).toBe(20_000);
-  const count = await countBesidePublisher(20_000, 1_000, 5);
-  expect(count).toBeGreaterThanOrEqual(20_000);
-  expect(count).toBeLessThanOrEqual(20_005);
+it.for([2_001, 20_000])("may count too many of %i messages of a removed binding, but never too few", async (held) => {
+  expect(await countBesidePublisher(held, 1_000, 0)).toBe(held);
+  const count = await countBesidePublisher(held, 1_000, 5);
+  expect(count).toBeGreaterThanOrEqual(held);
+  expect(count).toBeLessThanOrEqual(held + 5);
+});
+
+/** Counts a backlog beside a publisher. A binding changes after each length, and the queue has one in `spacing` messages. */
+async function countBacklog(lengths: readonly number[], { spacing = 1, isQuick = false } = {}) {
+  const subjects = [""];
+  const segments = [...lengths, 3_000].map((length, place) => {
+    const above = subjects.length - 1;
+    for (let index = 0; index < length * spacing; index++) subjects.push(index % spacing === 0 ? "a" : "c");
+    const until = place < lengths.length ? subjects.length - 1 : undefined;
+    return { filters: place % 2 === 0 ? ["a"] : ["a", "b"], above, until };
+  });
+  const held = (subjects.length - 1) / spacing;
+  const { stream, calls } = streamOf(subjects);
+  const { count } = stream;
+  stream.count = (filters, above) => count(filters, above).finally(() => subjects.push("a"));
+  const counted = await countByConsumers(stream, ["a", "b"], segments, { isQuick });
+  expect(counted).toBeGreaterThanOrEqual(held);
+  // A new message counts in the last segment, and may count in one that was not listed.
+  expect(counted).toBeLessThanOrEqual(held + 2 * calls.counts);
+  return calls;
+}
+
+it.for([1, 2, 50])("does not list the backlog behind a short segment, at a spacing of %i", async (spacing) => {
+  expect((await countBacklog([20], { spacing })).listed).toBeLessThan(100);
+});
+
+it.for([[150], [900], Array(40).fill(50)])("lists dense segments without filters: %#", async (lengths) => {
+  const { listed, listedByFilters } = await countBacklog(lengths, { spacing: 2 });
+  expect(listed).toBeGreaterThan(0);
+  expect(listedByFilters).toBe(0);
+});
+
+it.for([300, 1_500, 3_000])("lists a bounded part of many segments of %i messages", async (length) => {
+  expect((await countBacklog(Array(20).fill(length))).listed).toBeLessThanOrEqual(2_000);
+});
+
+it.for([1, 150, 3_000])("does not list a segment of %i messages for the count of a get", async (length) => {
+  expect((await countBacklog([length], { isQuick: true })).listed).toBe(0);
 });
 
 it("counts long histories of short and long segments exactly", async () => {

@@ -2,6 +2,7 @@
 import { FilterIndex } from "@amqp/translator";
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
+import { DENSE_SPACING } from "../storage/stream-search.ts";
 import type { Feed } from "./feed.ts";
 
 /** A search costs a request for each filter, so a queue with more filters uses a lane. */
@@ -9,8 +10,6 @@ const MAX_SEARCHED_FILTERS = 16;
 /** The messages that a first search lists, and a further one. A longer list saves requests, and delays its first delivery. */
 const FIRST_LIST_MESSAGES = 64;
 const LIST_MESSAGES = 2_000;
-/** A backlog with at most this many sequences for each of its messages is cheaper to read through a lane. */
-export const DENSE_SPACING = 8;
 
 export function isCheapToSearch(stream: StreamState, filters: readonly string[]): boolean {
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));

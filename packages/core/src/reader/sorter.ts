@@ -16,9 +16,10 @@ import {
   type WholeMessage,
 } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
+import { DENSE_SPACING } from "../storage/stream-search.ts";
 import type { Feed } from "./feed.ts";
 import { type GapSearch, Lane, workOf } from "./lane.ts";
-import { DENSE_SPACING, emptyUpTo, isCheapToSearch, occupiedAmong, seek } from "./seek.ts";
+import { emptyUpTo, isCheapToSearch, occupiedAmong, seek } from "./seek.ts";
 import { StreamFacts } from "./stream-facts.ts";
 
 /** More lanes let more backlogs advance independently, but each costs a cursor and reads the stream again. */

@@ -1,20 +1,31 @@
-/** Counts the messages in segments of the stream, with temporary consumers. */
+/**
+ * Counts the messages in segments of the stream, with temporary consumers.
+ *
+ * NATS counts only up to the stream's end, so the count of a closed segment is the difference of two counts, which a publish between
+ * them falsifies. A list is exact, but expensive: with several filters, nats-server may visit all subjects of a block for each message.
+ */
 import { matches } from "@amqp/translator";
-import type { JetStream } from "../ports/jetstream.ts";
-import { anyAbove, isSame, type Segment, scan } from "./stream-search.ts";
+import type { JetStream, StoredMessage } from "../ports/jetstream.ts";
+import { anyAbove, DENSE_SPACING, isSame, type Segment, scan } from "./stream-search.ts";
 
-/** A segment costs several temporary consumers, so short ones are cheaper to list. */
+/** A segment costs several temporary consumers, so many short ones are cheaper to list. */
+const SCAN_MIN_SEGMENTS = 8;
 const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
-/** Publishes falsify the difference of two counts. Up to this length, such a segment is listed instead. */
-const EXACT_MAX_MESSAGES = 10_000;
+/** What one count may list for the sake of exactness, in messages of a list without filters. */
+const LIST_BUDGET_MESSAGES = 2_000;
 
+/**
+ * The segments have no gaps, and the last one has no end. A long backlog's count may be too high by the messages that are published
+ * meanwhile. So may any count with `isQuick`, which is cheap enough for every get.
+ */
 export async function countByConsumers(
   jetstream: JetStream,
   consumerFilters: readonly string[],
   segments: readonly Segment[],
+  { isQuick = false }: { readonly isQuick?: boolean } = {},
 ): Promise<number> {
   const { joined, holes } = bridgeHoles(segments);
-  let count = await countSegments(jetstream, consumerFilters, joined);
+  let count = await countSegments(jetstream, consumerFilters, joined, isQuick ? 0 : LIST_BUDGET_MESSAGES);
   for (const { filters, above, until } of holes) if (await anyAbove(jetstream, filters, above, until)) count--;
   return Math.max(0, count);
 }
@@ -38,59 +49,68 @@ async function countSegments(
   jetstream: JetStream,
   consumerFilters: readonly string[],
   segments: readonly Segment[],
+  listBudget: number,
 ): Promise<number> {
-  const [first] = segments;
-  if (first !== undefined && segments.length === 1) return await jetstream.count(first.filters, first.above);
+  let budget = listBudget;
+  const at = (place: number): Segment => segments[place] as Segment;
   const matching = new Map<number, Promise<number>>();
-  /** Counts the messages on the consumer's filters above the start of that segment; 0 after the last one. */
+  /** Counts the messages on the consumer's filters above the start of that segment. */
   const above = (place: number): Promise<number> => {
-    const segment = segments[place];
-    if (segment === undefined) return Promise.resolve(0);
-    const known = matching.get(place) ?? jetstream.count(consumerFilters, segment.above);
+    const known = matching.get(place) ?? jetstream.count(consumerFilters, at(place).above);
     matching.set(place, known);
     return known;
   };
   /** A thousand bindings make a thousand segments: ranges without messages are skipped as a whole. */
   const inside = async (from: number, to: number): Promise<number> => {
-    const segment = segments[from] as Segment;
     const before = await above(from);
     if (before === 0) return 0;
-    // Messages may be published between the two counts, so only a third one proves that the range is empty.
+    const start = at(from).above;
+    const end = at(to).above;
     const candidates = before - (await above(to));
-    if (candidates === 0 && (await jetstream.count(consumerFilters, segment.above)) === before) return 0;
-    if (candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT)
-      return await countListed(jetstream, consumerFilters, segments.slice(from, to));
-    if (to - from === 1) return await countSegment(jetstream, segment);
+    // Messages may be published between the two counts, so only a third one proves that the range is empty.
+    if (candidates === 0 && (await jetstream.count(consumerFilters, start)) === before) return 0;
+    const filteredCost = Math.max(1, candidates) * DENSE_SPACING;
+    const cost = Math.min(end - start, filteredCost);
+    const areManyShort = to - from >= SCAN_MIN_SEGMENTS && candidates <= (to - from) * SCAN_MAX_MESSAGES_PER_SEGMENT;
+    if (areManyShort || cost <= budget) {
+      budget -= cost;
+      const batches =
+        end - start <= filteredCost
+          ? scan(jetstream, [">"], start, end)
+          : scan(jetstream, consumerFilters, start, end, candidates);
+      return await countListed(batches, segments.slice(from, to));
+    }
+    if (to - from === 1) return await countBetween(jetstream, at(from).filters, start, end);
     const middle = Math.floor((from + to) / 2);
     return (await inside(from, middle)) + (await inside(middle, to));
   };
-  return await inside(0, segments.length);
+  const last = segments.length - 1;
+  const closed = last > 0 ? await inside(0, last) : 0;
+  return closed + (await jetstream.count(at(last).filters, at(last).above));
 }
 
 async function countListed(
-  jetstream: JetStream,
-  consumerFilters: readonly string[],
+  batches: AsyncIterable<readonly StoredMessage[]>,
   segments: readonly Segment[],
 ): Promise<number> {
-  const end = segments.at(-1)?.until ?? (await jetstream.lastSequence());
   let count = 0;
   let place = 0;
-  for await (const batch of scan(jetstream, consumerFilters, segments[0]?.above ?? end, end))
+  for await (const batch of batches)
     for (const { subject, sequence } of batch) {
-      while (sequence > (segments[place]?.until ?? end)) place++;
+      while (sequence > (segments[place]?.until ?? sequence)) place++;
       if (segments[place]?.filters.some((filter) => matches(filter, subject))) count++;
     }
   return count;
 }
 
-/** The result for a long segment may be too high by the messages that are published meanwhile. */
-async function countSegment(jetstream: JetStream, segment: Segment): Promise<number> {
-  const { filters, above, until } = segment;
-  const before = filters.length === 0 ? 0 : await jetstream.count(filters, above);
-  if (before === 0 || until === undefined) return before;
-  const later = await jetstream.count(filters, until);
-  const after = await jetstream.count(filters, above);
-  if (after !== before && before - later <= EXACT_MAX_MESSAGES) return await countListed(jetstream, filters, [segment]);
+async function countBetween(
+  jetstream: JetStream,
+  filters: readonly string[],
+  start: number,
+  end: number,
+): Promise<number> {
+  // In this order, a publish between the counts raises the result. A low one could pass for an empty queue.
+  const later = await jetstream.count(filters, end);
   // On a cluster, each count may come from another server, which may be behind.
-  return Math.max(0, after - later);
+  return Math.max(0, (await jetstream.count(filters, start)) - later);
 }

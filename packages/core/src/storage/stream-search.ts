@@ -72,7 +72,10 @@ export async function holdsAny(searched: Searched, queue: Queue, above: number, 
   return await anyWithin(jetstream, segmentsAbove(above, intervalsOf(topology, queue)), end);
 }
 
+/** A backlog with at most this many sequences for each of its messages is cheaper to read without filters. */
+export const DENSE_SPACING = 8;
 const SCAN_BATCH_MESSAGES = 2_000;
+const SCAN_MIN_BATCH_MESSAGES = 16;
 const SCAN_RETRY_DELAY_MS = 20;
 
 /** Counts the messages of a widened queue by listing those on its consumer's filters. Stops once it has found `enough`. */
@@ -95,17 +98,23 @@ export async function countByScan(
   return found;
 }
 
-/** Lists the messages on these filters above `start`, up to `until`, in ascending batches. */
+/**
+ * Lists the messages on these filters above `start`, up to `until`, in ascending batches. NATS cannot end a list at a sequence, so
+ * the first batch is limited to the `expected` number of messages.
+ */
 export async function* scan(
   stream: StreamReader,
   filters: readonly string[],
   start: number,
   until: number,
+  expected: number = SCAN_BATCH_MESSAGES,
 ): AsyncIterable<readonly StoredMessage[]> {
   let above = start;
+  let count = Math.max(expected, SCAN_MIN_BATCH_MESSAGES);
   let waitedMs = 0;
   while (await anyWithin(stream, [{ above, until, filters }], until)) {
-    const listed = await stream.list(filters, above, SCAN_BATCH_MESSAGES);
+    const listed = await stream.list(filters, above, Math.min(count, until - above, SCAN_BATCH_MESSAGES));
+    count += listed.length;
     yield listed.filter(({ sequence }) => sequence <= until);
     above = listed.at(-1)?.sequence ?? above;
     if (listed.length > 0) continue;

@@ -116,7 +116,7 @@ export class PendingCount {
       if (estimate !== undefined) return { ...own, messages: estimate };
       if (isScanned)
         added = await countByScan({ jetstream: this.#jetstream, topology: this.#topology }, queue, start, end);
-      else ({ added, isExact } = await this.#countMany(segments, state.filters, end, state.pending - known));
+      else ({ added, isExact } = await this.#countMany(segments, state.filters, end, state.pending - known, quick));
     }
     // A concurrent count may have extended the tally.
     if (isExact && tally.end === start && end > start) {
@@ -163,10 +163,11 @@ export class PendingCount {
     filters: readonly string[],
     end: number,
     expected: number,
+    isQuick: boolean,
   ): Promise<{ readonly added: number; readonly isExact: boolean }> {
     const jetstream = this.#jetstream;
     try {
-      const added = await countByConsumers(jetstream, filters, segments);
+      const added = await countByConsumers(jetstream, filters, segments, { isQuick });
       this.#wasRefused = false;
       // On a cluster, the server that counts may be behind the stream's leader.
       const isTrusted = !jetstream.isClustered || added === expected;
