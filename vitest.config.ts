@@ -29,8 +29,8 @@ const QUICK_PACKAGES = [
   "apps/gateway/test/{adopted-features,config,emulator,releases}",
 ].map((name) => `${name}.test.ts`);
 
-/** These count fake timers, which the leftover work of an earlier file in the same process could set too. */
-const ISOLATED = ["packages/util/test/lifetime.test.ts"];
+/** These fake timers or the clock, which the leftover work of an earlier file in the same process could use too. */
+const ISOLATED = ["packages/util/test/lifetime.test.ts", "packages/core/test/util/pause-watch.test.ts"];
 
 /** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */
 const QUICK_E2E = [

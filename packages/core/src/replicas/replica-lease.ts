@@ -271,7 +271,7 @@ export class ReplicaLease {
     let until = from;
     let taken = this.#id;
     this.#log.warn(
-      { replica: this.#id, after: PauseWatch.recent() },
+      { replica: this.#id, after: PauseWatch.beforeLapse() },
       "the gateway's lease lapsed; acquiring a new one",
     );
     const task = {

@@ -10,6 +10,11 @@ const MIN_HARMFUL_MS = 3_000;
 /** The takeovers after a lapse can make commands time out for this long. */
 const AFTERMATH_MS = 60_000;
 
+interface Pause {
+  readonly endedAt: number;
+  readonly text: string;
+}
+
 const watches: Set<PauseWatch> = new Set();
 
 /** Logs each pause of the event loop, with its duration and the CPU time that the process used meanwhile. */
@@ -18,7 +23,8 @@ export class PauseWatch {
   readonly #lifetime: Lifetime = new Lifetime();
   #checkedAt: number = performance.now();
   #cpu: NodeJS.CpuUsage = process.cpuUsage();
-  #harmful: { readonly endedAt: number; readonly text: string } | undefined;
+  #latest: Pause | undefined;
+  #harmful: Pause | undefined;
 
   constructor(log: Log) {
     this.#log = log;
@@ -37,6 +43,16 @@ export class PauseWatch {
     return text;
   }
 
+  /** Like {@link recent}, for a lease that has just lapsed. A shorter pause can cause that if it delays a due renewal. */
+  static beforeLapse(): string | undefined {
+    for (const watch of watches) {
+      watch.#check();
+      const pause = watch.#latest;
+      if (pause !== undefined && performance.now() - pause.endedAt < MIN_HARMFUL_MS) watch.#harmful = pause;
+    }
+    return PauseWatch.recent();
+  }
+
   close(): void {
     this.#lifetime.end();
     watches.delete(this);
@@ -53,7 +69,8 @@ export class PauseWatch {
     const text = `the gateway stood still for ${(pausedMs / 1_000).toFixed(1)} s`;
     const cause = cpuMs * 2 > pausedMs ? "it was busy" : "it was suspended, or got too little CPU time";
     const isHarmful = pausedMs >= MIN_HARMFUL_MS;
-    if (isHarmful) this.#harmful = { endedAt: now, text };
+    this.#latest = { endedAt: now, text };
+    if (isHarmful) this.#harmful = this.#latest;
     this.#log[isHarmful ? "warn" : "info"]({ pausedMs, cpuMs }, `${text}: ${cause}`);
   }
 }
