@@ -54,7 +54,7 @@ it("needs one temporary consumer, however many messages were repaired", async ()
 });
 
 /** Counts the `held` messages of a removed binding. `later` ones have its key, and `rate` more follow each count. */
-function countBesidePublisher(held: number, later: number, rate: number) {
+function countBesidePublisher(held: number, later: number, rate: number, isQuick = false) {
   const subjects = ["", ...Array(held + later).fill("b")];
   const { stream } = streamOf(subjects);
   const { count } = stream;
@@ -63,13 +63,17 @@ function countBesidePublisher(held: number, later: number, rate: number) {
     { filters: ["a", "b"], above: 0, until: held },
     { filters: ["a"], above: held, until: undefined },
   ];
-  return countByConsumers(stream, ["a", "b"], segments);
+  return countByConsumers(stream, ["a", "b"], segments, { isQuick });
 }
 
 it.for([1, 5, 300, 2_000])("counts %i messages of a removed binding while its key is published", async (held) => {
   for (const later of [0, 1_000])
     for (const rate of [0, 1, 5, 300])
       expect(await countBesidePublisher(held, later, rate), `${later} ${rate}`).toBe(held);
+});
+
+it.for([1, 5, 200])("counts %i messages of a removed binding exactly for a get too", async (held) => {
+  for (const rate of [1, 300]) expect(await countBesidePublisher(held, 1_000, rate, /* isQuick */ true)).toBe(held);
 });
 
 it.for([2_001, 20_000])("may count too many of %i messages of a removed binding, but never too few", async (held) => {
@@ -113,7 +117,7 @@ it.for([300, 1_500, 3_000])("lists a bounded part of many segments of %i message
   expect((await countBacklog(Array(20).fill(length))).listed).toBeLessThanOrEqual(2_000);
 });
 
-it.for([1, 150, 3_000])("does not list a segment of %i messages for the count of a get", async (length) => {
+it.for([201, 3_000])("does not list a segment of %i messages for the count of a get", async (length) => {
   expect((await countBacklog([length], { isQuick: true })).listed).toBe(0);
 });
 

@@ -13,10 +13,11 @@ const SCAN_MIN_SEGMENTS = 8;
 const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
 /** What one count may list for the sake of exactness, in messages of a list without filters. */
 const LIST_BUDGET_MESSAGES = 2_000;
+const QUICK_LIST_BUDGET_MESSAGES = 200;
 
 /**
- * The segments have no gaps, and the last one has no end. A long backlog's count may be too high by the messages that are published
- * meanwhile. So may any count with `isQuick`, which is cheap enough for every get.
+ * The segments have no gaps, and the last one has no end. Beyond the budget for lists, the count may be too high by the messages that
+ * are published meanwhile. With `isQuick`, that budget is small enough for every get.
  */
 export async function countByConsumers(
   jetstream: JetStream,
@@ -25,7 +26,8 @@ export async function countByConsumers(
   { isQuick = false }: { readonly isQuick?: boolean } = {},
 ): Promise<number> {
   const { joined, holes } = bridgeHoles(segments);
-  let count = await countSegments(jetstream, consumerFilters, joined, isQuick ? 0 : LIST_BUDGET_MESSAGES);
+  const budget = isQuick ? QUICK_LIST_BUDGET_MESSAGES : LIST_BUDGET_MESSAGES;
+  let count = await countSegments(jetstream, consumerFilters, joined, budget);
   for (const { filters, above, until } of holes) if (await anyAbove(jetstream, filters, above, until)) count--;
   return Math.max(0, count);
 }
