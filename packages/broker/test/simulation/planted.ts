@@ -32,6 +32,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
     ["host/replica.ts", "if (stamp !== undefined) this.#lateCalls.refuseOvertaken(stamp);", "stamp = undefined;"],
   ],
   "client-leaves": [["monitoring/clients.ts", "this.#commands.abort(new Discarded())", "undefined"]],
+  "cancel-late": [["replicas/leader-client.ts", '() => resolve("nobody"), {', "() => undefined, {"]],
   "rebuild-skips": [["leader/consumer-restorer.ts", "settledUpTo(stored),", "stored.seenUpTo,"]],
   "crash-unrecorded": [["host/replica.ts", "void this.crashes.expired(id)", "undefined"]],
   "stop-without-checkpoints": [["queue/local-queues.ts", "if (unstored.length > 0)", "if (false)"]],

@@ -56,6 +56,17 @@ const racesWith = (
     ok((await remaining()).startsWith("0"));
   },
 
+  "cancel-late: the leader hears at once that a deletion's client has left": async () => {
+    const { site, client, handle, remaining } = await prepare();
+    await handle("-");
+    site.nats.delayOf = (question) => (question === "lead.deleteQueue" ? 20 : 0);
+    client.delete("work").catch(() => undefined);
+    await sleep(1);
+    void client.lose();
+    await sleep(1_000);
+    deepStrictEqual(await remaining(), "0");
+  },
+
   "rebuild-skips: an orderly restart keeps the held messages, and flags only them": async () => {
     const { handle, restartAll, remaining } = await prepare();
     await handle("ahah--");

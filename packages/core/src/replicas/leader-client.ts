@@ -5,6 +5,7 @@
  * Every operation may be repeated after an unknown outcome.
  */
 
+import { setMaxListeners } from "node:events";
 import type { Topology } from "@amqp/topology";
 import { Deadline, Lifetime } from "@amqp/util";
 import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
@@ -179,10 +180,14 @@ export class LeaderClient {
     const { topology, replicas, isRolledBack } = this.#parts;
     const { reconnects } = replicas;
     const waiting = new Lifetime();
+    // Each of a connection's channels may be waiting.
+    if (signal !== undefined) setMaxListeners(0, signal);
     const deposed = new Promise<"deposed" | "nobody">((resolve) => {
+      // The cancellation must reach the leader before the client's next command does, through another gateway.
+      signal?.addEventListener("abort", () => resolve("nobody"), { signal: waiting.signal });
       waiting.every(POLL_INTERVAL_MS, () => {
         if (topology.leader() !== leader || isRolledBack() || this.#lifetime.hasEnded) resolve("deposed");
-        else if (reconnects !== replicas.reconnects || signal?.aborted === true) resolve("nobody");
+        else if (reconnects !== replicas.reconnects) resolve("nobody");
       });
     });
     try {
