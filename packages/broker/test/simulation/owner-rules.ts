@@ -1,6 +1,7 @@
 // Scenarios for a queue's owner, its takeover and its sessions. A name with a colon begins with its fault in planted-owner.ts.
 
 import { deepStrictEqual, ok, rejects } from "node:assert";
+import { DeadReplicas } from "../../../core/src/leader/dead-replicas.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { LocalQueues } from "../../../core/src/queue/local-queues.ts";
 import { Crashes } from "../../../core/src/replicas/crashes.ts";
@@ -324,5 +325,26 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     }
     const client = new Client(site, await site.start());
     deepStrictEqual((await client.get("work"))?.seen.redelivered, true);
+  },
+
+  "restart-unreported: a leader that started after a kill of NATS and a gateway flags what was delivered": async () => {
+    const { site, leader, follower, client, handle, remaining } = await prepare({}, { profile: "hip" });
+    await handle("-");
+    await sleep(1_000);
+    await client.get("work");
+    follower.kill();
+    const { flagAll } = DeadReplicas.prototype;
+    DeadReplicas.prototype.flagAll = () => Promise.resolve();
+    try {
+      await site.nats.restart(50, /* isKilled */ true);
+      // The new gateway starts before or after the killed one's lease has expired.
+      await sleep(random.pick([500, 5_000]));
+      await site.start();
+      await leader.stop();
+    } finally {
+      DeadReplicas.prototype.flagAll = flagAll;
+    }
+    await sleep(5_000);
+    deepStrictEqual(await remaining(), "0!");
   },
 };

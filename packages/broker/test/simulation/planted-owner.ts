@@ -17,5 +17,6 @@ export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
       "if (this.level.isSynced && arguments.length === 0) return; this.#parts.state.takeoverNeeded(",
     ],
   ],
-  "crash-unreported": [["host/answers.ts", "replica.crashes.report()", "[]"]],
+  "crash-unreported": [["replicas/crashes.ts", "of report.unrecorded", "of []"]],
+  "restart-unreported": [["replicas/crashes.ts", "replicas.inherit(report);", ""]],
 };

@@ -8,7 +8,7 @@ import type { Topology } from "@amqp/topology";
 import type { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
-import type { Replicas } from "./replicas.ts";
+import type { Replicas, Uncertainty } from "./replicas.ts";
 
 const RETRY_DELAY_MS = 1_000;
 const ASK_TIMEOUT_MS = 500;
@@ -19,6 +19,12 @@ interface CrashContext {
   readonly replicas: Replicas;
   readonly log: Log;
   readonly lifetime: Lifetime;
+}
+
+/** What a replica that has just started cannot have seen. */
+interface CrashReport extends Uncertainty {
+  /** The expired leases that `Fleet.suspect` may not cover yet. */
+  readonly unrecorded: readonly string[];
 }
 
 export class Crashes {
@@ -47,18 +53,20 @@ export class Crashes {
     this.#unrecorded.delete(id);
   }
 
-  /** Lists the expired leases that `Fleet.suspect` may not cover yet, for a replica that has just started. */
-  async report(): Promise<readonly string[]> {
-    await this.#context.topology.sync();
-    return [...this.#unrecorded];
+  async report(): Promise<CrashReport> {
+    const { topology, replicas } = this.#context;
+    await topology.sync();
+    return { ...replicas.uncertainty, unrecorded: [...this.#unrecorded] };
   }
 
   /** Learns of the crashes before this replica's start, because it may take over a queue before the others have recorded them. */
   async inherit(): Promise<void> {
     const { replicas } = this.#context;
     const asking = replicas.serving.map(async (peer) => {
-      const ids = await replicas.ask<readonly string[]>(peer, "crashes", null, ASK_TIMEOUT_MS);
-      for (const id of ids ?? []) void this.expired(id);
+      const report = await replicas.ask<CrashReport>(peer, "crashes", null, ASK_TIMEOUT_MS);
+      if (report === undefined) return;
+      replicas.inherit(report);
+      for (const id of report.unrecorded) void this.expired(id);
     });
     await Promise.allSettled(asking);
   }

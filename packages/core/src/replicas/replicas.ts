@@ -34,6 +34,12 @@ function isUnknownQuestion(error: unknown): boolean {
   return error instanceof RemoteError && error.message.startsWith(UNKNOWN_QUESTION);
 }
 
+/** For how many more milliseconds a restart of JetStream, and the end of a replica about then, make deliveries uncertain. */
+export interface Uncertainty {
+  readonly restartMs: number;
+  readonly lostCountsMs: number;
+}
+
 export class Replicas {
   /** Rises when any replica has moved to another NATS server, which may have lost calls and answers. */
   reconnects: number = 0;
@@ -49,6 +55,8 @@ export class Replicas {
   /** The bucket's revision when a lease was last seen to have expired. */
   #lastExpiry = 0;
   #restartedAt = Number.NEGATIVE_INFINITY;
+  /** Another replica has reported that {@link hasLostCounts} holds until then. */
+  #lostCountsUntil = Number.NEGATIVE_INFINITY;
   #returnedAt = Number.NEGATIVE_INFINITY;
   /** Replicas whose lease expired lately, and when. */
   readonly #ended: Map<string, number> = new Map<string, number>();
@@ -186,13 +194,23 @@ export class Replicas {
    * Whether a replica ended for good about when JetStream was restarted: the last deliveries to its clients are unknown.
    */
   get hasLostCounts(): boolean {
-    if (!this.#lostOneLately || performance.now() - this.#restartedAt > UNCERTAIN_DELIVERIES_MS) return false;
-    return [...this.#ended.keys()].some((id) => !this.owns(id));
+    return this.uncertainty.lostCountsMs > 0;
   }
 
-  /** Whether a replica ended recently: the last deliveries to its clients are unknown. */
-  get #lostOneLately(): boolean {
-    return performance.now() - this.#lostAt < UNCERTAIN_DELIVERIES_MS;
+  get uncertainty(): Uncertainty {
+    const now = performance.now();
+    const remainingMs = (since: number): number => Math.max(0, since + UNCERTAIN_DELIVERIES_MS - now);
+    const restartMs = remainingMs(this.#restartedAt);
+    const bothMs = Math.min(restartMs, remainingMs(this.#lostAt));
+    const isOneGone = bothMs > 0 && [...this.#ended.keys()].some((id) => !this.owns(id));
+    return { restartMs, lostCountsMs: Math.max(isOneGone ? bothMs : 0, this.#lostCountsUntil - now) };
+  }
+
+  /** Adopts what another replica saw before this one started. */
+  inherit({ restartMs, lostCountsMs }: Uncertainty): void {
+    const now = performance.now();
+    if (restartMs > 0) this.#restartedAt = Math.max(this.#restartedAt, now + restartMs - UNCERTAIN_DELIVERIES_MS);
+    this.#lostCountsUntil = Math.max(this.#lostCountsUntil, now + lostCountsMs);
   }
 
   /** An owner is alive if its lease is, or if it has a new lease that names the old id. */
