@@ -138,3 +138,35 @@ it("an outage of six minutes is no idle time for AutoDeleteOnIdle", async () => 
     expect(await receiver.peekMessages(2)).toMatchObject([{ body: "kept" }]);
   await after.close();
 });
+
+it("a delayed message that NATS released before its clock went back holds up no other", async () => {
+  const tap = await NatsTap.start((await startNats()).port);
+  const gateway = await startGateway({ env: { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" } });
+  const channel = await openChannel(gateway.url);
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+  await channel.assertQueue("work");
+  await channel.bindQueue("work", "later", "");
+  const taker = await Taker.on(channel, "work");
+  for (const delayMs of [3_000, 4_000])
+    channel.publish("later", "", Buffer.from(`${delayMs}`), { headers: { "x-delay": delayMs } });
+  await channel.waitForConfirms();
+  tap.rewriteAnswers = (text) => withLaterTime(text, -3_600_000);
+  await expect.poll(() => taker.texts).toEqual(["3000", "4000"]);
+});
+
+it("a waiting consumer gets messages with a time to live of 0 after the clock went back", async () => {
+  const tap = await NatsTap.start((await startNats()).port);
+  const gateway = await startGateway({ env: { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq" } });
+  const channel = await openChannel(gateway.url);
+  await channel.assertQueue("work", { messageTtl: 0 });
+  const taker = await Taker.on(channel, "work");
+  await channel.checkQueue("work");
+  // A delivery's reply subject has its timestamp in nanoseconds.
+  tap.rewriteAnswers = (text) =>
+    withLaterTime(text, -3_600_000).replace(
+      /(?<=\$JS\.ACK\.\S+\.)\d{10}(?=\d{9}\.)/g,
+      (seconds) => `${Number(seconds) - 3_600}`,
+    );
+  for (const text of ["first", "second"]) await publish(channel, "", "work", text);
+  await expect.poll(() => taker.texts).toEqual(["first", "second"]);
+});

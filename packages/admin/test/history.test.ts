@@ -74,3 +74,9 @@ it("keeps a day of the totals, also when a virtual host is added or closed", () 
   ]);
   expect(totals.of(["shop"], false)[0]).toMatchObject({ time: NOW + 60_000 * 1_400, ready: 10_000 });
 });
+
+it("goes on recording after the clock was set back", () => {
+  const history = new QueueHistory();
+  for (const at of [3_600_000, 5_000, 10_000]) history.record(reading(at, 1, 0));
+  expect(history.samples("q").map(({ time }) => time)).toEqual([5_000, 10_000]);
+});

@@ -13,6 +13,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "lease-overdue": [["replicas/lease-watch.ts", "this.#expire(key, renewal)", "undefined"]],
   "deletion-unfinished": [["leader/leader.ts", "untilDone(task, finish)", "task"]],
   "clocks-mixed": [["util/nats-time.ts", "cluster?.name === undefined", "true"]],
+  "instant-stale": [["state/credit-period.ts", "this.#startElapsed + offsetMs(this.#clock)", "Infinity"]],
   "step-unnoticed": [["util/nats-time.ts", "sequence <= this.#end.sequence", "true"]],
   "wildcard-planned": [WILDCARDS_UNNOTICED],
   "wildcard-purged": [WILDCARDS_UNNOTICED, ["retention/purge-guard.ts", "each.first < below", "false"]],

@@ -5,6 +5,7 @@ import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { ABSENCE_RULES } from "./absence-rules.ts";
 import { Client, type Received } from "./client.ts";
+import { CLOCK_RULES } from "./clock-rules.ts";
 import { COST_RULES } from "./cost-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { OWNER_RULES } from "./owner-rules.ts";
@@ -208,6 +209,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...PROOF_RULES,
   ...USE_RULES,
   ...ABSENCE_RULES,
+  ...CLOCK_RULES,
   ...racesWith((spec) => prepareSite(spec, { keepsClassicConsumers: true })),
   ...Object.fromEntries(
     Object.entries(racesWith(prepareSite))

@@ -9,6 +9,8 @@ import { Count } from "@amqp/util";
 /** Told when a credit that was used up is granted again. */
 export interface CreditWaiter {
   credited(credit: Credit): void;
+  /** See {@link Credit.end}. */
+  creditEnded?(): void;
 }
 
 /** More than is ever granted. */
@@ -18,6 +20,7 @@ const UNREACHABLE_CREDIT = 2 ** 52;
 export class Credit {
   #left: number;
   #paused: boolean = false;
+  #hasEnded: boolean = false;
   readonly #waiters: Set<CreditWaiter> = new Set<CreditWaiter>();
   readonly #joined: Count = new Count("credit waiters");
 
@@ -44,6 +47,11 @@ export class Credit {
     return !this.#paused && this.#left >= (this.isWindow ? 0 : 1);
   }
 
+  /** Whether {@link end} was called. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
   /** Stops further requests. Messages requested before may still be delivered, as far as there is credit. */
   pause(): void {
     this.#paused = true;
@@ -55,9 +63,11 @@ export class Credit {
     this.grant(count);
   }
 
-  /** No delivery is sent any more, whatever is granted later. */
+  /** No delivery is sent any more, whatever is granted later. A single active consumer passes to its standby once it has settled its deliveries. */
   end(): void {
     this.#left -= UNREACHABLE_CREDIT;
+    this.#hasEnded = true;
+    for (const waiter of this.#waiters) waiter.creditEnded?.();
   }
 
   /** One delivery is sent. The caller has checked `left > 0` in this tick. Its `waiter` is woken last next time. */

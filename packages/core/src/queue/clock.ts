@@ -1,6 +1,6 @@
 /** Time and scheduling, as far as queues use them. */
 
-import { natsNow } from "@amqp/jetstream/util";
+import { afterSteps, natsNow } from "@amqp/jetstream/util";
 
 export interface Clock {
   /** Milliseconds since the epoch by NATS's clock, to compare with the times of messages. */
@@ -26,6 +26,23 @@ export const SYSTEM_CLOCK: Clock = {
     return () => clearTimeout(timer);
   },
 };
+
+/** The two times of a {@link Clock}, without its timers. */
+export type Times = Pick<Clock, "now" | "elapsed">;
+
+/**
+ * NATS's time minus the monotonic one. It changes when NATS's clock steps, so remember an instant by `elapsed`, and add the present
+ * offset to compare it with a timestamp or to send it to another gateway.
+ */
+export function offsetMs(clock: Times): number {
+  return clock.now() - clock.elapsed();
+}
+
+/** Remembers a time of NATS's clock. The function returns it, corrected for the steps of that clock since. */
+export function remember(clock: Times, time: number): () => number {
+  const elapsed = time - offsetMs(clock);
+  return () => afterSteps(time, elapsed + offsetMs(clock));
+}
 
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));

@@ -48,6 +48,8 @@ export interface CreditEvent {
   readonly capacity: number;
   /** The client would take more: only the gateway limits the capacity. */
   readonly isPaced: boolean;
+  /** The consumer gets no credit again, because its gateway stops. An owner of an earlier release ignores this. */
+  readonly hasEnded?: true;
   /** By priority level: no message that this gateway has confirmed since its previous credit lies above that sequence. */
   readonly confirmed?: Readonly<Record<string, number>>;
   /** Milliseconds since the epoch. */

@@ -5,7 +5,7 @@
  * delivers it twice and never loses it. A message that a full queue rejects stays there, which takes no room, and is read again later.
  */
 
-import { natsNow, type RetriedTask, TaskStatus, untilDone } from "@amqp/jetstream/util";
+import { natsNow, type RetriedTask, serverTimes, TaskStatus, untilDone } from "@amqp/jetstream/util";
 import type { Topology } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
 import { atMost, sleep } from "@amqp/util";
@@ -239,11 +239,21 @@ export class DueMessages {
     return batch;
   }
 
+  /** Waits for the slowest server, because the one that has released the message may be ahead. */
+  async #untilDueEverywhere({ address, time }: Due, isCurrent: () => boolean): Promise<void> {
+    const earlyMs = (): number => address.dueAt - natsNow();
+    const isAheadOfAll = (): boolean => time > Math.max(...serverTimes().values()) + IDLE_CHECK_MS;
+    while (earlyMs() > 0 && isCurrent()) {
+      // If a fresh answer confirms this, the clock went back after the release, and the delay is over.
+      if (isAheadOfAll() && (await this.#stream.state().then(isAheadOfAll, () => false))) return;
+      await sleep(Math.max(0, Math.min(earlyMs(), IDLE_CHECK_MS)), undefined, { ref: false });
+    }
+  }
+
   async #release(batch: readonly Due[], isCurrent: () => boolean): Promise<void> {
     const { election } = this.#parts;
-    // The clock of NATS may be ahead of the gateways'.
-    const earlyMs = (): number => (batch.at(-1)?.address.dueAt ?? 0) - natsNow();
-    while (earlyMs() > 0 && isCurrent()) await sleep(Math.min(earlyMs(), IDLE_CHECK_MS), undefined, { ref: false });
+    const last = batch.at(-1);
+    if (last !== undefined) await this.#untilDueEverywhere(last, isCurrent);
     let left = batch;
     await untilDone(this.#task(isCurrent), async () => {
       const outcomes = await Promise.all(left.map((due) => this.#route(due)));

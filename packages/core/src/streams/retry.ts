@@ -38,9 +38,10 @@ export async function retryLater(
       isDeadLetter: delivery.isDeadLetter || undefined,
     };
     const content = { properties, body: [delivery.body], format: delivery.format };
-    while (delivery.isPending && natsNow() < dueAt) {
+    const deadline = performance.now() + (dueAt - natsNow());
+    while (delivery.isPending && performance.now() < deadline) {
       if ((await routing.delay({ address, content })) === "stored") return delivery.settle("complete");
-      await sleep(Math.max(0, Math.min(STORE_RETRY_MS, dueAt - natsNow())), undefined, { ref: false });
+      await sleep(Math.max(0, Math.min(STORE_RETRY_MS, deadline - performance.now())), undefined, { ref: false });
     }
   }
   delivery.settle(outcome, retry.properties);

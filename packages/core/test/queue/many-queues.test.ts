@@ -5,6 +5,7 @@ import { Credit } from "../../src/ports/credit.ts";
 import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
 import { LocalQueue } from "../../src/queue/client/local-queue.ts";
 import { LocalSubscription } from "../../src/queue/client/subscription.ts";
+import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
 import { LocalQueues } from "../../src/queue/local-queues.ts";
 import type { ConsumerSpec } from "../../src/queue/protocol.ts";
 import type { QueueContext } from "../../src/queue/queue-context.ts";
@@ -41,7 +42,13 @@ it.for([
   ([, change, isReported]) => {
     const [window, prefetch] = [new Credit(20, true), new Credit(1_000)];
     const options = { credits: [window, prefetch] } as unknown as SubscribeOptions;
-    const subscription = new LocalSubscription({ id: 1 } as ConsumerSpec, {} as Subscriber, options, vi.fn());
+    const subscription = new LocalSubscription(
+      { id: 1 } as ConsumerSpec,
+      SYSTEM_CLOCK,
+      {} as Subscriber,
+      options,
+      vi.fn(),
+    );
     expect(subscription.report(true, 0)).toMatchObject({ capacity: 20, isPaced: true });
     change({ window, prefetch });
     expect(subscription.isOutdated(true)).toBe(isReported);

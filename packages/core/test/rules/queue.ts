@@ -36,6 +36,7 @@ export class TestQueue {
   readonly activations: string[] = [];
   readonly #sent = new Map<number, Sent>();
   #last = 0;
+  #steppedMs = 0;
 
   constructor(policy?: QueuePolicy, rules: Partial<ConsumerRules> = {}) {
     const sent = ({ sequence }: Message) => this.#sent.get(sequence);
@@ -53,6 +54,7 @@ export class TestQueue {
         deadLetter: ({ sequence }, reason) => void this.dead.push(`${reason} ${sequence}`),
         activated: ({ spec }, isActive) => void this.activations.push(`${spec.id} ${isActive ? "on" : "off"}`),
       },
+      { now: () => this.now, elapsed: () => this.now - this.#steppedMs },
     );
     this.state.policyChanged(policy);
     this.level();
@@ -97,6 +99,12 @@ export class TestQueue {
 
   publish(messages: number | readonly Sent[]): this {
     return this.arrive(messages).pass(0);
+  }
+
+  /** Steps NATS's clock, while no time passes. */
+  stepClock(milliseconds: number): this {
+    this.#steppedMs += milliseconds;
+    return this.pass(milliseconds);
   }
 
   pass(milliseconds: number): this {
@@ -146,7 +154,7 @@ export class TestQueue {
 
   /** How many messages the owner would request. */
   pulls(outstanding = 0, priority = 0): number {
-    return this.state.startPull(this.level(priority), outstanding, this.now);
+    return this.state.startPull(this.level(priority), outstanding);
   }
 }
 

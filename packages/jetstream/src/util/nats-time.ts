@@ -21,6 +21,8 @@ const SINGLE_SERVER = "";
 const FORGET_AFTER_MS = 30_000;
 /** A cluster stamps a message when it proposes it, which can be this long before it is stored. */
 const MAX_STORE_DELAY_MS = 1_000;
+/** A smaller change of an offset may be drift or a better estimate. */
+const MIN_STEP_MS = 1_000;
 
 const servers: Map<string, ServerClock> = new Map();
 /** Until NATS has answered, its clock is assumed to be this machine's. */
@@ -34,6 +36,14 @@ export function natsNow(): number {
 /** Converts a time of the monotonic clock. */
 export function toNatsTime(monotonicMs: number): number {
   return Math.floor(monotonicMs + slowestOffsetMs);
+}
+
+/**
+ * Corrects a remembered time if the clock has stepped since. `converted` is the same instant, converted from the monotonic clock just now.
+ * That value jitters, so it would change the order of close instants.
+ */
+export function afterSteps(remembered: number, converted: number): number {
+  return Math.abs(converted - remembered) < MIN_STEP_MS ? remembered : converted;
 }
 
 /** The present time of each server that has answered recently, by its name. */

@@ -69,13 +69,13 @@ async function remoteKeys(source: string, options: KeysOptions): Promise<JWTVeri
   // jose's remote key set would discard old keys during an outage, and repeat a failed fetch for every token.
   let keys: JWTVerifyGetKey | undefined;
   let failure: unknown;
-  let loadedAt = 0;
-  let triedAt = 0;
+  let loadedAt = Number.NEGATIVE_INFINITY;
+  let triedAt = Number.NEGATIVE_INFINITY;
   let reloading: Promise<void> | undefined;
   const load = async (): Promise<void> => {
     try {
       keys = createLocalJWKSet(await fetchKeys(url, options));
-      loadedAt = Date.now();
+      loadedAt = performance.now();
       failure = undefined;
     } catch (error) {
       if (keys !== undefined) warnOfStaleKeys(log, error);
@@ -83,15 +83,15 @@ async function remoteKeys(source: string, options: KeysOptions): Promise<JWTVeri
         log.warn({}, unreadable(source, error, "its tokens are refused until it answers").message);
       failure = error;
     }
-    triedAt = Date.now();
+    triedAt = performance.now();
     reloading = undefined;
   };
   const reload = (): Promise<void> | undefined => {
-    if (Date.now() - triedAt >= (keys === undefined ? Math.min(cooldown, FIRST_FETCH_COOLDOWN_MS) : cooldown))
+    if (performance.now() - triedAt >= (keys === undefined ? Math.min(cooldown, FIRST_FETCH_COOLDOWN_MS) : cooldown))
       reloading ??= load();
     return reloading;
   };
-  const isOld = (): boolean => Date.now() - loadedAt >= MAX_KEY_AGE_MS;
+  const isOld = (): boolean => performance.now() - loadedAt >= MAX_KEY_AGE_MS;
   const first = reload();
   if (options.isOptional !== true) await first;
   if (failure !== undefined) throw unreadable(source, failure, "start the issuer, or correct the URL");
@@ -131,10 +131,10 @@ async function fileKeys(
   } catch (error) {
     throw unreadable(path, error, "write a JSON Web Key Set there, or correct the path");
   }
-  let polledAt = Date.now();
+  let polledAt = performance.now();
   return async (header, token) => {
-    if (Date.now() - polledAt >= Math.min(FILE_POLL_INTERVAL_MS, cooldown)) {
-      polledAt = Date.now();
+    if (performance.now() - polledAt >= Math.min(FILE_POLL_INTERVAL_MS, cooldown)) {
+      polledAt = performance.now();
       try {
         const present = await fileVersion();
         if (present !== seen) {

@@ -144,12 +144,12 @@ describe("the key set behind a URL", () => {
   test("is fetched again for a key it does not hold, no sooner than allowed", async () => {
     const [first, second, third] = [await signing("a"), await signing("b"), await signing("c")];
     const keys = await KeyServer.start(first.jwk);
-    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() });
+    vi.useFakeTimers({ toFake: ["performance"] });
     onTestFinished(() => void vi.useRealTimers());
     const rotating = new Tokens(await openKeys(keys.url, { log, cooldown: 300 }), RULES);
     expect(await rotating.read(await token(first))).toMatchObject({ user: "ada" });
     keys.keys = [second.jwk];
-    vi.setSystemTime(Date.now() + 300);
+    vi.advanceTimersByTime(300);
     expect(await rotating.read(await token(second))).toMatchObject({ user: "ada" });
     const { asked } = keys;
     for (let n = 0; n < 20; n++) expect(await refused(await token(third), rotating)).toMatch(/key/i);
@@ -171,18 +171,18 @@ describe("the key set behind a URL", () => {
     const [known, fresh] = [await signing("a"), await signing("b")];
     const keys = await KeyServer.start(known.jwk);
     onTestFinished(() => keys.stop());
-    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() });
+    vi.useFakeTimers({ toFake: ["performance"] });
     onTestFinished(() => void vi.useRealTimers());
     const warn = vi.fn();
     const away = new Tokens(await openKeys(keys.url, { log: { ...log, warn } }), RULES);
     keys.broken = true;
-    vi.setSystemTime(Date.now() + 605_000);
+    vi.advanceTimersByTime(605_000);
     for (let n = 0; n < 5; n++) expect(await away.read(await token(known))).toMatchObject({ user: "ada" });
     expect(await refused(await token(fresh), away)).toMatch(/key/i);
     expect(warn).toHaveBeenCalledOnce();
     keys.broken = false;
     keys.keys = [fresh.jwk];
-    vi.setSystemTime(Date.now() + 10_000);
+    vi.advanceTimersByTime(10_000);
     expect(await refused(await token(known), away)).toMatch(/key/i);
   });
 

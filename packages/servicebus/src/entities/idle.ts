@@ -30,8 +30,8 @@ export class IdleEntities {
   readonly #options: IdleOptions;
   /** The earliest time since which each entity may be idle. Nothing is known from before this replica started. */
   readonly #since: Map<string, number> = new Map<string, number>();
-  /** The latest change of each entity that a sweep has seen. */
-  readonly #changes: Map<string, number> = new Map<string, number>();
+  /** The times at which each entity and its subscriptions were changed, as of the last sweep. After a step of the clock, a new one may be the lowest. */
+  readonly #changes: Map<string, ReadonlySet<number>> = new Map();
   /** This replica's uses before this time are stored. */
   #storedAt: number = Number.NEGATIVE_INFINITY;
   /** NATS's clock minus the monotonic one, when they were last compared. */
@@ -87,16 +87,17 @@ export class IdleEntities {
       const record = records.get(path);
       if (record === undefined) continue;
       const changes = [record, ...records.subscriptions(path)].map(({ updatedAt }) => updatedAt);
-      const changed = Math.max(...changes);
-      if (this.#changes.get(path) !== changed) this.#since.delete(path);
-      this.#changes.set(path, changed);
+      const seen = this.#changes.get(path);
+      if (seen === undefined || changes.some((at) => !seen.has(at)) || Math.max(...seen) !== Math.max(...changes))
+        this.#since.delete(path);
+      this.#changes.set(path, new Set(changes));
       const known = Math.max(this.#since.get(path) ?? now(), entities.usedAt(path, now()) ?? 0);
       this.#since.set(path, known);
       const verdict = await this.#judge(path, limit);
       if (verdict === undefined) continue;
       const isDeleted = await deleteEntity(path, records, this.#options.store, {
         verdict,
-        mayEnd: ({ updatedAt }) => updatedAt <= changed && (this.idle(path) ?? limit) >= limit,
+        mayEnd: ({ updatedAt }) => changes.includes(updatedAt) && (this.idle(path) ?? limit) >= limit,
       });
       if (isDeleted)
         log.info(

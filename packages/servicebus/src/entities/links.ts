@@ -1,7 +1,7 @@
 // This replica's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
 
 import { type ErrorInput, errorOf, type Link } from "@amqp/engine10";
-import { toNatsTime } from "@amqp/jetstream/util";
+import { afterSteps, toNatsTime } from "@amqp/jetstream/util";
 import type { Right } from "../descriptions/authorization-rules.ts";
 
 /** The handler of a link that has deliveries to answer before the gateway detaches it. */
@@ -10,14 +10,20 @@ export interface Revocable {
 }
 
 export class EntityLinks {
-  /** The latest {@link touch}, in milliseconds since the epoch; 0 for never. */
-  accessedAt: number = 0;
+  /** The latest {@link touch}, by the monotonic clock and by NATS's. */
+  #accessedAt: number | undefined;
+  #accessedTime = 0;
   readonly #links: Map<Link, Right | undefined> = new Map();
   /** Detached links are pruned when the map reaches this size. */
   #limit = 16;
   /** The latest use since the last call of {@link usedAt}, by the monotonic clock. */
   #touchedAt: number | undefined;
   #usedAt: number | undefined;
+
+  /** The latest {@link touch}, in milliseconds since the epoch; 0 for never. */
+  get accessedAt(): number {
+    return this.#accessedAt === undefined ? 0 : afterSteps(this.#accessedTime, toNatsTime(this.#accessedAt));
+  }
 
   /** @param right what its client does with the entity; undefined if only a deletion ends the link */
   add(link: Link, right: Right | undefined): void {
@@ -31,7 +37,8 @@ export class EntityLinks {
   /** The entity was used, or a link has ended. */
   touch(at: number = performance.now()): void {
     this.#touchedAt = Math.max(at, this.#touchedAt ?? 0);
-    this.accessedAt = Math.max(this.accessedAt, toNatsTime(at));
+    this.#accessedAt = Math.max(at, this.#accessedAt ?? 0);
+    this.#accessedTime = toNatsTime(this.#accessedAt);
   }
 
   /** When the entity was last used; undefined for never. An attached link counts as use. */

@@ -1,10 +1,12 @@
 // Runs that make a known fault likely. A title's prefix is that fault's name in planted.ts.
+import { CLOCK_RULES } from "./clock-rules.ts";
 import { adoptBesideOutdatedHolder } from "./outdated-holder.ts";
 import { randomRun } from "./run.ts";
 
 const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
 
 export const SCENARIOS: Record<string, () => Promise<void>> = {
+  ...CLOCK_RULES,
   "outage-idle: a long outage deletes no queue": () =>
     randomRun({ ...JOBS, gateways: 1, faults: ["cut"], hasLongOutage: true }),
   "due-unlimited: due messages wait for room": () => randomRun({ ...JOBS, applications: ["schedules"] }),

@@ -114,7 +114,9 @@ export class LocalQueue implements OwnerListener {
     const { priority = 0, exclusive: isExclusive, selector, keepsGroups = false } = options;
     const id = this.#context.nextNumber();
     const spec = { id, priority, isExclusive, selector, keepsGroups, since: this.#context.clock.now() };
-    const subscription = new LocalSubscription(spec, subscriber, options, (woken) => this.#touch(woken));
+    const subscription = new LocalSubscription(spec, this.#context.clock, subscriber, options, (woken) =>
+      this.#touch(woken),
+    );
     this.#subscriptions.set(id, subscription);
     this.#subscribed.add(1);
     this.owner.send({ type: "subscribe", consumer: spec });
@@ -281,7 +283,7 @@ export class LocalQueue implements OwnerListener {
     const consumers = [...this.#subscriptions.values()].map((subscription) => {
       subscription.reset();
       this.#changed.add(subscription);
-      return { ...subscription.spec, wasActive: subscription.isActive };
+      return { ...subscription.spec, since: subscription.subscribedAt(), wasActive: subscription.isActive };
     });
     this.deliveries.unacked.unstored.joining();
     const report = this.deliveries.unacked.report();

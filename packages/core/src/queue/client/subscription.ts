@@ -1,11 +1,14 @@
 /** A consumer on this gateway. The owner knows its credit as of the latest report, so a delivery may find none left. */
 import type { Credit, CreditWaiter } from "../../ports/credit.ts";
 import type { SubscribeOptions, Subscriber } from "../../ports/virtual-host.ts";
+import { remember, type Times } from "../clock.ts";
 import type { ConsumerSpec, CreditEvent } from "../protocol.ts";
 import { MAX_CREDIT } from "../state/pull-policy.ts";
 
 export class LocalSubscription implements CreditWaiter {
   readonly spec: ConsumerSpec;
+  /** `spec.since`, corrected for steps of NATS's clock. */
+  readonly subscribedAt: () => number;
   readonly subscriber: Subscriber;
   readonly options: SubscribeOptions;
   /** See {@link CreditEvent}. */
@@ -15,23 +18,33 @@ export class LocalSubscription implements CreditWaiter {
   isActive: boolean = false;
   readonly #credits: readonly Credit[];
   readonly #woken: (subscription: LocalSubscription) => void;
-  #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number } = NOTHING_REPORTED;
+  readonly #clock: Times;
+  /** Since when it has had credit without a break, by the monotonic clock. */
+  #creditedAt: number | undefined;
+  #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number; readonly hasEnded: boolean } =
+    NOTHING_REPORTED;
   /** As of the latest `#hasChanged`. */
   #capacity = 0;
   #isPaced: boolean = false;
+  /** One of its credits has ended. */
+  #hasEnded: boolean;
 
-  /** `woken` is called whenever one of its credits is granted. */
+  /** `woken` is called whenever one of its credits is granted or ends. */
   constructor(
     spec: ConsumerSpec,
+    clock: Times,
     subscriber: Subscriber,
     options: SubscribeOptions,
     woken: (subscription: LocalSubscription) => void,
   ) {
     this.spec = spec;
+    this.subscribedAt = remember(clock, spec.since);
+    this.#clock = clock;
     this.subscriber = subscriber;
     this.options = options;
     this.#credits = options.credits;
     this.#woken = woken;
+    this.#hasEnded = this.#credits.some(({ hasEnded }) => hasEnded);
     for (const credit of this.#credits) credit.join(this);
   }
 
@@ -48,11 +61,17 @@ export class LocalSubscription implements CreditWaiter {
 
   take(): void {
     for (const credit of this.#credits) credit.take(this);
+    if (!this.hasRoom) this.#creditedAt = undefined;
   }
 
   credited({ isWindow }: Credit): void {
     // Thousands of subscriptions may share a socket's window. One that has credit left reports more after its next delivery.
     if (isWindow && this.#reported.allowed > this.received) return;
+    this.#woken(this);
+  }
+
+  creditEnded(): void {
+    this.#hasEnded = true;
     this.#woken(this);
   }
 
@@ -84,19 +103,26 @@ export class LocalSubscription implements CreditWaiter {
     }
     this.#capacity = capacity;
     this.#isPaced = mayReceive && ofClient > capacity && this.isOpen;
-    const { allowed, isPaced, generation } = this.#reported;
+    const { allowed, isPaced, generation, hasEnded } = this.#reported;
+    if (this.#hasEnded !== hasEnded) return true;
     return this.received + capacity !== allowed || this.#isPaced !== isPaced || this.generation !== generation;
   }
 
   /** Returns the credit to send to the owner. Undefined if the owner knows the present credit. */
-  report(mayReceive: boolean, at: number): CreditEvent | undefined {
+  report(mayReceive: boolean, now: number): CreditEvent | undefined {
     if (!this.#hasChanged(mayReceive)) return undefined;
     const { generation, received } = this;
     const capacity = this.#capacity;
     const isPaced = this.#isPaced;
-    this.#reported = { generation, allowed: received + capacity, isPaced };
-    return { type: "credit", consumer: this.spec.id, generation, received, capacity, isPaced, at };
+    // A new owner learns how long the consumer has waited, or it would drop the messages with a time to live of 0 from its takeover.
+    const isFirst = this.#reported === NOTHING_REPORTED;
+    const at =
+      isFirst && this.#creditedAt !== undefined ? Math.floor(now - (this.#clock.elapsed() - this.#creditedAt)) : now;
+    this.#creditedAt = capacity > 0 ? (this.#creditedAt ?? this.#clock.elapsed()) : undefined;
+    this.#reported = { generation, allowed: received + capacity, isPaced, hasEnded: this.#hasEnded };
+    const event: CreditEvent = { type: "credit", consumer: this.spec.id, generation, received, capacity, isPaced, at };
+    return this.#hasEnded ? { ...event, hasEnded: true } : event;
   }
 }
 
-const NOTHING_REPORTED = { generation: 0, allowed: 0, isPaced: false };
+const NOTHING_REPORTED = { generation: 0, allowed: 0, isPaced: false, hasEnded: false };

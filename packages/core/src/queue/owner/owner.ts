@@ -92,7 +92,7 @@ export class Owner {
       // As in RabbitMQ, only a quorum queue chooses its single active consumer by priority.
       isRanked: serves(profile, "ranked-active-consumer") && queue.type === "quorum",
     };
-    this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects());
+    this.state = new QueueState(rules, inheritance.acks, toInspection(context), this.#effects(), clock);
     this.state.began(
       inheritance.handovers.flatMap(({ marks }) => marks),
       PROCESS_CACHE,
@@ -501,16 +501,17 @@ export class Owner {
     const before = state.delivered + state.ledger.removed + state.ledger.dying;
     state.advance(now);
     if (state.isInterrupted) return;
-    for (const storage of this.#ordered) storage.request(now);
+    for (const storage of this.#ordered) storage.request();
     if (state.awaited !== undefined && state.consumers.turns.wanted(1) > 0)
       for (const storage of this.#ordered.slice(0, -1))
         if (storage.level === state.awaited || (storage.level.hasMore && storage.level.ready.length === 0))
           reads.probe(storage);
     if (state.delivered + state.ledger.removed + state.ledger.dying !== before) this.#changed();
-    const at = state.nextExpiry;
+    const delayMs = state.nextExpiry - now;
+    const at = Math.ceil(clock.elapsed() + delayMs);
     if (at >= (this.#expiry?.at ?? Number.POSITIVE_INFINITY)) return;
     this.#expiry?.cancel();
-    const cancel = clock.after(Math.min(Math.max(1, at - now), MAX_TIMER_MS), () => {
+    const cancel = clock.after(Math.min(Math.max(1, delayMs), MAX_TIMER_MS), () => {
       this.#expiry = undefined;
       this.#changed();
     });

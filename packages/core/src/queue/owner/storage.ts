@@ -27,7 +27,7 @@ export interface LevelStorage {
   /** Counts the messages that have arrived. */
   readonly arrivals: number;
   /** Reads what the state demands. To be called after each step in which the queue is served. */
-  request(now: number): void;
+  request(): void;
   /** A publisher has the confirm of a message of this level up to that sequence. Lower levels wait until it has arrived. */
   confirmed?(upTo: number): void;
   /** That message may not have arrived yet. */

@@ -66,6 +66,13 @@ export class Consumers {
     if (this.#active === consumer) this.#active = undefined;
   }
 
+  /** The consumer takes no more messages, so every other one outranks it as the single active consumer. */
+  creditEnded(consumer: Consumer): void {
+    if (!this.#rules.isSingleActive) return;
+    consumer.hasCreditEnded = true;
+    this.#isElected = false;
+  }
+
   /**
    * Chooses the single active consumer. One that is outranked gets no more messages, and is replaced when it has settled its
    * deliveries. An exclusive consumer likewise waits for a predecessor whose gateway has died.
@@ -135,7 +142,13 @@ export class Consumers {
     }
     const rank = ({ priority }: Consumer): number => (this.#rules.isRanked ? priority : 0);
     const isActive = (consumer: Consumer): number => Number(consumer === this.#active);
-    [this.#best] = all.sort((a, b) => rank(b) - rank(a) || isActive(b) - isActive(a) || a.spec.since - b.spec.since);
+    [this.#best] = all.sort(
+      (a, b) =>
+        Number(a.hasCreditEnded) - Number(b.hasCreditEnded) ||
+        rank(b) - rank(a) ||
+        isActive(b) - isActive(a) ||
+        a.subscribedAt() - b.subscribedAt(),
+    );
     for (const consumer of all) consumer.isEligible = false;
     // A new consumer learns that it waits. The best one is told when it becomes active.
     for (const consumer of this.#unranked)

@@ -208,6 +208,8 @@ export class Consumer implements Member {
   readonly spec: ConsumerSpec;
   readonly priority: number;
   readonly selects: ((entry: Entry) => boolean) | undefined;
+  /** `spec.since`, corrected for steps of NATS's clock. */
+  readonly subscribedAt: () => number;
   generation: number = 0;
   /** The deliveries of this session, and how many it allows in all. */
   sent: number = 0;
@@ -219,8 +221,16 @@ export class Consumer implements Member {
   /** False while it waits to become the single active consumer, or to be replaced, and after its end. */
   isEligible: boolean = true;
   isCancelled: boolean = false;
+  /** See `CreditEvent.hasEnded`. */
+  hasCreditEnded: boolean = false;
 
-  constructor(gateway: Gateway, spec: ConsumerSpec, selects: ((entry: Entry) => boolean) | undefined) {
+  constructor(
+    gateway: Gateway,
+    spec: ConsumerSpec,
+    selects: ((entry: Entry) => boolean) | undefined,
+    subscribedAt: () => number,
+  ) {
+    this.subscribedAt = subscribedAt;
     this.gateway = gateway;
     this.spec = spec;
     this.priority = spec.priority;

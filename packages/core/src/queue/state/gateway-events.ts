@@ -1,6 +1,8 @@
 /** The transitions that gateways cause: they join, grant credit, cancel consumers, settle deliveries, and die. */
+import { afterSteps } from "@amqp/jetstream/util";
 import type { QueuePolicy } from "@amqp/topology";
 import { deathBy } from "../../policies/effective.ts";
+import { remember, type Times } from "../clock.ts";
 import {
   type ConsumerSpec,
   type CreditEvent,
@@ -19,6 +21,7 @@ export interface GatewayEventParts {
   readonly consumers: Consumers;
   readonly acks: RecentAcks;
   readonly effects: StorageEffects;
+  readonly clock: Times;
   policy(): QueuePolicy | undefined;
   level(name: string): Level | undefined;
   compile(selector: string): (entry: Entry) => boolean;
@@ -33,9 +36,9 @@ export class GatewayEvents {
 
   /** Replaces what was known of the gateway with its report. Yields between deliveries, where the caller may end a slice. */
   *join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): Generator<void> {
-    const { ledger, acks } = this.#parts;
+    const { ledger, acks, clock } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
-    for (const spec of consumers) this.subscribe(gateway, spec);
+    for (const spec of consumers) this.subscribe(gateway, spec, Math.min(spec.since, clock.now()));
     const seenUpTo = new Map(highest);
     for (const [name, sequence] of highest) {
       const level = this.#parts.level(name);
@@ -72,18 +75,20 @@ export class GatewayEvents {
     }
   }
 
-  subscribe(gateway: Gateway, spec: ConsumerSpec): void {
+  /** `at` differs from `spec.since` if only one of the two gateways has noticed a step of NATS's clock. */
+  subscribe(gateway: Gateway, spec: ConsumerSpec, at: number = afterSteps(spec.since, this.#parts.clock.now())): void {
     const selects = spec.selector === undefined ? undefined : this.#parts.compile(spec.selector);
-    this.#parts.consumers.add(new Consumer(gateway, spec, selects));
+    this.#parts.consumers.add(new Consumer(gateway, spec, selects, remember(this.#parts.clock, at)));
   }
 
-  credit(gateway: Gateway, { consumer: id, generation, received, capacity, isPaced }: CreditEvent): void {
+  credit(gateway: Gateway, { consumer: id, generation, received, capacity, isPaced, hasEnded }: CreditEvent): void {
     const consumer = gateway.consumers.get(id);
     if (consumer === undefined) return;
     this.#confirm(consumer, received, { areVoid: generation !== consumer.generation });
     consumer.generation = generation;
     consumer.allowed = received + capacity;
     consumer.isPaced = isPaced;
+    if (hasEnded === true) this.#parts.consumers.creditEnded(consumer);
     if (consumer.wanted > 0) this.#parts.consumers.turns.wake(consumer);
   }
 

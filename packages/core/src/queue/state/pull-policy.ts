@@ -1,6 +1,7 @@
 /** Decides how many messages an owner pulls: enough for its consumers and operations, and more where reading ahead saves round trips. */
 import type { QueuePolicy } from "@amqp/topology";
 import { dropHeadLimit } from "../../policies/effective.ts";
+import type { Times } from "../clock.ts";
 import type { Size } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
 import type { Consumer, Level } from "./entities.ts";
@@ -31,12 +32,14 @@ export interface PulledQueue {
 
 export class PullPolicy {
   readonly #queue: PulledQueue;
+  readonly #clock: Times;
   #streak = 0;
-  #deliveredAt = 0;
-  #forwardedAt = 0;
+  #deliveredAt: number = Number.NEGATIVE_INFINITY;
+  #forwardedAt: number = Number.NEGATIVE_INFINITY;
   #lastBodyBytes = 0;
 
-  constructor(queue: PulledQueue) {
+  constructor(queue: PulledQueue, clock: Times) {
+    this.#clock = clock;
     this.#queue = queue;
   }
 
@@ -44,20 +47,21 @@ export class PullPolicy {
     this.#lastBodyBytes = bodyBytes;
   }
 
-  sentTo(consumer: Consumer, now: number): void {
-    if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = now;
+  sentTo(consumer: Consumer): void {
+    if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = this.#clock.elapsed();
   }
 
   /** One step of the queue has delivered so many messages. */
-  stepped(delivered: number, now: number): void {
+  stepped(delivered: number): void {
     if (delivered === 0) return;
+    const now = this.#clock.elapsed();
     const isQuick = delivered <= READ_AHEAD.smallMessages && now - this.#deliveredAt < READ_AHEAD.intervalMs;
     this.#streak = isQuick ? this.#streak + 1 : 0;
     this.#deliveredAt = now;
   }
 
   /** How many messages the level should have ready or requested. `outstanding`: requested and not arrived. */
-  demand(level: Level, outstanding: number, now: number): number {
+  demand(level: Level, outstanding: number): number {
     const { ready } = level;
     // JetStream delivers the requeued messages first, and with them the bodies that were not kept.
     const supply = ready.at(0)?.isEvicted === true ? 0 : ready.length;
@@ -65,13 +69,13 @@ export class PullPolicy {
       Math.max(level.purgeUpTo, this.#queue.isCongested ? 0 : level.overflowUpTo) >
       Math.max(level.position, level.skippedUpTo);
     let wanted = Math.max(level.asked, doomed ? supply + REMOVAL_BATCH : 0);
-    if (!this.#queue.isCongested) wanted = Math.max(wanted, this.#wanted(level, supply, outstanding, now));
+    if (!this.#queue.isCongested) wanted = Math.max(wanted, this.#wanted(level, supply, outstanding));
     if (wanted > supply) wanted += Math.min(level.dropped * 2, REMOVAL_BATCH);
     const missing = Math.min(wanted - supply, MAX_CREDIT) - outstanding;
     return missing > 0 && missing >= outstanding ? missing : 0;
   }
 
-  #wanted(level: Level, supply: number, outstanding: number, now: number): number {
+  #wanted(level: Level, supply: number, outstanding: number): number {
     const queue = this.#queue;
     const { levels } = queue;
     let credit = queue.consumers.turns.wanted(MAX_CREDIT);
@@ -84,6 +88,7 @@ export class PullPolicy {
     if (queue.isSearching && level.ready.bytes < LOOK_AHEAD.bytes)
       credit = Math.max(credit, Math.min(LOOK_AHEAD.messages, supply * 2));
     const { streak, intervalMs, bodyBytes, batch, refillAt } = READ_AHEAD;
+    const now = this.#clock.elapsed();
     const isFast = this.#streak >= streak && now - this.#deliveredAt < intervalMs;
     if (isFast && level.pending >= batch && this.#lastBodyBytes <= bodyBytes && supply + outstanding <= refillAt)
       credit += batch + refillAt;

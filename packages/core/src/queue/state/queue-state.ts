@@ -1,5 +1,5 @@
 /**
- * A queue as its owner has it: a state machine without I/O, promises, timers or a clock.
+ * A queue as its owner has it: a state machine without I/O, promises or timers.
  *
  * Events come from JetStream (`arrived`), from the gateways (`gateway-events.ts`) and from operations (`take`, `purge`). After each batch
  * of them, `advance` expires, delivers and enforces the length limit, and `startPull` tells how many messages to pull. The results
@@ -13,8 +13,10 @@ import { ttlAt } from "../../policies/ttl-history.ts";
 import { isSettled } from "../../ports/checkpoint.ts";
 import type { ConsumerState, PulledMessage } from "../../ports/jetstream.ts";
 import type { DeathReason } from "../../ports/message.ts";
+import type { Times } from "../clock.ts";
 import { type CreditEvent, fromBase64, type Message, type Size } from "../protocol.ts";
 import { type ConsumerRules, Consumers } from "./consumers.ts";
+import { CreditPeriod } from "./credit-period.ts";
 import { type Consumer, Entry, type Gateway, Level } from "./entities.ts";
 import { GatewayEvents } from "./gateway-events.ts";
 import { IdleBodies } from "./idle-bodies.ts";
@@ -77,8 +79,7 @@ export class QueueState {
   readonly #acks: RecentAcks;
   readonly #effects: Effects;
   readonly #inspection: Inspection;
-  /** Since when a consumer has had credit without a break, in milliseconds since the epoch. */
-  #creditSince: number = Number.POSITIVE_INFINITY;
+  readonly #creditPeriod: CreditPeriod;
   /** Consumers have credit, and take none of the ready messages. */
   isSearching: boolean = false;
   /** Expired, purged or overflowing messages are left for a later slice. Nothing is delivered meanwhile. */
@@ -86,9 +87,11 @@ export class QueueState {
   readonly #undecided: Set<Entry> = new Set();
   readonly #idleBodies: IdleBodies = new IdleBodies();
   #isDamaged: boolean = false;
-  readonly #pulls: PullPolicy = new PullPolicy(this);
+  readonly #pulls: PullPolicy;
 
-  constructor(rules: ConsumerRules, acks: RecentAcks, inspection: Inspection, effects: Effects) {
+  constructor(rules: ConsumerRules, acks: RecentAcks, inspection: Inspection, effects: Effects, clock: Times) {
+    this.#creditPeriod = new CreditPeriod(clock);
+    this.#pulls = new PullPolicy(this, clock);
     this.#acks = acks;
     this.#effects = effects;
     this.#inspection = inspection;
@@ -99,6 +102,7 @@ export class QueueState {
       consumers: this.consumers,
       acks,
       effects,
+      clock,
       policy: () => this.policy,
       level: (name) => this.levels.find((level) => level.name === name),
       compile: (selector) => memoized(inspection.compile(selector)),
@@ -284,7 +288,7 @@ export class QueueState {
 
   credit(gateway: Gateway, event: CreditEvent): void {
     this.sessions.credit(gateway, event);
-    if (event.capacity > 0 && event.at < this.#creditSince) this.#creditSince = event.at;
+    if (event.capacity > 0) this.#creditPeriod.credited(event.at);
   }
 
   /** Returns the entry if it is new, and undefined for a copy. */
@@ -400,8 +404,8 @@ export class QueueState {
     this.isSearching = false;
     this.awaited = undefined;
     for (const level of this.levels) if (!this.#dispatch(level, now)) break;
-    this.#pulls.stepped(this.delivered - before, now);
-    if (this.consumers.turns.wanted(1) === 0) this.#creditSince = Number.POSITIVE_INFINITY;
+    this.#pulls.stepped(this.delivered - before);
+    if (this.consumers.turns.wanted(1) === 0) this.#creditPeriod.end();
     for (const level of this.levels) this.#dropDeadHead(level, now);
     const limit = dropHeadLimit(this.policy);
     if (limit !== undefined && !this.hasCredit) this.#trim(limit, now);
@@ -433,15 +437,15 @@ export class QueueState {
       }
       entry = this.#dropDeadAndPeek(level, index, now);
     }
-    this.#pulls.stepped(taken, now);
+    this.#pulls.stepped(taken);
     this.#idleBodies.used(now);
     const isSpent = !isWithinReach(index, bytes);
     return { taken, blocker: !isSpent && entry?.isDeliverable === false ? entry : undefined, isSpent };
   }
 
   /** How many more messages the owner pulls now. `outstanding`: requested and not arrived. */
-  startPull(level: Level, outstanding: number, now: number): number {
-    const count = this.#pulls.demand(level, outstanding, now);
+  startPull(level: Level, outstanding: number): number {
+    const count = this.#pulls.demand(level, outstanding);
     if (count > 0) level.dropped = 0;
     return count;
   }
@@ -478,7 +482,7 @@ export class QueueState {
       if (consumer !== undefined) {
         if (!this.#deliver(entry, index, consumer.gateway, consumer, 0)) consumer.refused();
         else consumer.sentOne(entry);
-        this.#pulls.sentTo(consumer, now);
+        this.#pulls.sentTo(consumer);
         continue;
       }
       if (!isSelective || consumers.turns.wanted(1) === 0) return false;
@@ -582,7 +586,7 @@ export class QueueState {
   /** With a time to live of 0, a message is only for consumers that were waiting when it was stored. */
   #isExpired(entry: Entry, now: number): boolean {
     const lifetime = this.#lifetimeOf(entry);
-    return lifetime === 0 ? entry.isSeen || entry.time < this.#creditSince : now - entry.time > lifetime;
+    return lifetime === 0 ? entry.isSeen || !this.#creditPeriod.includes(entry.time) : now - entry.time > lifetime;
   }
 
   /** Restores the flag and the count of a message that had deliveries before this owner's. */

@@ -34,6 +34,8 @@ const NAMES = ["publish", "deliver_get", "ack", "redeliver", "discard", "dead_le
 export const KEPT_MS = 3_600_000;
 /** Shorter intervals would make the rates jump. */
 const MIN_INTERVAL_MS = 4_000;
+/** An even older reading shows that the clock was set back, and starts a new series. */
+const MAX_LATE_READING_MS = 60_000;
 /** A busy queue takes about 4 KiB. */
 const SHAPE: TimelineShape = { levels: 2, columns: 2 + NAMES.length, exactRows: 60, stepMs: 60_000, keptMs: KEPT_MS };
 
@@ -67,7 +69,7 @@ export class QueueHistory {
       get_no_ack: gotNoAck,
     };
     const series = this.#series.get(name);
-    if (series === undefined || time - series.time > KEPT_MS) {
+    if (series === undefined || time - series.time > KEPT_MS || series.time - time > MAX_LATE_READING_MS) {
       const timeline = new Timeline(SHAPE);
       timeline.add([time, ready, unacked, ...NAMES.map(() => Number.NaN)]);
       const modes = Object.entries(byMode).map(([mode, count]) => ({ name: mode, raw: count, total: count, rate: 0 }));

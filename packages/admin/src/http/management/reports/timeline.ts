@@ -32,6 +32,8 @@ export class Timeline {
   /** In ascending order of time. */
   add([time, ...values]: Row): void {
     const { exactRows, stepMs, keptMs } = this.#shape;
+    // The clock was set back.
+    while (this.#length > 0 && this.#timeAt(this.#length - 1) > time) this.#length--;
     // An unchanged stretch needs only its two ends.
     if (this.#has(this.#length - 1, values) && this.#has(this.#length - 2, values)) this.#length--;
     else this.#mergeInto(this.#length - exactRows);

@@ -111,12 +111,12 @@ export class ConsumerStorage implements LevelStorage {
   }
 
   /** Pulls the messages that the state demands. To be called after each step in which the queue is served. */
-  request(now: number): void {
+  request(): void {
     const { state, jetstream } = this.#parts;
     const { level } = this;
     loadEvicted(this.#parts, this);
     this.#naks.release(this.#nakIfReady);
-    const count = state.startPull(level, this.#outstanding, now);
+    const count = state.startPull(level, this.#outstanding);
     if (count === 0) return;
     this.#outstanding += count;
     if (this.#pull === undefined) {

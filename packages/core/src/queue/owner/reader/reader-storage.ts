@@ -105,11 +105,11 @@ export class ReaderStorage implements LevelStorage, Recovering {
     void this.#sync();
   }
 
-  request(now: number): void {
+  request(): void {
     const { level } = this;
     loadEvicted(this.#parts, this);
     const head = level.ready.at(0);
-    const demand = this.#parts.state.startPull(level, 0, now);
+    const demand = this.#parts.state.startPull(level, 0);
     this.#demand = head?.isEvicted === true ? 0 : demand;
     if (this.#demand > 0 && this.feed.sequences.length > 0) this.#schedule();
     else this.#updateInterest();
