@@ -9,15 +9,17 @@ import { nkeyAuthenticator } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
 import amqp, { type GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { drain as drainTexts } from "../../harness/amqplib/drain.ts";
+import { drainMessages, drain as drainTexts } from "../../harness/amqplib/drain.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { BIN } from "../../harness/gateway.ts";
+import { Http, managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { openReceiver } from "../../harness/rhea/links.ts";
-import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { checkpointEnv } from "./checkpoint-contents.ts";
 import { LARGE_BODY, PROPERTIES, SCHEDULED_TIME, serviceBusEnv, serviceBusMessage } from "./contents.ts";
+import { handoverEnv, MUTES } from "./handover-contents.ts";
 import { connectJms, sendCities, subscribeDurably } from "./jms-contents.ts";
 import { PROFILE_ENV, urlOf, VHOSTS } from "./profile-contents.ts";
 import { FOLDER, RELEASES, recorded } from "./releases.ts";
@@ -137,6 +139,28 @@ it.each(SINCE_FORMAT_8)("opens the quorum checkpoints, former TTLs and last uses
   await client.close();
   const receiver = connect(connectionString(port)).createReceiver("used");
   expect(await receiver.peekMessages(10)).toMatchObject([{ body: "kept" }]);
+});
+
+const SINCE_FORMAT_9 = RELEASES.filter((release) => recorded(release, "routes").includes("GET mutes"));
+
+it.each(SINCE_FORMAT_9)("opens the mutes, moved locks and waiting dead letters of release %s", async (release) => {
+  const gateway = await openCopy(release, handoverEnv(), "handovers.tar.gz");
+  expect(await new Http(managementUrl(gateway)).get("mutes")).toMatchObject(MUTES);
+
+  const client = await amqp.connect(gateway.url);
+  const channel = await client.createChannel();
+  expect(await drainTexts(channel, "work")).toEqual(["1", "4"]);
+  await channel.assertQueue("dead");
+  await expect.poll(() => channel.checkQueue("dead")).toMatchObject({ messageCount: 2 });
+  const letters = (await drainMessages(channel, "dead")).map(
+    ({ content, properties }) => `${content} ${properties.headers?.["x-first-death-reason"]}`,
+  );
+  expect(letters.sort()).toEqual(["2 rejected", "3 rejected"]);
+  await client.close();
+
+  // Only the lease shows that a client had the message when its lock expired.
+  const receiver = connect(connectionString(gateway.port)).createReceiver("jobs");
+  expect(await receiveOne(receiver)).toMatchObject({ body: "locked", deliveryCount: 1 });
 });
 
 const WITH_BACKUP = RELEASES.filter((release) => recorded(release, "commands").includes("backup"));

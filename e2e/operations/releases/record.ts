@@ -8,6 +8,7 @@ import { ApiNames } from "../../../scripts/api-names.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { checkpointEnv, laterPolicyFile, writeCheckpoints } from "./checkpoint-contents.ts";
 import { serviceBusEnv, writeAmqp, writeServiceBus } from "./contents.ts";
+import { handoverEnv, preserveLease, writeDeadLetters, writeLock, writeMutes } from "./handover-contents.ts";
 import { writeJms } from "./jms-contents.ts";
 import { definitionsFile, PROFILE_ENV, VHOSTS, writeProfile } from "./profile-contents.ts";
 import { FOLDER, listCommands } from "./releases.ts";
@@ -43,12 +44,16 @@ const folder = join(FOLDER, name);
 if (existsSync(folder)) throw new Error(`${name} is already recorded`);
 
 /** Runs the release on a new data directory while `write` fills it. */
-async function record(dataDir: string, env: object, write: (port: number) => Promise<void>): Promise<void> {
+async function record(
+  dataDir: string,
+  env: object,
+  write: (port: number, gateway: Awaited<ReturnType<typeof release.boot>>) => Promise<void>,
+): Promise<void> {
   const machine = { env: { ...env, AMQP_OPS_PORT: "none" }, platform: process.platform, home: dataDir };
   const command = release.parseConfig(["--port", "0", "--nats-port", "0", "--data-dir", dataDir], machine);
   if (command.kind !== "run") throw new Error(JSON.stringify(command));
-  const { port = 0, stop } = await release.boot(command.config, release.createLog("warn"));
-  await write(port).finally(stop);
+  const gateway = await release.boot(command.config, release.createLog("warn"));
+  await write(gateway.port ?? 0, gateway).finally(gateway.stop);
 }
 
 /** nats-server.conf contains the directory's path, and every start rewrites it. A start also creates a missing key. */
@@ -77,6 +82,16 @@ if (checkpoints !== undefined) {
   await record(checkpoints, checkpointEnv(), writeCheckpoints);
   await record(checkpoints, { ...checkpointEnv(), AMQP_DEFINITIONS: laterPolicyFile() }, async () => undefined);
 }
+const handovers = routes.includes("GET mutes") ? temporaryFolder("amqp-release") : undefined;
+if (handovers !== undefined) {
+  await record(handovers, handoverEnv(), async (port, { nats, managementPort = 0 }) => {
+    // A gateway stores its locks only if another one keeps running.
+    await record(temporaryFolder("amqp-release"), { ...handoverEnv(), NATS_URL: nats.join() }, writeLock);
+    await preserveLease(nats);
+    await writeDeadLetters(port);
+    await writeMutes(managementPort);
+  });
+}
 
 mkdirSync(folder);
 for (const [list, lines] of Object.entries(lists))
@@ -84,4 +99,5 @@ for (const [list, lines] of Object.entries(lists))
 archive(plain, "data.tar.gz");
 if (hasBackups) archive(profile, "profile.tar.gz");
 if (checkpoints !== undefined) archive(checkpoints, "checkpoints.tar.gz");
+if (handovers !== undefined) archive(handovers, "handovers.tar.gz");
 await releaseAll();
