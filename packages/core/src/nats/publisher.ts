@@ -6,7 +6,6 @@ import {
   Code,
   type Connections,
   HEADER_LIMIT,
-  JetStreamError,
   type Latencies,
   RECORD_BYTES,
   type Stream,
@@ -179,8 +178,7 @@ export class NatsPublisher implements StreamPublisher {
     });
   }
 
-  /** @throws JetStreamError if the server allows no batch of that many messages */
-  async publishAll(publications: readonly Publication[]): Promise<PublishOutcome | "late"> {
+  async publishAll(publications: readonly Publication[]): Promise<PublishOutcome | "late" | "too-many"> {
     const gateway = this.#gateway;
     if (gateway !== undefined && publications.some(({ isForLevel }) => isForLevel))
       return await this.#writer.publisher.inOrder(() => gateway.publishAll(publications));
@@ -197,7 +195,7 @@ export class NatsPublisher implements StreamPublisher {
     if (error === undefined || outcome === "full") return outcome;
     const { code, description } = error;
     if (code === Code.wrongSequence) return "late";
-    if (Number.isFinite(batchLimitOf(description))) throw new JetStreamError(description, { code, timeout: false });
+    if (outcome === "refused" && Number.isFinite(batchLimitOf(description))) return "too-many";
     this.#options.log.warn({}, `a batch of ${messages.length} publishes was refused: ${code} ${description}`);
     return outcome;
   }

@@ -224,8 +224,9 @@ export interface StreamPublisher {
   /**
    * Publishes all of these messages contiguously, or none: at most {@link MAX_TRANSACTION_MESSAGES}. Resolves when their outcome is certain,
    * or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first} on its subject.
+   * `too-many`: the server allows no batch of that many messages, and has stored none.
    */
-  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late">;
+  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late" | "too-many">;
 }
 
 /** Enough to receive and send 10,000 messages in one transaction. The server's `limits.batch.max_msgs` may be lower. */

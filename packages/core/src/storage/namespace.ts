@@ -145,7 +145,7 @@ export class NamespacedJetStream implements JetStream {
     this.#jetstream.publish(subject, properties, body, sink, tag, format, routed);
   }
 
-  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late"> {
+  publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late" | "too-many"> {
     return this.#jetstream.publishAll(messages);
   }
 

@@ -339,15 +339,19 @@ export class AmqpQueueExplorer implements QueueExplorer {
       tally.moved += steps.length;
       return;
     }
-    if (outcome === "not-atomic") return await this.#publishThenComplete(steps, held, tally);
-    if (steps.length === 1 || (outcome !== "too-many" && outcome !== "rejected")) throw notStored(outcome);
+    if (outcome === "not-atomic" || (outcome === "too-many" && steps.length === 1))
+      return await this.#publishThenComplete(steps, held, tally);
+    if (outcome !== "too-many" && (steps.length === 1 || outcome !== "rejected")) throw notStored(outcome);
     // A part of the batch may fit.
     const half = steps.length >> 1;
     await this.#commit(steps.slice(0, half), held, tally);
     await this.#commit(steps.slice(half), held, tally);
   }
 
-  /** For stream queues and delayed exchanges, which no transaction reaches. A kill can leave this batch in both places. */
+  /**
+   * For stream queues and delayed exchanges, which no transaction reaches, and for a message with more copies than one can store.
+   * A kill can leave this batch in both places.
+   */
   async #publishThenComplete(steps: readonly Step[], held: Set<Delivery>, tally: MoveTally): Promise<void> {
     const copies = steps.map(({ copy }) => copy as RoutedMessage);
     const failed = await storeSeparately(this.#virtualHost, copies, (index) => {
@@ -401,7 +405,7 @@ export class AmqpQueueExplorer implements QueueExplorer {
   }
 }
 
-const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "not-atomic">, string>> = {
+const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "too-many" | "not-atomic">, string>> = {
   denied:
     "this user may not publish to the target (a queue needs write on amq.default), or may not use transactions on the queue",
   rejected: "the target queue is full",
@@ -410,7 +414,6 @@ const NOT_COMMITTED: Readonly<Record<Exclude<CommitOutcome, "stored" | "not-atom
   unknown: "NATS did not answer, so the last batch may be in both queues",
   lost: "the queue was deleted or recovered meanwhile",
   unroutable: "the target queue was deleted or unbound meanwhile",
-  "too-many": "a message has more copies than one transaction can store",
 };
 
 function notStored(outcome: keyof typeof NOT_COMMITTED): ExplorerError {

@@ -56,7 +56,7 @@ export interface RelayConsumeOptions {
   readonly arguments: JsonObject;
 }
 
-const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
+const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored" | "too-many" | "not-atomic">, string>> = {
   denied: "this user may not publish to the destination",
   rejected: "the destination queue is at its length limit",
   full: "the storage is full: consume messages, or raise its limit",
@@ -64,8 +64,6 @@ const NOT_STORED: Readonly<Record<Exclude<CommitOutcome, "stored">, string>> = {
   unknown: "NATS did not answer",
   lost: "the lease in NATS has lapsed",
   unroutable: "the destination queue does not exist",
-  "too-many": "a message has more copies than one batch can store",
-  "not-atomic": "a message goes to another stream",
 };
 
 /** Its methods reject with an error that names the cause. Its `cause` is the refusal, or the outcome of the commit. */
@@ -193,8 +191,7 @@ export class Relay {
   /** A batch is atomic, so a failure leaves no gap in the order. */
   async #commit(messages: readonly RoutedMessage[], stored: (index: number) => void): Promise<void> {
     const outcome = await this.#virtualHost.commit(messages, []);
-    const hasTooManyKeys = outcome === "too-many" && messages.length === 1 && Boolean(messages[0]?.others?.length);
-    if (outcome === "not-atomic" || hasTooManyKeys) {
+    if (outcome === "not-atomic" || (outcome === "too-many" && messages.length === 1)) {
       const failure = await storeSeparately(this.#virtualHost, messages, stored);
       if (failure !== undefined) throw new Error(NOT_STORED[failure]);
       return;
@@ -203,7 +200,7 @@ export class Relay {
       for (const index of messages.keys()) stored(index);
       return;
     }
-    if (messages.length === 1 || !["too-many", "rejected", "full"].includes(outcome))
+    if (outcome !== "too-many" && (messages.length === 1 || !["rejected", "full"].includes(outcome)))
       throw new Error(NOT_STORED[outcome], { cause: outcome });
     // A part of the batch may fit.
     const half = messages.length >> 1;

@@ -41,6 +41,8 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
     "no write",
   ],
   ["too large a batch", ALL, { answers: ["too-many"] }],
+  ["a message with too many copies", ALL, { answers: ["too-many", "too-many"] }],
+  ["too many copies that are refused", [], { answers: ["too-many", "too-many", "full"] }, "is full"],
   ["a target that fills up", [1], { answers: ["rejected", "stored", "rejected", "rejected"] }, "is full"],
   ["an unanswered commit", [], { answers: ["unknown"] }, "did not answer"],
   ["separate copies", [1, 3], { answers: ["not-atomic", "stored", "unknown"] }, "did not answer"],

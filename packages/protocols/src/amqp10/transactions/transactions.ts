@@ -30,7 +30,8 @@ const FAILURES: Readonly<Record<Exclude<CommitOutcome, "stored" | "unknown">, st
   full: "the stream is full; consume some of it, or raise its limit",
   denied:
     "write access to an exchange of the transaction is refused; a NATS user also needs amqp.$txn.> for acknowledgements",
-  "too-many": "the copies of its messages and its acknowledgements exceed one JetStream batch; commit more often",
+  "too-many":
+    "the copies of its messages and its acknowledgements exceed one JetStream batch (limits.batch.max_msgs of the NATS server); commit more often",
   "not-atomic": "a transaction cannot include a delayed message, or one for a stream queue; send it outside",
   rejected: "the messages would exceed the length limit of a queue",
   refused: "JetStream refused the messages; the broker's log says why",
