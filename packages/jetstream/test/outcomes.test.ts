@@ -11,7 +11,8 @@ afterEach(() => void vi.useRealTimers());
 const TIMEOUT_MS = 20_000;
 const STORED = '{"stream":"S","seq":5}';
 const SILENCE = new Promise<never>(() => undefined);
-const refusal = (code: number, description = "no") => JSON.stringify({ error: { err_code: code, description } });
+const refusal = (code: number, description = "no") =>
+  JSON.stringify({ error: { err_code: code, description }, stream: "S", seq: 0 });
 const FULL = refusal(Code.storeFailed, "maximum bytes exceeded");
 const MESSAGE = { subject: "a", head: Buffer.from("NATS/1.0\r\n\r\n"), body: [], size: 12 };
 
@@ -34,6 +35,7 @@ function writerWith(
     follow: () => vi.fn(),
   };
   const stream = {
+    name: "S",
     refusesPublishes,
     settings: { num_replicas: replicas, allow_atomic: true, duplicate_window: 10e9 },
     rollback: { mayConfirm: () => isIntact },

@@ -178,7 +178,9 @@ it("stores valid writes beside invalid ones", async () => {
 
 it("the outcome is unknown if the server stopped while it wrote the batch", async () => {
   const error = { code: 503, err_code: 10077, description: "store is closed" };
-  connections[0]?.subscribe("stopping", { callback: (_, request) => void request.respond(JSON.stringify({ error })) });
+  connections[0]?.subscribe("stopping", {
+    callback: (_, request) => void request.respond(JSON.stringify({ error, stream: "SB", seq: 0 })),
+  });
   await connections[0]?.flush();
   const message = { subject: "stopping", payload: bytes("") };
   await expect(store.append([message, message], { kind: "record" })).rejects.toSatisfy(isUnanswered);

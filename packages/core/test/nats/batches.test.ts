@@ -22,7 +22,7 @@ it.for([
   const { js, delivering } = await start();
   const errors = [{ err_code: code, description }, { err_code: Code.batchDuplicate }];
   delivering.subscribe("mock", {
-    callback: (_, request) => void request.respond(JSON.stringify({ error: errors.shift() })),
+    callback: (_, request) => void request.respond(JSON.stringify({ error: errors.shift(), stream: "AMQP", seq: 0 })),
   });
   await delivering.flush();
   expect(await js.publishAll([{ subject: "mock", properties: NONE, body: [], first: true }])).toBe("stored");

@@ -12,6 +12,8 @@ export interface StreamConfig extends StreamSettings {
 /** The answer to `STREAM.INFO`. */
 export interface StreamInfo extends StreamSnapshot, StreamLeadership {
   readonly created: string;
+  /** The JetStream domain of its servers, if they have one. */
+  readonly domain?: string;
   readonly config: StreamConfig;
   readonly state: StreamSnapshot["state"] & {
     readonly first_seq: number;

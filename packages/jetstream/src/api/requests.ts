@@ -88,6 +88,11 @@ export class Requests {
     return isBehindLeaf(this.connection.client, this.#options.domain);
   }
 
+  /** The JetStream domain that the requests name. */
+  get domain(): string | undefined {
+    return this.#options.domain;
+  }
+
   /** Also true behind a leaf node, once a cluster has answered. */
   get isClustered(): boolean {
     return this.#isClustered || this.connection.client.info?.cluster !== undefined;

@@ -12,6 +12,7 @@ const NO_RESPONDERS = 503;
 
 interface Waiting {
   readonly subject: string;
+  readonly accepts: RequestOptions["accepts"];
   answered(text: string): void;
   failed(error: Error): void;
 }
@@ -24,6 +25,10 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string | number>> | Uint8Array | undefined;
   /** Writes the request now, with all earlier publishes, instead of at the end of the tick. */
   readonly atOnce?: boolean;
+  /** For a subject that other applications may answer. The request ignores each answer that fails this test. */
+  readonly accepts?:
+    | ((answer: { readonly head: Buffer | undefined; readonly body: Uint8Array }) => boolean)
+    | undefined;
   /**
    * For a subject that several servers may answer. Called with the first answer; if it returns a promise, that decides the
    * answer, and further ones are appended to `later` meanwhile.
@@ -56,7 +61,7 @@ export class ReplyInbox {
   request(
     subject: string,
     payload: string | Uint8Array,
-    { timeout, headers, atOnce, choose, inbox = this.#inbox }: RequestOptions,
+    { timeout, headers, atOnce, accepts, choose, inbox = this.#inbox }: RequestOptions,
   ): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#listen();
@@ -72,6 +77,7 @@ export class ReplyInbox {
       };
       const waiting: Waiting = {
         subject,
+        accepts,
         answered: (first) => {
           const later: string[] = [];
           const choosing = choose?.(first, later);
@@ -138,7 +144,7 @@ export class ReplyInbox {
 
   #answered(frame: Frame, number: number): void {
     const waiting = this.#waiting.get(number);
-    if (waiting === undefined) return;
+    if (waiting === undefined || waiting.accepts?.(frame) === false) return;
     const { body, head } = frame;
     if (body.length === 0 && readStatus(head).code === NO_RESPONDERS) {
       waiting.failed(new NoRespondersError(waiting.subject));

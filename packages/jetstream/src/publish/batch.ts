@@ -15,6 +15,7 @@ import type { Outgoing } from "../connection/wire.ts";
 import type { StreamSettings } from "../provision/rules.ts";
 import type { Stream } from "../stream/stream.ts";
 import type { WriteOutcome } from "./in-flight.ts";
+import { isAnswerOf, type StreamIdentity } from "./own-answer.ts";
 import { isFull, type PubAck, type PubAckError, parsePubAck } from "./pub-ack.ts";
 
 /** An upper bound for the headers that make a message part of a batch. */
@@ -39,7 +40,7 @@ const USABLE_WINDOW_RATIO = 0.75;
 /** What all writes of one login to one stream share. */
 export interface BatchOptions {
   readonly link: Connection;
-  readonly stream: Pick<Stream, "rollback" | "settings">;
+  readonly stream: Pick<Stream, "name" | "domain" | "rollback" | "settings">;
   /** How long the outcome may be uncertain, in milliseconds. */
   readonly timeout: number;
 }
@@ -88,9 +89,15 @@ export function withLines(head: Uint8Array, lines: string): Uint8Array {
 }
 
 /** How many messages the server allows in a batch, up to `wanted`. Asks with a message of a batch that was never begun. */
-export async function readBatchLimit(link: Connection, subject: string, wanted: number): Promise<number | undefined> {
+export async function readBatchLimit(
+  link: Connection,
+  stream: StreamIdentity,
+  subject: string,
+  wanted: number,
+): Promise<number | undefined> {
   const headers = { "Nats-Batch-Id": nuid.next(), "Nats-Batch-Sequence": wanted };
-  const answer = await link.request(subject, "", { headers, timeout: MAX_SILENCE_MS / 2 }).catch(() => "");
+  const options: RequestOptions = { headers, timeout: MAX_SILENCE_MS / 2, accepts: (each) => isAnswerOf(stream, each) };
+  const answer = await link.request(subject, "", options).catch(() => "");
   if (parsePubAck(answer)?.error?.code === Code.batchIncomplete) return wanted;
   return Number.isFinite(batchLimitOf(answer)) ? batchLimitOf(answer) : undefined;
 }
@@ -173,7 +180,6 @@ export class Batch {
       if (!isNoResponders(error)) return;
     }
     if (this.#messages.length === 0) return;
-    // An answer without a body is a status: 503 without a leader, or 429 from an overloaded one.
     if (ack === undefined)
       this.#refused(attempt, { code: Code.noResponders, description: "the stream has no leader to accept publishes" });
     else if (ack.isDuplicate) this.#end({ outcome: "stored", sequence: ack.seq + count - 1 });
@@ -191,7 +197,8 @@ export class Batch {
   }
 
   #write(): Promise<string> {
-    const { link, timeout } = this.#options;
+    const { link, timeout, stream } = this.#options;
+    const accepts: RequestOptions["accepts"] = (answer) => isAnswerOf(stream, answer);
     const { choose, isOnce } = this.#listener;
     const messages = this.#isStored ? [{ ...(this.#messages[0] as Outgoing), ...NEVER_STORED }] : this.#messages;
     for (let sequence = 1; ; sequence++) {
@@ -201,7 +208,7 @@ export class Batch {
       if (messages.length > 1) lines += `${this.#batchLines(sequence)}${isLast ? "Nats-Batch-Commit: 1\r\n" : ""}`;
       const headers = withLines(head, lines);
       const payload = body.length === 1 ? (body[0] as Uint8Array) : Buffer.concat(body);
-      if (isLast) return link.request(subject, payload, { headers, timeout, atOnce: true, choose });
+      if (isLast) return link.request(subject, payload, { headers, timeout, atOnce: true, accepts, choose });
       link.wire.publish(subject, "", payload, headers);
     }
   }

@@ -22,7 +22,7 @@ interface WirePubAck {
 /** Stands for an answer that {@link parsePubAck} cannot read. */
 export const NO_PUB_ACK: PubAckError = { code: 0, description: "the answer is not a PubAck" };
 
-/** Parses a PubAck. Undefined if the answer is not JSON: a status, such as 429 from an overloaded server, has no body. */
+/** Parses a PubAck. Undefined if the answer is not JSON: the status 503 has no body. */
 export function parsePubAck(answer: string): PubAck | undefined {
   try {
     const { seq = 0, duplicate = false, error } = JSON.parse(answer) as WirePubAck;

@@ -5,7 +5,7 @@
  * of leader loses, repeats and reorders nothing. A server that syncs every write gets batches too, because it syncs each as a whole.
  *
  * A single server stages a batch on its disk, so it otherwise gets plain publishes, which wait for nothing. If it answers one with
- * 503 or 429, that publish is repeated until it is stored, and the others wait behind it.
+ * 503, that publish is repeated until it is stored, and the others wait behind it.
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
@@ -23,6 +23,7 @@ import {
   LAST_ANSWER_MS,
 } from "./batch.ts";
 import type { InFlight, Publish, WriteOutcome } from "./in-flight.ts";
+import { isAnswerOf } from "./own-answer.ts";
 import { isFull, isStored, NO_PUB_ACK, type PubAckError, parsePubAck, readSequence } from "./pub-ack.ts";
 
 /** A smaller batch costs a single server more than a sync for each message. */
@@ -36,7 +37,6 @@ const LEADER_TRANSFER_MS = 1_000;
 const GATHER_MS = 3;
 /** Batches wait only after so many in a row had more than one publish under way, so that light traffic is not delayed. */
 const BUSY_BATCHES = 16;
-const TOO_MANY_REQUESTS = 429;
 
 /** How publishes are sent. */
 export interface SenderOptions extends BatchOptions {
@@ -275,16 +275,16 @@ export class Sender {
     const publish = this.#inFlight.find(frame.number(this.#inbox.length));
     // A late answer to a publish that was given up.
     if (publish?.awaitsPubAck !== true) return;
-    const { body } = frame;
+    const { head, body } = frame;
+    if (!isAnswerOf(this.#options.stream, { head, body })) return;
     if (isStored(body)) {
       const isSafe = this.#options.stream.rollback?.mayConfirm(readSequence(body), 1, publish.floor) !== false;
       this.#endPlain(publish, isSafe ? "stored" : "unknown");
       if (this.#isStalled && this.#isIdle) this.#setStalled(undefined);
       return;
     }
-    const error =
-      body.length === 0 ? readStatus(frame.head) : (parsePubAck(`${Buffer.from(body)}`)?.error ?? NO_PUB_ACK);
-    const isRepeated = error.code === Code.noResponders || error.code === TOO_MANY_REQUESTS || isLeaderless(error.code);
+    const error = body.length === 0 ? readStatus(head) : (parsePubAck(`${Buffer.from(body)}`)?.error ?? NO_PUB_ACK);
+    const isRepeated = error.code === Code.noResponders || isLeaderless(error.code);
     this.#endPlain(publish, isRepeated ? "repeat" : this.#outcomeOf(publish, error));
     if (isRepeated) this.#setStalled(`${error.code} ${error.description}`);
   }

@@ -10,6 +10,7 @@ import type { StreamInfo } from "../api/answers.ts";
 import { Code, hasCode, isConflict } from "../api/errors.ts";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { Log } from "../log.ts";
+import { isAnswerOf } from "../publish/own-answer.ts";
 import { NO_PUB_ACK, parsePubAck } from "../publish/pub-ack.ts";
 import { TaskStatus } from "../util/background.ts";
 import { isLiteralSubject } from "../util/wildcards.ts";
@@ -193,8 +194,11 @@ export class OverdueSchedules {
     const releases = schedules.map(async (schedule, index) => {
       const message = stored[index];
       if (message === undefined) return;
-      const options = { headers: cancelling(schedule), timeout: RELEASE_TIMEOUT_MS };
-      const answer = await publishing.request(schedule.target, message.payload, options);
+      const answer = await publishing.request(schedule.target, message.payload, {
+        headers: cancelling(schedule),
+        timeout: RELEASE_TIMEOUT_MS,
+        accepts: (each) => isAnswerOf(stream, each),
+      });
       const { error } = parsePubAck(answer) ?? { error: NO_PUB_ACK };
       if (error !== undefined && !isConflict(error.code)) throw new Error(error.description);
     });

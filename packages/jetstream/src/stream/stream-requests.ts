@@ -62,7 +62,7 @@ export interface SequenceGuard extends ConnectionGuard {
 /** Messages removed at once. */
 const REMOVE_CONCURRENCY = 200;
 
-/** Keeps no state, and costs nothing while it is not used. Reads are answered by the stream's leader. */
+/** Costs nothing while it is not used. Reads are answered by the stream's leader. */
 export class StreamRequests {
   readonly requests: Requests;
   readonly name: string;
@@ -71,6 +71,8 @@ export class StreamRequests {
   readonly clock: StreamClock = new StreamClock();
   /** Sees the sequences that are read and delivered. */
   readonly rollback: SequenceGuard | undefined;
+  /** Its JetStream domain at the latest {@link info}, which the requests need not name. Empty if it has none. */
+  domain?: string | undefined;
 
   constructor(requests: Requests, name: string, rollback?: SequenceGuard) {
     // The name is a token of the requests' subjects, and NATS does not answer a request with another number of tokens.
@@ -85,6 +87,7 @@ export class StreamRequests {
   async info(timeoutMs?: number): Promise<StreamInfo> {
     const info = await this.requests.read<StreamInfo>(`STREAM.INFO.${this.name}`, undefined, timeoutMs);
     this.clock.sawInfo(info, info.state.last_seq);
+    this.domain = info.domain ?? "";
     return info;
   }
 

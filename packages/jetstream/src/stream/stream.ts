@@ -35,8 +35,14 @@ export class Stream extends StreamRequests {
     super(requests, name, options.rollback);
     this.#options = options;
     this.space = new StreamSpace(this, options);
-    // An advisory may have been missed.
-    this.#unfollow = requests.connection.follow?.({ up: () => void this.#guard?.check() });
+    this.#unfollow = requests.connection.follow?.({
+      // The servers may restart with another domain.
+      down: () => {
+        this.domain = requests.domain;
+      },
+      // An advisory may have been missed.
+      up: () => void this.#guard?.check(),
+    });
   }
 
   /** Its configuration, as far as it is known. */

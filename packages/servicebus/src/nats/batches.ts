@@ -150,7 +150,8 @@ export class Batches {
 
   /** Asks NATS for its limit of a batch. Without an answer, the first batch that is too large shows the limit. */
   async readLimit(subject: string): Promise<void> {
-    const limit = await readBatchLimit(this.#options.connection, subject, MAX_SHARED_BATCH_MESSAGES);
+    const { connection, stream } = this.#options;
+    const limit = await readBatchLimit(connection, stream, subject, MAX_SHARED_BATCH_MESSAGES);
     this.#maxSharedMessages =
       limit === MAX_SHARED_BATCH_MESSAGES ? limit : Math.min(MAX_BATCH_MESSAGES, limit ?? MAX_BATCH_MESSAGES);
   }

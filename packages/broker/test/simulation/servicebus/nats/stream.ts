@@ -70,7 +70,7 @@ export class ModelStream {
     const batch = [...(this.#batches.get(id) ?? []), message];
     this.#batches.delete(id);
     if (Number(headerOf(message, "Nats-Batch-Sequence")) !== batch.length)
-      return refusal(10176, "atomic publish batch is incomplete");
+      return this.#refusal(10176, "atomic publish batch is incomplete");
     if (headerOf(message, "Nats-Batch-Commit") !== undefined) return this.#commit(batch);
     this.#batches.set(id, batch);
     return undefined;
@@ -89,20 +89,24 @@ export class ModelStream {
     return this.on(filter).filter(({ sequence }) => sequence < below && this.remove(sequence)).length;
   }
 
+  #refusal(code: number, description: string): object {
+    return { ...refusal(code, description), stream: this.name, seq: 0 };
+  }
+
   #commit(batch: readonly Published[]): object {
     for (const [index, message] of batch.entries()) {
       const seq = this.#ids.get(headerOf(message, "Nats-Msg-Id") ?? "");
       if (seq !== undefined)
         return batch.length > 1
-          ? refusal(10201, "atomic publish batch contains duplicate message id")
+          ? this.#refusal(10201, "atomic publish batch contains duplicate message id")
           : { stream: this.name, seq, duplicate: true };
       const expected = headerOf(message, "Nats-Expected-Last-Subject-Sequence");
       if (expected === undefined) continue;
       const subject = headerOf(message, "Nats-Expected-Last-Subject-Sequence-Subject") ?? message.subject;
       if (batch.slice(0, index).some((earlier) => earlier.subject === subject))
-        return refusal(10164, "wrong last sequence");
+        return this.#refusal(10164, "wrong last sequence");
       const found = this.on(subject).at(-1)?.sequence ?? 0;
-      if (found !== Number(expected)) return refusal(10071, `wrong last sequence: ${found}`);
+      if (found !== Number(expected)) return this.#refusal(10071, `wrong last sequence: ${found}`);
     }
     for (const message of batch) this.#store(message);
     this.onStored();
