@@ -248,6 +248,8 @@ export interface Handover {
     level: string,
     reason: "rejected" | "expired" | "delivery_limit" | "maxlen",
   ])[];
+  /** Further `deaths`: their JSON with the differences between sequences and between times, deflated and in base64. */
+  readonly packedDeaths?: readonly (readonly [count: number, text: string])[];
 }
 
 /** The state that all replicas share, as stored under `fleet`. */

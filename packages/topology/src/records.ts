@@ -100,7 +100,7 @@ export function toHandovers(raw: unknown): Pick<Fleet, "handovers"> {
   if (!Array.isArray(raw)) return {};
   const areLists = (lists: unknown): boolean => Array.isArray(lists) && lists.every(Array.isArray);
   const handovers = raw.filter(
-    (each) => isObject(each) && areLists(each.levels) && areLists(each.marks) && areLists(each.deaths ?? []),
+    (each) => isObject(each) && [each.levels, each.marks, each.deaths ?? [], each.packedDeaths ?? []].every(areLists),
   );
   return { handovers };
 }
