@@ -42,6 +42,7 @@ export {
   type PublishedKey,
   type PublishOutcome,
   type QueueCounters,
+  type QueueDeletion,
   type QueueLength,
   type QueueReport,
   type QueueSize,

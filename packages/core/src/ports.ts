@@ -116,6 +116,7 @@ export {
   type Published,
   permittedRoute,
   type QueueCounts,
+  type QueueDeletion,
   type QueueDescription,
   type QueueSpec,
   REPLY_TO,

@@ -26,6 +26,7 @@ const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {
   dead_letter_unroutable: "The dead letter was lost, because no queue matched it.",
   dead_letter_cycle: "The dead letter was dropped, because it had already died in its target queue.",
   dead_letter_refused: "The dead letter was lost, because its target queue was full.",
+  dead_letter_abandoned: "These dead letters were lost, because they still waited for a target queue or for storage.",
 };
 
 /** The reasons by which discards can be selected. */

@@ -51,6 +51,10 @@ export function answer(replica: Answering, question: string, details: unknown): 
       return replica.crashes.report();
     case "summon":
       return localQueues.summoned(queue);
+    case "ending":
+      return localQueues.ending(queue);
+    case "connected":
+      return replica.context.isConnected((details as Details).id);
     case "reconnected":
       return ++replicas.reconnects;
     case "position":

@@ -7,7 +7,14 @@ import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
-import type { BindingSpec, Client, ExchangeSpec, QueueCounts, QueueSpec } from "../ports/virtual-host.ts";
+import type {
+  BindingSpec,
+  Client,
+  ExchangeSpec,
+  QueueCounts,
+  QueueDeletion,
+  QueueSpec,
+} from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { uniqueId } from "../replicas/replica-lease.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
@@ -126,6 +133,7 @@ export class Declarations {
     const isCurrent = known?.state === "ready" && holdsLease && usesReader(known) && this.#completed.has(known);
     if (
       isCurrent &&
+      !context.localQueues.mayBeEnding(known) &&
       known.policy?.expires === undefined &&
       !(known.consumed && context.verdicts.hasDoubt()) &&
       difference(asker, spec, known, context.profile) === undefined
@@ -159,7 +167,7 @@ export class Declarations {
   async deleteQueue(
     client: Client,
     name: string,
-    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+    options: QueueDeletion,
   ): Promise<Refusal | { readonly messages: number }> {
     const { signal } = client;
     const word = toWord("queue", name);

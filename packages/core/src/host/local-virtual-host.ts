@@ -40,6 +40,7 @@ import {
   type FrontEnd,
   isReplyAddress,
   type QueueCounts,
+  type QueueDeletion,
   type QueueDescription,
   type QueueSpec,
   type Retry,
@@ -345,11 +346,7 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#declarations.checkQueue(client, name);
   }
 
-  deleteQueue(
-    client: Client,
-    name: string,
-    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
-  ): Promise<Refusal | { readonly messages: number }> {
+  deleteQueue(client: Client, name: string, options: QueueDeletion): Promise<Refusal | { readonly messages: number }> {
     return this.#declarations.deleteQueue(client, name, options);
   }
 

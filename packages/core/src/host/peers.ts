@@ -3,24 +3,26 @@
 import { natsNow } from "@amqp/jetstream/util";
 import type { Handover, Topology } from "@amqp/topology";
 import { atMost, sleep } from "@amqp/util";
+import type { Log } from "../logger.ts";
 import type { Range } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import { shownName } from "../ports/shown-name.ts";
 import type { Peers } from "../queue/queue-context.ts";
 import type { Crashes } from "../replicas/crashes.ts";
 import type { LeaderClient } from "../replicas/leader-client.ts";
 import { uniqueId, withRequeued } from "../replicas/replica-lease.ts";
 import type { Replicas } from "../replicas/replicas.ts";
 import type { Grant, Ownership, RefusedCheckpoint, ReplicaRpc } from "../replicas/rpc.ts";
+import { countDeaths, withinSize } from "../storage/handovers.ts";
 
 const CALL_TIMEOUT_MS = 2_000;
-/** The size of all handovers in the bucket. The oldest are dropped, and the amendments and counts of the latest before its flags. */
-const MAX_HANDOVER_BYTES: number = 512 * 1024;
 const MAX_CONTEST_DELAY_MS = 50;
 
 export interface PeersOptions {
   readonly topology: Topology;
   readonly replicas: Replicas;
   readonly rpc: ReplicaRpc;
+  readonly log: Log;
   readonly visits: boolean;
   leader(): LeaderClient;
   holdsLease(): boolean;
@@ -116,8 +118,9 @@ export class ReplicaPeers implements Peers {
         const { handovers: stored = [] } = topology.fleet();
         const kept = stored.filter((each) => !replaced.has(each.queueId) && exists(each));
         if (needed.length === 0 && kept.length === stored.length) return;
-        const all = withinSize([...needed, ...kept], Math.min(MAX_HANDOVER_BYTES, this.maxPayload / 2));
-        if ((await topology.writeFleet({ handovers: all }, this.#leaseCheck)) !== "conflict") return;
+        const all = withinSize([...needed, ...kept], this.maxPayload);
+        if ((await topology.writeFleet({ handovers: all }, this.#leaseCheck)) !== "conflict")
+          return this.#warnOfCuts([...needed, ...kept], all);
       }
     });
   }
@@ -160,6 +163,18 @@ export class ReplicaPeers implements Peers {
       .call("skip", { queue, replica: this.self, above, upTo, settled, at: natsNow() });
   }
 
+  /** `stored` has the first of the `handovers`, in their order. */
+  #warnOfCuts(handovers: readonly Handover[], stored: readonly Handover[]): void {
+    for (const [index, handover] of handovers.entries()) {
+      const messages = countDeaths(handover) - countDeaths(stored[index]);
+      if (messages > 0)
+        this.#options.log.warn(
+          { queue: shownName(handover.queue), messages },
+          "too many dead letters wait to be handed over, so some return to their queue",
+        );
+    }
+  }
+
   readonly #leaseCheck = (): void => {
     if (!this.holdsLease) throw new JetStreamUnavailable("this gateway has no lease");
   };
@@ -181,18 +196,4 @@ export class ReplicaPeers implements Peers {
     if (rival !== undefined) await sleep(Math.random() * MAX_CONTEST_DELAY_MS);
     return { replica: rival ?? this.self, flaggedUpTo: await this.#options.flaggedUpTo() };
   }
-}
-
-function withinSize(handovers: readonly Handover[], maxBytes: number): Handover[] {
-  let room = maxBytes;
-  const fits = (value: unknown): boolean => {
-    room -= Buffer.byteLength(JSON.stringify(value)) + 1;
-    return room >= 0;
-  };
-  const kept = handovers.filter((handover) => fits({ ...handover, marks: [], deaths: handover.deaths && [] }));
-  return kept.map((handover) => ({
-    ...handover,
-    marks: handover.marks.filter(fits),
-    ...(handover.deaths && { deaths: handover.deaths.filter(fits) }),
-  }));
 }

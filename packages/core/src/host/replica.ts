@@ -271,10 +271,11 @@ export class Replica {
     };
   }
 
-  #createPeers({ jetstream, rpc }: ResolvedOptions, topology: Topology, replicas: Replicas): ReplicaPeers {
+  #createPeers({ jetstream, rpc, log }: ResolvedOptions, topology: Topology, replicas: Replicas): ReplicaPeers {
     return new ReplicaPeers({
       repair: (queue) => this.#repair(queue),
       crashes: this.crashes,
+      log,
       topology,
       replicas,
       rpc,
@@ -339,6 +340,7 @@ export class Replica {
       replicatedQueues: options.replicatedQueues,
       keyPrefix: options.keyPrefix,
       localQueues,
+      isConnected: (connection) => this.clients.find(connection) !== undefined,
       repair: (queue) => this.#repair(queue),
       streamQueues: new StreamQueues(jetstream, topology, codec, log),
       dueMessages: new DueMessages({
@@ -362,7 +364,7 @@ export class Replica {
   #createExclusiveQueues(): ExclusiveQueues {
     return new ExclusiveQueues({
       lifetime: this.context.lifetime,
-      isOpen: (connection) => this.clients.find(connection) !== undefined,
+      isOpen: this.context.isConnected,
       deleteOwned: (connection, names) =>
         this.leaderClient.call(
           "deleteOwned",

@@ -34,10 +34,12 @@ export interface LeaderContext {
   readonly mutex: KeyedMutex;
   readonly localQueues: Pick<
     LocalQueues,
-    "of" | "find" | "wake" | "held" | "report" | "useCount" | "position" | "checkpoint" | "consumerChanged"
+    "of" | "ending" | "find" | "wake" | "held" | "report" | "useCount" | "position" | "checkpoint" | "consumerChanged"
   >;
   readonly streamQueues: Pick<StreamQueues, "streamOf" | "count" | "consumerCount">;
   readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;
+  /** Whether the connection with that id is open on this gateway. */
+  readonly isConnected: (connection: string) => boolean;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
   /** The prefix of a namespace's keys in the whole bucket. */

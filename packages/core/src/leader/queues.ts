@@ -5,9 +5,10 @@
  * replicas.
  */
 
+import { untilDone } from "@amqp/jetstream/util";
 import { type Owner, type Queue, queueKey } from "@amqp/topology";
 import { checkName, isWord } from "@amqp/translator";
-import { forEachConcurrently, sleep } from "@amqp/util";
+import { atMost, forEachConcurrently, sleep } from "@amqp/util";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";
@@ -16,6 +17,7 @@ import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports
 import { shownName } from "../ports/shown-name.ts";
 import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
+import type { QueueDeletion } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Done, Subscribed, UseQuestion } from "../replicas/rpc.ts";
@@ -28,11 +30,13 @@ import {
   changeQueue,
   isForeign,
   type LeaderContext,
+  leaderTask,
   queueLock,
   readyQueue,
   retryConflicts,
   usableQueue,
 } from "./context.ts";
+import { Endings, mayOweDeadLetters, reportUnfinished } from "./endings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { autoDeleteExchanges, type QueueLifecycle } from "./queue-lifecycle.ts";
 import { autoDeleteSources } from "./routed-bindings.ts";
@@ -40,6 +44,10 @@ import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 const DEPOSED_LEADER_POLL_MS = 500;
 const REMOVAL_CONCURRENCY = 64;
+/** A removal that waits for dead letters holds up the next one for at most this long. */
+const REMOVAL_TURN_MS = 250;
+/** Less than a closing connection waits, because its exclusive queues are deleted after its consumers are cancelled. */
+const CANCEL_TIMEOUT_MS = 3_000;
 
 type Judge = (queue: Queue) => Verdict | undefined | Promise<Verdict | undefined>;
 type Creation = Refusal | "conflict" | { readonly made: boolean };
@@ -55,6 +63,7 @@ export class Queues {
   readonly #exchanges: Exchanges;
   readonly #subscriptions: SubscriptionRegistry;
   readonly #cleanup: QueueCleanup;
+  readonly #endings: Endings;
 
   constructor(
     context: LeaderContext,
@@ -68,6 +77,7 @@ export class Queues {
     this.#exchanges = exchanges;
     this.#subscriptions = subscriptions;
     this.#cleanup = cleanup;
+    this.#endings = new Endings(context);
   }
 
   /** The spec has a name: the calling replica generated one if the client gave none. */
@@ -79,6 +89,7 @@ export class Queues {
     const unfit = checkQuorum(spec);
     if (unfit !== undefined) return unfit;
     const { topology, mutex } = this.#context;
+    await this.#endings.settled(name);
     await this.#freeName(asker, name, signal);
     queueChurn.declared++;
     return mutex.run(queueLock(name), () =>
@@ -95,7 +106,7 @@ export class Queues {
     );
   }
 
-  /** Deletes another connection's exclusive queue of this name if its gateway has crashed. The declaring client may come from there. */
+  /** Deletes another connection's exclusive queue of this name if that connection has ended. The declaring client may be its successor. */
   async #freeName(asker: Owner, name: string, signal: AbortSignal | undefined): Promise<void> {
     const { topology, replicas, verdicts } = this.#context;
     const { id, state, exclusive: owner = null } = topology.queue(name) ?? {};
@@ -103,16 +114,29 @@ export class Queues {
     const gateway = replicas.presentId(owner.replica);
     // Waits until that gateway answers or loses its lease.
     if (gateway !== undefined) await replicas.barrier(topology.revision, gateway);
+    // A deletion that waits for dead letters may have been interrupted, or not have begun yet.
+    if (mayOweDeadLetters(topology.queue(name)) && (await this.#hasClosed(owner)))
+      await this.deleteOwned(owner.connection, [name]);
     if (replicas.isAlive(owner)) return;
     signal?.throwIfAborted();
-    await this.#removeIf(name, (queue) => (queue.id === id ? verdicts.replaceable(owner.replica) : undefined));
+    await this.#removeAbandoned(name, (queue) => (queue.id === id ? verdicts.replaceable(owner.replica) : undefined));
     const left = topology.queue(name);
     if (left?.state === "ready" && left.id === id) throw new AskAgain("the gateway of an exclusive queue may return");
   }
 
+  /** Whether the connection's gateway says that it has closed. */
+  async #hasClosed({ replica, connection }: Owner): Promise<boolean> {
+    const { replicas, isConnected } = this.#context;
+    const gateway = replicas.presentId(replica) ?? replica;
+    if (gateway === replicas.self) return !isConnected(connection);
+    const { answers } = await replicas.callAll<boolean>("connected", { id: connection }, undefined, [gateway]);
+    return answers.get(gateway) === false;
+  }
+
   /** Lets an auto-delete queue that awaits its verdict wait for a first consumer again. It would otherwise vanish under the declaring client. */
   async #redeclare(queue: Queue): Promise<Creation> {
-    if (queue.consumed && this.#isUndecided(queue))
+    const mayBeEnding = mayOweDeadLetters(queue) && !this.#subscriptions.has(queue.name);
+    if (queue.consumed && (mayBeEnding || this.#isUndecided(queue)))
       await changeQueue(this.#context, queue, () => ({ consumed: false }));
     return { made: false };
   }
@@ -192,7 +216,26 @@ export class Queues {
   async delete(
     asker: Owner,
     name: string,
-    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
+    options: QueueDeletion,
+    signal?: AbortSignal,
+  ): Promise<Refusal | { readonly messages: number }> {
+    const queue = this.#context.topology.queue(name);
+    if (queue === undefined || !mayOweDeadLetters(queue) || options.dropsDeadLetters === true)
+      return await this.#delete(asker, name, options, signal);
+    // A refusal does not wait. The conditions are checked again afterwards.
+    if (isForeign(asker.connection, queue)) return refuse("queue-locked", { queue: name });
+    if (options.ifUnused && this.#subscriptions.has(name)) return refuse("queue-in-use", { queue: name });
+    return await this.#endings.run(name, async () => {
+      if (options.ifEmpty && (await this.#count(queue)) > 0) return refuse("queue-not-empty", { queue: name });
+      await this.#endings.finishDeadLetters(queue, { signal });
+      return await this.#delete(asker, name, options, signal);
+    });
+  }
+
+  async #delete(
+    asker: Owner,
+    name: string,
+    options: QueueDeletion,
     signal?: AbortSignal,
   ): Promise<Refusal | { readonly messages: number }> {
     // Outside the mutex: the queue's owner may be regaining its lease, which needs the mutex.
@@ -278,7 +321,8 @@ export class Queues {
 
   /** Deletes those of these queues that are exclusive to that connection. */
   async deleteOwned(connection: string, names: readonly string[]): Promise<void> {
-    await this.#removeAll(names, (queue) => (queue.exclusive?.connection === connection ? REQUESTED : undefined));
+    const judge: Judge = (queue) => (queue.exclusive?.connection === connection ? REQUESTED : undefined);
+    await this.#removeAll(names, (name) => this.#finishAndRemoveIf(name, judge));
   }
 
   /** Deletes the exclusive queues of dead replicas, and the auto-delete queues whose last consumer they had. */
@@ -288,11 +332,17 @@ export class Queues {
     const judge = ({ exclusive }: Queue): Verdict | undefined =>
       exclusive === null ? undefined : verdicts.dead(exclusive.replica);
     const abandoned = [...topology.queues()].filter(judge).map(({ name }) => name);
-    await Promise.all([this.#removeAll(abandoned, judge), this.deleteUnsubscribed()]);
+    await Promise.all([
+      this.#removeAll(abandoned, (name) => this.#removeAbandoned(name, judge)),
+      this.deleteUnsubscribed(),
+    ]);
   }
 
   /** Deletes this queue if no replica uses it, and `judge` still finds it idle after their answers. */
-  async expire({ name, id }: Queue, judge: () => Verdict | undefined): Promise<void> {
+  async expire(idle: Queue, judge: () => Verdict | undefined): Promise<void> {
+    const { name, id } = idle;
+    // Declarations need not wait for this, because they are uses that keep the queue.
+    if (mayOweDeadLetters(idle)) await this.#endings.finishDeadLetters(idle, { waitsForStorage: true });
     await this.#removeIf(name, async (queue) =>
       queue.id === id ? (await this.#judgeUse(queue, { countsPending: true })) && judge() : undefined,
     );
@@ -364,10 +414,13 @@ export class Queues {
     // A visitor has not waited for the gateways whose leases were missing at its start.
     if (this.#context.replicas.isVisiting) return;
     const isLeft = ({ name, consumed }: Queue): boolean => consumed && !this.#subscriptions.has(name);
-    const names = [...this.#context.topology.queues()].filter(isLeft).map(({ name }) => name);
-    await this.#removeAll(names, (queue) =>
-      isLeft(queue) ? this.#judgeUse(queue, { countsPending: true }) : undefined,
-    );
+    const judge: Judge = (queue) => (isLeft(queue) ? this.#judgeUse(queue, { countsPending: true }) : undefined);
+    const left = [...this.#context.topology.queues()].filter(isLeft);
+    const owing = left.filter(mayOweDeadLetters).map(({ name }) => name);
+    const others = left.filter((queue) => !mayOweDeadLetters(queue)).map(({ name }) => name);
+    // Not awaited: their owners may need this leader, which is still taking over.
+    void this.#removeAll(owing, (name) => this.#removeEventually(name, judge));
+    await this.#removeAll(others, (name) => this.#removeIf(name, judge));
   }
 
   /**
@@ -376,27 +429,66 @@ export class Queues {
    */
   async unsubscribe(replica: string, name: string, queueId: number): Promise<void> {
     await this.#requireLease(replica);
+    const mayEnd = ({ id, state, autoDelete, consumed }: Queue): boolean =>
+      id === queueId && state === "ready" && autoDelete && consumed;
+    const judge: Judge = (queue) => (mayEnd(queue) ? this.#judgeUse(queue) : undefined);
     const removed = await this.#locked(name, async () => {
       const queue = this.#context.topology.queue(name);
       if (queue?.id !== queueId) return undefined;
       this.#subscriptions.remove(name, replica);
-      const mayEnd = queue.state === "ready" && queue.autoDelete && queue.consumed;
-      const verdict = mayEnd ? await this.#judgeUse(queue) : undefined;
+      this.#endings.consumerLeft(name);
+      if (mayEnd(queue) && mayOweDeadLetters(queue)) return "later";
+      const verdict = await judge(queue);
       return verdict && (await this.#remove(queue, verdict));
     });
-    await this.#finishRemoved(removed);
+    if (removed === "later") await atMost(CANCEL_TIMEOUT_MS, this.#removeEventually(name, judge));
+    else await this.#finishRemoved(removed);
   }
 
   /** Thousands of deletions at once would cost the leader its lease. */
-  async #removeAll(names: readonly string[], judge: Judge): Promise<void> {
+  async #removeAll(names: readonly string[], remove: (name: string) => Promise<unknown>): Promise<void> {
+    const removals: Promise<unknown>[] = [];
     await forEachConcurrently(names, REMOVAL_CONCURRENCY, async (name) => {
-      await this.#removeIf(name, judge);
+      const removal = remove(name);
+      removals.push(removal);
+      await (mayOweDeadLetters(this.#context.topology.queue(name)) ? atMost(REMOVAL_TURN_MS, removal) : removal);
       // The consumer is deleted in the background, under the queue's mutex.
       if (names.length > REMOVAL_CONCURRENCY) await this.#locked(name, async () => undefined);
     });
+    await Promise.all(removals);
   }
 
-  async #removeIf(name: string, judge: Judge): Promise<void> {
+  /** Repeats {@link #finishAndRemoveIf} for as long as this gateway leads. */
+  async #removeEventually(name: string, judge: Judge): Promise<void> {
+    const task = leaderTask(this.#context, "cleanup", "deleting an auto-delete queue failed", {
+      queue: shownName(name),
+    });
+    await untilDone(task, () => this.#finishAndRemoveIf(name, judge));
+  }
+
+  /** As {@link #removeIf}, after the queue's dead letters. */
+  async #finishAndRemoveIf(name: string, judge: Judge): Promise<void> {
+    const queue = this.#context.topology.queue(name);
+    if (queue === undefined || !mayOweDeadLetters(queue)) return void (await this.#removeIf(name, judge));
+    await this.#endings.run(name, async (ending) => {
+      do {
+        ending.isOutdated = false;
+        if ((await judge(queue)) === undefined) return;
+        await this.#endings.finishDeadLetters(queue);
+        await this.#removeIf(name, (present) =>
+          present.id === queue.id && !ending.isOutdated ? judge(present) : undefined,
+        );
+      } while (ending.isOutdated);
+    });
+  }
+
+  /** Removes the exclusive queue of a dead gateway, which no other one can own. */
+  async #removeAbandoned(name: string, judge: Judge): Promise<void> {
+    const removed = await this.#removeIf(name, judge);
+    if (removed !== undefined) reportUnfinished(this.#context, removed);
+  }
+
+  async #removeIf(name: string, judge: Judge): Promise<Queue | undefined> {
     const removed = await this.#locked(name, async () => {
       const queue = this.#context.topology.queue(name);
       if (queue?.state !== "ready") return undefined;
@@ -404,6 +496,7 @@ export class Queues {
       return verdict && (await this.#remove(queue, verdict));
     });
     await this.#finishRemoved(removed);
+    return removed;
   }
 
   /** Hides the queue from every client; {@link #finishRemoved} does the rest. */

@@ -22,6 +22,7 @@ import type { IntervalCloser } from "./bindings.ts";
 import type { Cleanup } from "./cleanup.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { type LeaderContext, leaderTask, queueLock } from "./context.ts";
+import { reportUnfinished } from "./endings.ts";
 import type { Exchanges } from "./exchanges.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
@@ -151,6 +152,7 @@ async function reconcileQueue(
   const verdict = queue.state !== "ready" || isStray ? REQUESTED : verdictOn(context, queue, restart);
   const ended = verdict && (await parts.lifecycle.beginDeletion(queue, verdict));
   if (ended !== undefined) {
+    if (queue.state === "ready") reportUnfinished(context, queue);
     for (const exchange of await parts.lifecycle.finishDeletion(ended)) unbound.add(exchange);
     return;
   }

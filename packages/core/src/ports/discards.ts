@@ -21,7 +21,8 @@ export type DiscardOutcome =
   | "dead_letter_exchange_missing"
   | "dead_letter_unroutable"
   | "dead_letter_cycle"
-  | "dead_letter_refused";
+  | "dead_letter_refused"
+  | "dead_letter_abandoned";
 
 /** The queue, exchange or Service Bus entity that discards a message. */
 export interface DiscardPlace {

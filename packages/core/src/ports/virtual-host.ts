@@ -330,11 +330,7 @@ export interface VirtualHost {
   declareQueue(client: Client, spec: QueueSpec): Promise<Refusal | QueueCounts>;
   /** A passive declare: checks that the queue exists and this client may use it, and counts its messages and consumers. */
   checkQueue(client: Client, name: string): Promise<Refusal | QueueCounts>;
-  deleteQueue(
-    client: Client,
-    name: string,
-    options: { readonly ifUnused: boolean; readonly ifEmpty: boolean },
-  ): Promise<Refusal | { readonly messages: number }>;
+  deleteQueue(client: Client, name: string, options: QueueDeletion): Promise<Refusal | { readonly messages: number }>;
   purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }>;
   /**
    * Binds in order, up to the first refusal. Binds that a channel receives together should be passed together: those of
@@ -511,4 +507,12 @@ export function checkUserId({ rights }: VirtualHost, userId: string, user: strin
 /** The refusal for a publish whose outcome was `denied` on that subject. */
 export function refuseDenied(virtualHost: VirtualHost, subject: string): Refusal {
   return virtualHost.refusalOf?.(subject) ?? refuse("not-permitted", { text: subject });
+}
+
+/** The conditions of a queue's deletion. */
+export interface QueueDeletion {
+  readonly ifUnused: boolean;
+  readonly ifEmpty: boolean;
+  /** Does not wait for the queue's dead letters, as when their targets are deleted too. */
+  readonly dropsDeadLetters?: boolean;
 }

@@ -11,6 +11,7 @@ import type { Receiver } from "../util/stalls.ts";
 import type { ClaimContext } from "./claim.ts";
 import { LocalQueue } from "./client/local-queue.ts";
 import { decodeFrame, encodeFrame, type Frame, GONE, TO_OWNER } from "./link.ts";
+import { reportLostLetters } from "./lost-letters.ts";
 import type { Owner } from "./owner/owner.ts";
 import type { OwnerOperations } from "./protocol.ts";
 import type { QueueContext } from "./queue-context.ts";
@@ -32,6 +33,7 @@ export class LocalQueues {
   readonly #watched: Set<LocalQueue> = new Set();
   /** By queue: the number of uses that the leader may not know of yet. */
   readonly #pendingUses: Map<string, number> = new Map();
+  readonly #ending: WeakSet<Queue> = new WeakSet();
   #restartedAt: number = Number.NEGATIVE_INFINITY;
   #reports = 0;
   #lastNumber = 0;
@@ -91,6 +93,22 @@ export class LocalQueues {
   useCount({ queue, countsPending }: UseQuestion): number {
     const pending = countsPending === true ? (this.#pendingUses.get(queue) ?? 0) : 0;
     return (this.#queues.get(queue)?.subscriptionCount ?? 0) + pending;
+  }
+
+  /** The leader is about to delete the queue. Resolves when its owner knows of all rejections on this gateway. */
+  async ending(name: string): Promise<void> {
+    const record = this.#context.topology.queue(name);
+    if (record !== undefined) this.#ending.add(record);
+    const localQueue = this.#queues.get(name);
+    if (localQueue?.owner.wasUsed !== true) return;
+    localQueue.deliveries.resume();
+    await localQueue.deliveries.settling;
+    await localQueue.confirmed();
+  }
+
+  /** Whether the leader has announced a deletion, so that only it can answer a declaration. */
+  mayBeEnding(record: Queue): boolean {
+    return this.#ending.has(record);
   }
 
   /** Counts the calls of {@link report}. A subscription or claim that was being made during one is missing from its answer. */
@@ -260,7 +278,11 @@ export class LocalQueues {
     } catch (err) {
       failed(err);
     }
-    for (const { claim } of all) claim.dismiss();
+    for (const { claim, record } of all) {
+      if (record.exclusive !== null)
+        reportLostLetters(this.#context, record.name, "deleted", claim.owner?.unsentLetters ?? 0);
+      claim.dismiss();
+    }
     for (const localQueue of all) this.#delete(localQueue);
   }
 
@@ -293,6 +315,7 @@ export class LocalQueues {
     this.#queues.delete(localQueue.record.name);
     this.#watched.delete(localQueue);
     this.#listLeftovers(localQueue);
+    reportLostLetters(this.#context, localQueue.record.name, "deleted", localQueue.claim.owner?.unsentLetters ?? 0);
     localQueue.deleted();
     for (const { name } of levels) this.#context.jetstream.forgetQueue(name);
   }

@@ -95,14 +95,23 @@ export type ReadyReport = readonly [sequence: number, isSeen: boolean, propertie
 /** A message that consumers keep returning. */
 export type LoopReport = Pick<DeliveryReport, "level" | "sequence" | "failures"> & { readonly releases: number };
 
+/** How long a queue waits for its last dead letters. */
+export interface DeadLetterWait {
+  /** The wait ends when dead letters were refused for this long, and none was stored. */
+  readonly timeoutMs: number;
+  /** Only a missing or full target queue ends the wait, and a refusal by NATS does not. */
+  readonly waitsForStorage: boolean;
+}
+
 /** The requests to an owner. Each takes effect after the events before it, and may be repeated in a new session. */
 export interface OwnerOperations {
   /**
    * Answered once the events before it are handled. `store` also waits for their settlements, and answers whether NATS has them;
    * an owner of an earlier release answers null, and proves that only by a `count`. `pace` is sent between two slices of
-   * settlements, and waits only until JetStream has processed them.
+   * settlements, and waits only until JetStream has processed them. A {@link DeadLetterWait} precedes the queue's deletion, and
+   * answers whether its dead letters are stored. An owner of an earlier release answers that with null at once.
    */
-  ping(request: null | "store" | "pace"): Promise<boolean | null>;
+  ping(request: null | "store" | "pace" | DeadLetterWait): Promise<boolean | null>;
   /** Enforces the length limit, and reads the head of each priority level. */
   prepare(request: null): Promise<null>;
   /**

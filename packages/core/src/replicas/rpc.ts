@@ -8,7 +8,13 @@ import type { Owner, Queue } from "@amqp/topology";
 import type { Checkpoint, Range } from "../ports/checkpoint.ts";
 import type { MessageFormat, Properties } from "../ports/message.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
-import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "../ports/virtual-host.ts";
+import type {
+  BindingSpec,
+  ExchangeBindingSpec,
+  ExchangeSpec,
+  QueueDeletion,
+  QueueSpec,
+} from "../ports/virtual-host.ts";
 import type { Refusal } from "../refusals.ts";
 
 /** Answers calls to this replica; what it throws reaches the caller as a {@link RemoteError}. */
@@ -108,12 +114,7 @@ export interface LeaderOperations {
     signal?: AbortSignal,
   ): Promise<Refusal | { readonly made: boolean }>;
   deleteQueue(
-    question: {
-      readonly asker: Owner;
-      readonly name: string;
-      readonly ifUnused: boolean;
-      readonly ifEmpty: boolean;
-    },
+    question: QueueDeletion & { readonly asker: Owner; readonly name: string },
     signal?: AbortSignal,
   ): Promise<Refusal | { readonly messages: number }>;
   /** A client has used a queue with `x-expires`, which restarts its idle time. */

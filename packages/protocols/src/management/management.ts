@@ -236,7 +236,7 @@ export class Management {
 
   deleteQueue(
     name: string,
-    options: { readonly ifUnused?: boolean; readonly ifEmpty?: boolean } = {},
+    options: { readonly ifUnused?: boolean; readonly ifEmpty?: boolean; readonly dropsDeadLetters?: boolean } = {},
   ): Promise<Refusal | { readonly messages: number }> {
     return this.#virtualHost.deleteQueue(this.#client, name, { ifUnused: false, ifEmpty: false, ...options });
   }

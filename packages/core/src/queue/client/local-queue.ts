@@ -13,7 +13,7 @@ import type { Browser, SubscribeOptions, Subscriber } from "../../ports/virtual-
 import type { Receiver } from "../../util/stalls.ts";
 import { Claim, type ClaimContext } from "../claim.ts";
 import { within } from "../clock.ts";
-import type { DeliverEvent, JoinEvent, OwnerOperations, Size } from "../protocol.ts";
+import type { DeadLetterWait, DeliverEvent, JoinEvent, OwnerOperations, Size } from "../protocol.ts";
 import { RecentAcks } from "../state/recent-acks.ts";
 import { browseLevels, QueueBrowser } from "./browse.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -134,6 +134,13 @@ export class LocalQueue implements OwnerListener {
   /** Resolves when the owner has handled what happened here until now. */
   async confirmed(): Promise<void> {
     await this.#unlessDeleted(this.owner.request("ping", null), null);
+  }
+
+  /** Resolves when the owner has stored the dead letters that the queue owes, or has given up. */
+  async finishDeadLetters(wait: DeadLetterWait): Promise<void> {
+    const areStored = await this.#unlessDeleted(this.owner.request("ping", wait), false);
+    // An owner of an earlier release waits only in a count, and for a second at most.
+    if (areStored === null) await this.count();
   }
 
   /**

@@ -32,6 +32,9 @@ type Dying = Pick<Delivery, "exchange" | "routingKey" | "properties" | "format" 
   readonly formerFailures?: number;
 };
 
+/** Why a dead letter was refused: its target queue is missing or full, or NATS does not store it. */
+export type Obstacle = "target" | "storage";
+
 export class DeadLetterPublisher {
   readonly #topology: Topology;
   readonly #routing: Routing;
@@ -67,7 +70,7 @@ export class DeadLetterPublisher {
 
   /**
    * Resolves to true when the message can be removed from its queue; to false when `isHeld` does not hold any more, and it is
-   * another process's. `parked` is called when the dead letter starts to wait for a queue that takes it.
+   * another process's. `refused` is called after each refusal, and without an obstacle when NATS is asked again after its own.
    */
   async send(
     queue: string,
@@ -75,7 +78,7 @@ export class DeadLetterPublisher {
     message: Dying,
     reason: DeathReason,
     isHeld: () => boolean,
-    parked: () => void = () => undefined,
+    refused: (obstacle?: Obstacle) => void = () => undefined,
   ): Promise<boolean> {
     const time = natsNow();
     const name = this.#topology.queue(queue)?.level?.queue ?? queue;
@@ -121,7 +124,9 @@ export class DeadLetterPublisher {
     for (;;) {
       const keys =
         target.key === undefined ? [message.routingKey, ...letter.copies, ...(message.hiddenKeys ?? [])] : [target.key];
+      let attempts = 0;
       const isTaken = await untilDone({ ...task, delayMs: RETRY_DELAY_MS, isWanted: isHeld }, async () => {
+        if (attempts++ > 0) refused();
         await this.#topology.sync();
         const routes = this.#routesOf(target.exchange, keys);
         if (routes === undefined) return false;
@@ -133,6 +138,7 @@ export class DeadLetterPublisher {
           this.#routing.publishToAll(routes, { ...content, sink, tag: 0, excluded, accepted });
         });
         if (outcome === "stored" || outcome === "rejected") return outcome === "stored";
+        if (outcome !== "unknown") refused("storage");
         if (outcome === "denied")
           throw new Error(`permit the gateway's NATS login to publish to ${this.#topology.root}.>`);
         throw new Error(`its publish was answered "${outcome}"`);
@@ -151,7 +157,7 @@ export class DeadLetterPublisher {
         });
         return true;
       }
-      parked();
+      refused("target");
       this.#waiting.set(message, { queue: name, key: target.key ?? message.routingKey });
       this.#warnOfParked(source);
       await sleep(RETRY_DELAY_MS, undefined, { ref: false });

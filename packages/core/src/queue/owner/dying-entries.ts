@@ -10,6 +10,7 @@ import { within } from "../clock.ts";
 import type { Message } from "../protocol.ts";
 import { LOOK_AHEAD } from "../state/pull-policy.ts";
 import type { Entry } from "../state/view.ts";
+import type { Obstacle } from "./dead-letter-publisher.ts";
 import { loadSome } from "./evicted.ts";
 import type { LevelStorage, QueueParts } from "./storage.ts";
 
@@ -18,10 +19,14 @@ const RETRY_DELAY_MS = 1_000;
 const MAX_ATTEMPTS = 1_000;
 
 export class DyingEntries {
+  /** Rises with each message that is given up while the queue is congested. */
+  congestions: number = 0;
   readonly #parts: QueueParts;
   readonly #type: Queue["type"];
   /** Resolve when a dead letter is stored, or starts to wait for a target queue. */
-  readonly #attempts: Set<Promise<void>> = new Set();
+  readonly #attempts: Map<Entry, Promise<void>> = new Map();
+  /** The dead letters that were refused. One that is `retrying` may have met an outage since. */
+  readonly #obstacles: Map<Entry, Obstacle | "retrying"> = new Map();
   /** A function is called when the entries before it have begun their attempts. */
   readonly #waiting: Fifo<Entry | (() => void)> = new Fifo();
   /** As of the latest death, so that removing the policy does not drop the dead letters that wait. */
@@ -33,7 +38,30 @@ export class DyingEntries {
     this.#type = type;
   }
 
+  get areRefused(): boolean {
+    return this.#obstacles.size > 0;
+  }
+
+  /** Whether NATS refuses a dead letter. */
+  get lackStorage(): boolean {
+    return [...this.#obstacles.values()].includes("storage");
+  }
+
+  /** The number of dead letters that are neither stored nor on their way to NATS. */
+  get unsent(): number {
+    const { ledger } = this.#parts.state;
+    return (
+      ledger.dying - [...this.#attempts.keys()].filter((each) => ledger.has(each) && !this.#obstacles.has(each)).length
+    );
+  }
+
+  /** Whether all of these wait for a target queue. */
+  lackTargets(entries: readonly Entry[]): boolean {
+    return entries.every((entry) => this.#obstacles.get(entry) === "target");
+  }
+
   send(entry: Entry): void {
+    if (this.#parts.state.isCongested) this.congestions++;
     this.#policy = this.#parts.state.policy?.deadLetter;
     this.#waiting.push(entry);
     this.#beginNext();
@@ -42,9 +70,16 @@ export class DyingEntries {
   /** Resolves when the messages that were given up until now are removed or wait for a target queue, or after the timeout. */
   async sent(timeoutMs: number): Promise<void> {
     if (this.#attempts.size + this.#waiting.length === 0) return;
-    const attempted = new Promise((resolve) => this.#waiting.push(() => resolve(Promise.all(this.#attempts))));
+    const attempted = new Promise((resolve) => this.#waiting.push(() => resolve(Promise.all(this.#attempts.values()))));
     this.#beginNext();
     await within(this.#parts.clock, timeoutMs, attempted);
+  }
+
+  /** As {@link sent}, but the timeout restarts as long as the dead letters become fewer. */
+  async sentUnlessStalled(timeoutMs: number): Promise<void> {
+    const { ledger } = this.#parts.state;
+    for (let before = Number.POSITIVE_INFINITY; ledger.dying < before; await this.sent(timeoutMs))
+      before = ledger.dying;
   }
 
   #isHeld(entry: Entry): boolean {
@@ -67,15 +102,22 @@ export class DyingEntries {
   #begin(entry: Entry): void {
     const { promise: attempt, resolve } = Promise.withResolvers<void>();
     const attempted = (): void => {
-      this.#attempts.delete(attempt);
+      this.#attempts.delete(entry);
       resolve();
       this.#beginNext();
     };
-    this.#attempts.add(attempt);
-    void this.#send(entry, attempted).then(attempted);
+    const refused = (obstacle: Obstacle | "retrying" = "retrying"): void => {
+      if (obstacle !== "retrying" || this.#obstacles.has(entry)) this.#obstacles.set(entry, obstacle);
+      if (obstacle === "target") attempted();
+    };
+    this.#attempts.set(entry, attempt);
+    void this.#send(entry, refused).then(() => {
+      this.#obstacles.delete(entry);
+      attempted();
+    });
   }
 
-  async #send(entry: Entry, parked: () => void): Promise<void> {
+  async #send(entry: Entry, refused: (obstacle?: Obstacle) => void): Promise<void> {
     const { state, topology, deadLetters, codec, acks } = this.#parts;
     const isHeld = (): boolean => this.#isHeld(entry);
     const policy = this.#policy;
@@ -97,7 +139,7 @@ export class DyingEntries {
         formerFailures: (routed?.formerFailures ?? 0) + failures,
       };
       const dying = { ...address, properties, format, body, ...history };
-      if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, parked))) return;
+      if (!(await deadLetters.send(entry.level.name, policy, dying, reason, isHeld, refused))) return;
     }
     if (isHeld()) state.deadLettered(entry);
     // The next owner hears of it from this gateway.

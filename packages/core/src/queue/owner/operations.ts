@@ -3,13 +3,13 @@ import { lastSettled, type Range } from "../../ports/checkpoint.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { MIN_LOOP_RETURNS } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
+import { reportLostLetters } from "../lost-letters.ts";
 import { type LoopReport, type OwnerOperations, type ReadyReport, toBase64 } from "../protocol.ts";
 import type { Entry, Gateway } from "../state/view.ts";
-import type { DyingEntries } from "./dying-entries.ts";
 import type { Session } from "./gateways.ts";
-import type { Limits } from "./limits.ts";
-import type { Reads } from "./reads.ts";
-import type { LevelStorage, QueueParts } from "./storage.ts";
+import type { OperationParts } from "./operation-parts.ts";
+import { storeOwedLetters } from "./owed-letters.ts";
+import type { LevelStorage } from "./storage.ts";
 import { StreamEnd } from "./stream-end.ts";
 
 /** A dead letter that cannot be stored must not block the queue's readers. */
@@ -19,14 +19,6 @@ const DEAD_LETTER_WAIT_MS = 1_000;
 const MAX_SKIP_DELAY_MS = 3_000;
 
 const MAX_REPORTED_LOOPS = 1_000;
-
-export interface OperationParts extends QueueParts {
-  /** The queue's name as a subject token. */
-  readonly name: string;
-  readonly reads: Reads;
-  readonly limits: Limits;
-  readonly letters: DyingEntries;
-}
 
 export function toOperations(parts: OperationParts, session: Session, gateway: Gateway): OwnerOperations {
   const { state, reads, limits, letters } = parts;
@@ -62,6 +54,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
   };
   return {
     ping: async (request) => {
+      if (typeof request === "object" && request !== null) return await storeOwedLetters(parts, request);
       if (request === "pace") {
         const consumers = parts.storages().filter(({ usesReader }) => !usesReader);
         await Promise.all(consumers.map(({ level }) => parts.jetstream.settled(level.name)));
@@ -95,6 +88,9 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       return (await counting)[0];
     },
     survey: async ({ upTo }) => {
+      // A purge is the way to make room, so it waits for no dead letter that is refused.
+      if (state.policy?.deadLetter !== undefined)
+        await storeOwedLetters(parts, { timeoutMs: 0, waitsForStorage: false });
       await withinLimit();
       const end = new StreamEnd(parts, upTo);
       const survey = { ready: 0, held: [] as number[] };
@@ -115,7 +111,8 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
       const purged = (): number => state.levels.reduce((sum, level) => sum + level.purged, 0);
       let count = -purged();
       for (const storage of parts.storages()) count += await storage.skip(upTo, skipBy);
-      state.purge(upTo, parts.clock.now());
+      const sparesDying = !letters.areRefused;
+      reportLostLetters(parts, parts.name, "purged", state.purge(upTo, parts.clock.now(), { sparesDying }));
       const end = new StreamEnd(parts, upTo);
       await Promise.all(parts.storages().map((storage) => reads.readAll(storage, end)));
       state.endPurge(parts.clock.now());

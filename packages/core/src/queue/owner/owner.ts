@@ -13,9 +13,10 @@ import { serves } from "../../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
 import { shownName } from "../../ports/shown-name.ts";
-import { isVolatile, usesReader } from "../../ports/specs.ts";
+import { endsWithBroker, isVolatile, usesReader } from "../../ports/specs.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
+import { deathsOf } from "../../storage/handovers.ts";
 import { Conditions, within } from "../clock.ts";
 import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
@@ -30,7 +31,8 @@ import { Gateways, type Session } from "./gateways.ts";
 import { inherit, toHandover } from "./handover.ts";
 import { Inbox } from "./inbox.ts";
 import { Limits } from "./limits.ts";
-import { type OperationParts, toOperations } from "./operations.ts";
+import type { OperationParts } from "./operation-parts.ts";
+import { toOperations } from "./operations.ts";
 import { ReaderStorage } from "./reader/reader-storage.ts";
 import { Reads } from "./reads.ts";
 import type { LevelStorage, QueueParts } from "./storage.ts";
@@ -96,7 +98,7 @@ export class Owner {
     this.state.began(
       inheritance.handovers.flatMap(({ marks }) => marks),
       PROCESS_CACHE,
-      inheritance.handovers.flatMap(({ deaths = [] }) => deaths),
+      inheritance.handovers.flatMap(deathsOf),
     );
     this.#inbox = new Inbox(context.slices, {
       hasEnded: () => this.#hasEnded,
@@ -130,6 +132,11 @@ export class Owner {
     const consuming = [...this.#gateways.sessions].filter(([{ consumers }]) => consumers.size > 0);
     if (!this.#isServing || consuming.some(([{ isRemote }]) => !isRemote)) return undefined;
     return consuming.find(([, { isOpen }]) => isOpen)?.[1].replica;
+  }
+
+  /** The number of dead letters that would be lost if the queue ended now. */
+  get unsentLetters(): number {
+    return this.#parts.letters.unsent;
   }
 
   /** Whether it has read what the previous owner left, and so knows which messages clients may have received. */
@@ -231,6 +238,8 @@ export class Owner {
     const { letters, clock, conditions } = this.#parts;
     this.#pauses++;
     if (this.#inbox.isInterrupted) await conditions.until(() => !this.#inbox.isInterrupted, STOP_TIMEOUT_MS);
+    // There may be no next owner.
+    if (endsWithBroker(this.#queue) && this.state.ledger.dying > 0) await letters.sentUnlessStalled(STOP_TIMEOUT_MS);
     const stoppedAt = new Map<Level, number | undefined>();
     const cutOff = new Set<Level>();
     const finish = async (storage: LevelStorage): Promise<void> => {

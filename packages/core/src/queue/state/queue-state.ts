@@ -357,16 +357,21 @@ export class QueueState {
     }
   }
 
-  /** Removes the ready messages up to that sequence, also those that arrive later; `Level.purged` counts them. */
-  purge(upTo: number, now: number): void {
+  /**
+   * Removes the ready messages up to that sequence, also those that arrive later; `Level.purged` counts them. Unless it `sparesDying`,
+   * it also removes the expired ones whose dead letters are not stored, and returns their number.
+   */
+  purge(upTo: number, now: number, { sparesDying = false }: { sparesDying?: boolean } = {}): number {
     for (const level of this.levels) {
       level.purgeUpTo = Math.max(level.purgeUpTo, upTo);
       level.backlog.removeUpTo(upTo);
       this.purgeArrived(level, upTo, now);
     }
-    if (this.ledger.dying === 0) return;
+    const { dying } = this.ledger;
+    if (dying === 0 || sparesDying) return 0;
     for (const entry of this.ledger.entries.values())
       if (entry.death === "expired" && entry.sequence <= upTo) this.ledger.remove(entry, "term");
+    return dying - this.ledger.dying;
   }
 
   /** Ends a purge. Its messages wait neither for a binding that is being undone, nor behind one that was requeued meanwhile. To be repeated if it is interrupted. */

@@ -154,7 +154,7 @@ async function empty(management: Management): Promise<void> {
     await inspector.closeConnection(id, "the virtual host is deleted");
   // Exclusive queues end with their connections.
   for (const { name, exclusive } of (await management.queues({ allowUncounted: true })).items)
-    if (!exclusive) unlessRefused(await management.deleteQueue(name));
+    if (!exclusive) unlessRefused(await management.deleteQueue(name, { dropsDeadLetters: true }));
   for (const { name } of management.exchanges())
     if (!name.startsWith("amq.")) unlessRefused(await management.deleteExchange(name));
   unlessRefused(await management.purgeDelayed());

@@ -1,0 +1,119 @@
+/**
+ * The deletions that wait for a queue's dead letters. A verdict proves that no client needs a queue, but not that its owner has finished
+ * its work. The waits are kept in memory only: the next leader finds an unused queue again, and callers repeat their deletions.
+ */
+import type { Queue } from "@amqp/topology";
+import { Lifetime } from "@amqp/util";
+import { reportLostLetters } from "../queue/lost-letters.ts";
+import { NotLeading } from "../replicas/leader-election.ts";
+import { ConsumerMissing } from "../storage/consumer-state.ts";
+import { countDeaths } from "../storage/handovers.ts";
+import type { LeaderContext } from "./context.ts";
+
+/** How long dead letters may be refused, without any being stored, before their queue is deleted with them. */
+const REFUSAL_TIMEOUT_MS = 10_000;
+const POLL_INTERVAL_MS = 250;
+
+export interface Ending {
+  /** A consumer has left during the wait, and may have rejected further messages. */
+  isOutdated: boolean;
+}
+
+interface WaitOptions {
+  readonly waitsForStorage?: boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Whether the queue's deletion has to wait for its owner. */
+export function mayOweDeadLetters(queue: Queue | undefined): boolean {
+  return queue?.state === "ready" && queue.level === undefined && queue.policy?.deadLetter !== undefined;
+}
+
+/** Accounts for a queue that has ended with its gateway or with the broker, so that no owner could finish it. */
+export function reportUnfinished(context: LeaderContext, queue: Queue): void {
+  const { name, id, exclusive, level, policy } = queue;
+  if (level !== undefined || policy?.deadLetter === undefined) return;
+  context.discards?.record({ kind: "queue", name, reason: "deleted", messages: null });
+  // The gateway of an exclusive queue has reported its losses when it stopped.
+  if (exclusive !== null) return;
+  const handover = context.topology.fleet().handovers?.find(({ queueId }) => queueId === id);
+  reportLostLetters(context, name, "deleted", countDeaths(handover));
+}
+
+export class Endings {
+  readonly #context: LeaderContext;
+  /** By queue. */
+  readonly #running: Map<string, Map<Ending, Promise<unknown>>> = new Map();
+
+  constructor(context: LeaderContext) {
+    this.#context = context;
+  }
+
+  /** Runs a deletion, for which declarations of that name wait. */
+  async run<T>(name: string, deletion: (ending: Ending) => Promise<T>): Promise<T> {
+    const ending: Ending = { isOutdated: false };
+    const running = this.#running.get(name) ?? new Map<Ending, Promise<unknown>>();
+    const result = deletion(ending);
+    this.#running.set(name, running.set(ending, result));
+    try {
+      return await result;
+    } finally {
+      running.delete(ending);
+      if (running.size === 0) this.#running.delete(name);
+    }
+  }
+
+  consumerLeft(name: string): void {
+    for (const ending of this.#running.get(name)?.keys() ?? []) ending.isOutdated = true;
+  }
+
+  /** Resolves when the queue's present deletions are done or have failed; undefined if it has none. */
+  settled(name: string): Promise<unknown> | undefined {
+    const running = this.#running.get(name);
+    return running && Promise.allSettled(running.values());
+  }
+
+  /**
+   * Resolves when the queue's owner has stored its dead letters, or has given them up. Not to be awaited under the queue's mutex,
+   * which a new owner may need.
+   */
+  async finishDeadLetters(queue: Queue, options: WaitOptions = {}): Promise<void> {
+    const { election, replicas, lifetime } = this.#context;
+    const waiting = new Lifetime(lifetime);
+    const interrupted = async (): Promise<never> => {
+      while (await waiting.sleep(POLL_INTERVAL_MS)) {
+        options.signal?.throwIfAborted();
+        if (!election.mayWrite || (queue.exclusive !== null && !replicas.isAlive(queue.exclusive))) break;
+      }
+      throw new NotLeading("a gateway lost its lease while a queue was storing its last dead letters");
+    };
+    try {
+      await Promise.race([this.#askOwner(queue, options, waiting), interrupted()]);
+    } finally {
+      waiting.end();
+    }
+  }
+
+  async #askOwner(queue: Queue, { waitsForStorage = false }: WaitOptions, waiting: Lifetime): Promise<void> {
+    const { topology, replicas, localQueues } = this.#context;
+    const { name, id, exclusive } = queue;
+    const users = replicas.others.filter(
+      (each) => exclusive === null || each === replicas.presentId(exclusive.replica),
+    );
+    await Promise.all([localQueues.ending(name), replicas.callAll("ending", { queue: name }, undefined, users)]);
+    let missingSince: number | undefined;
+    do {
+      const present = topology.queue(name);
+      if (present?.id !== id || present.state !== "ready") return;
+      try {
+        return await localQueues.of(present).finishDeadLetters({ timeoutMs: REFUSAL_TIMEOUT_MS, waitsForStorage });
+      } catch (error) {
+        if (!(error instanceof ConsumerMissing)) throw error;
+      }
+      // A damaged queue can still be deleted.
+      missingSince ??= performance.now();
+      if (!waitsForStorage && performance.now() - missingSince >= REFUSAL_TIMEOUT_MS) return;
+    } while (await waiting.sleep(POLL_INTERVAL_MS));
+    throw new NotLeading("this gateway is stopping");
+  }
+}

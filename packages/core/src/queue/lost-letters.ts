@@ -1,0 +1,18 @@
+/** Accounts for the dead letters that a deletion or a purge removes before they are stored. */
+import type { Log } from "../logger.ts";
+import type { DiscardRecorder } from "../ports/discards.ts";
+import { shownName } from "../ports/shown-name.ts";
+
+export function reportLostLetters(
+  { log, discards }: { readonly log: Log; readonly discards?: DiscardRecorder },
+  name: string,
+  reason: "deleted" | "purged",
+  messages: number,
+): void {
+  if (messages === 0) return;
+  discards?.record({ kind: "queue", name, reason, outcome: "dead_letter_abandoned", messages });
+  log.warn(
+    { queue: shownName(name), messages },
+    `dead letters are lost, because their queue was ${reason} before they could be stored`,
+  );
+}

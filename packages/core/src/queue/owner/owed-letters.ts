@@ -1,0 +1,69 @@
+/**
+ * Stores the dead letters that a queue owes before it is deleted or purged: those of the messages that were rejected, have overflowed,
+ * or have expired at its head. Later messages are not awaited, so publishers cannot prolong the wait.
+ */
+import { JetStreamUnavailable } from "../../ports/jetstream.ts";
+import { shownName } from "../../ports/shown-name.ts";
+import type { DeadLetterWait } from "../protocol.ts";
+import type { Entry } from "../state/view.ts";
+import type { OperationParts } from "./operation-parts.ts";
+import { StreamEnd } from "./stream-end.ts";
+
+const CHECK_INTERVAL_MS = 250;
+/** A refused dead letter is retried every second. This long without another refusal is an outage, which restarts the timeout. */
+const MIN_OUTAGE_MS = 3_000;
+
+/** Resolves to true when the dead letters are stored, and to false when the wait is given up. Rejects after a long outage. */
+export async function storeOwedLetters(parts: OperationParts, wait: DeadLetterWait): Promise<boolean> {
+  const { state, reads, limits, letters } = parts;
+  await parts.serving();
+  const end = new StreamEnd(parts);
+  const upTo = await end.read();
+  const owed = (): Entry[] =>
+    state.ledger.dying === 0
+      ? []
+      : [...state.ledger.entries.values()].filter(({ death, sequence }) => death !== undefined && sequence <= upTo);
+  // A congested queue gives no further messages up, so a long backlog takes several rounds.
+  for (;;) {
+    const congestions = state.isCongested ? undefined : letters.congestions;
+    await limits.enforce(end);
+    await Promise.all(
+      parts
+        .storages()
+        .map((storage) => reads.reach(storage, end, 1, () => state.isCongested || storage.level.ready.length > 0)),
+    );
+    const entries = owed();
+    const hasUnread = state.levels.some(({ ready, position }) => (ready.at(0)?.sequence ?? position + 1) <= upTo);
+    if (congestions === letters.congestions || !hasUnread || (state.isCongested && entries.length === 0)) break;
+    if (!(await untilStored(parts, entries, wait))) return false;
+  }
+  await reads.readHeads(end);
+  await parts.serving();
+  return await untilStored(parts, owed(), wait);
+}
+
+async function untilStored(parts: OperationParts, entries: Entry[], wait: DeadLetterWait): Promise<boolean> {
+  const { state, letters, conditions, clock, jetstream } = parts;
+  let left = entries;
+  let advancedAt = clock.elapsed();
+  let refusedSince = advancedAt;
+  let refusedAt = advancedAt;
+  const areStored = (): boolean => {
+    while (left.length > 0 && !state.ledger.has(left.at(-1) as Entry)) left.pop();
+    return left.length === 0;
+  };
+  for (let before = left.length; !(await conditions.until(areStored, CHECK_INTERVAL_MS)); before = left.length) {
+    await parts.serving();
+    const now = clock.elapsed();
+    left = left.filter((entry) => state.ledger.has(entry));
+    if (left.length < before) advancedAt = now;
+    else if (letters.lackTargets(left) || (!wait.waitsForStorage && letters.lackStorage)) {
+      if (now - refusedAt > MIN_OUTAGE_MS) refusedSince = now;
+      refusedAt = now;
+      if (now - Math.max(advancedAt, refusedSince) >= wait.timeoutMs) return false;
+    }
+    if (now - advancedAt > jetstream.outageTimeoutMs)
+      throw new JetStreamUnavailable(`NATS does not store the dead letters of queue '${shownName(parts.name)}'`);
+  }
+  return true;
+}
