@@ -54,6 +54,11 @@ export class Processes {
     return this.#gateways.filter((each) => each !== undefined);
   }
 
+  /** The `target` of that gateway's faults. */
+  numberOf(gateway: Gateway): number {
+    return this.#gateways.indexOf(gateway);
+  }
+
   get pids(): readonly number[] {
     return this.#gateways.flatMap((each) => (each === undefined ? [] : [each.pid]));
   }

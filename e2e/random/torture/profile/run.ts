@@ -12,6 +12,7 @@ import { randomOf } from "../random.ts";
 import { drawSetup, PROFILE_DIMENSIONS } from "../setup.ts";
 import { Client } from "./client.ts";
 import type { Disturbance, Ledger } from "./ledger.ts";
+import { QueueLives } from "./queue-lives.ts";
 import { SCENARIOS, type Scenario } from "./scenarios.ts";
 
 const GATEWAYS = 2;
@@ -70,9 +71,11 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
     isOver = true;
   });
   const scenarios = Object.entries(SCENARIOS).filter(([name]) => only?.includes(name) ?? true);
-  await Promise.all([schedule, ...scenarios.map(repeat)]).finally(() => processes.stop());
+  const queues = new QueueLives(processes, faults, randomOf(seed, "queue lives"));
+  await Promise.all([schedule, queues.play(() => isOver), ...scenarios.map(repeat)]).finally(() => processes.stop());
   const log = processes.logs().map(({ gateway, text }) => `${gateway} ${text}`);
   violations.push(...nothingStalls(processes.logs(), faults).map(({ text }) => text));
+  violations.push(...queues.violations);
   for (const round of rounds) {
     const found = round.ledger.violations(disturbanceOf(round, faults));
     if (found.length === 0) continue;
@@ -85,7 +88,7 @@ export async function tortureProfile(options: RunOptions, only?: readonly string
     servers === 1
       ? `singleServerFault=${fault}`
       : `serverFault=${setup.serverFault},spareServers=${setup.spareServers}`;
-  const summary = `${where}: ${filled.length} rounds, ${disturbed.length} disturbed by ${faults.length} faults`;
+  const summary = `${where}: ${filled.length} rounds, ${disturbed.length} disturbed by ${faults.length} faults, ${queues.lives.length} queues ended`;
   return { violations, summary, log: log.join("\n") };
 }
 

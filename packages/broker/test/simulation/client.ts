@@ -25,6 +25,12 @@ export interface Received {
   readonly credit?: Credit | undefined;
 }
 
+interface Content {
+  readonly id: string;
+  readonly bytes: number;
+  readonly expiration: number | undefined;
+}
+
 const OUTCOMES = { ack: "complete", requeue: "requeue", discard: "discard" } as const;
 
 export class Client {
@@ -37,16 +43,16 @@ export class Client {
   readonly #host: LocalVirtualHost;
   readonly #client: CoreClient;
   readonly #proof = new AckProof();
-  readonly #subscriptions: Subscription[] = [];
+  readonly #subscriptions = new Set<Subscription>();
   readonly #lives: recorded.Life[] = [];
   readonly #waiting = new Set<(error: Error) => void>();
   #unproved: recorded.Delivery[] = [];
 
-  constructor(site: Site, gateway: Gateway, vhost = "/") {
+  constructor(site: Site, gateway: Gateway, vhost = "/", history = site.histories.get(vhost)) {
     this.#site = site;
     this.gateway = gateway;
     this.name = `c${site.nextNumber()}@g${gateway.number}`;
-    this.history = site.histories.get(vhost) as recorded.History;
+    this.history = history as recorded.History;
     this.#host = gateway.hosts.get(vhost)?.virtualHost as LocalVirtualHost;
     this.#client = this.#host.openClient({
       traffic: new Traffic(),
@@ -66,7 +72,7 @@ export class Client {
       if (each.owner === this.name) Object.assign(each, { until: time.now, ended: time.now });
     await this.gateway.run(async () => {
       this.#client.leave?.();
-      const cancelled = this.#subscriptions.map((subscription) => subscription.cancel());
+      const cancelled = [...this.#subscriptions].map((subscription) => subscription.cancel());
       await Promise.allSettled([...cancelled, this.#host.requeue([...this.held].map(({ delivery }) => delivery))]);
       await this.#host.closeClient(this.#client).catch(reportBug);
     });
@@ -89,14 +95,19 @@ export class Client {
     return this.#operate("declare", name, () => this.#host.declareQueue(this.#client, spec));
   }
 
-  delete(queue: string) {
-    return this.#operate("delete", queue, () =>
-      this.#host.deleteQueue(this.#client, queue, { ifUnused: false, ifEmpty: false }),
-    );
+  delete(queue: string, { ifUnused = false, ifEmpty = false } = {}) {
+    return this.#operate("delete", queue, () => this.#host.deleteQueue(this.#client, queue, { ifUnused, ifEmpty }));
   }
 
   purge(queue: string) {
     return this.#operate("purge", queue, () => this.#host.purgeQueue(this.#client, queue));
+  }
+
+  /** Sets or removes the policy of one queue. */
+  setPolicy(name: string, definition: Record<string, number> | undefined) {
+    const policy = { name, pattern: `^${name}$`, "apply-to": "queues", priority: 0 } as const;
+    const change = definition === undefined ? { remove: name } : { put: { ...policy, definition } };
+    return this.#ask(`policy ${name}`, () => this.#host.changeSettings({ part: "policies", ...change }));
   }
 
   bind(queue: string, key: string) {
@@ -139,13 +150,13 @@ export class Client {
     });
   }
 
-  async publish(exchange: string, routingKey: string, priority = 0) {
-    const publish = this.#newPublish(exchange, routingKey, priority);
+  async publish(exchange: string, routingKey: string, priority = 0, content?: Content) {
+    const publish = this.#newPublish(exchange, routingKey, priority, content?.id);
     const outcome = await this.#ask(
       `publish ${publish.id} ${routingKey}`,
       () =>
         new Promise<string>((resolve) => {
-          const { route, properties, body } = this.#toMessage(publish);
+          const { route, properties, body } = this.#toMessage(publish, content);
           this.#host.publish(route, properties, body, { publisher: this, published: (_, told) => resolve(told) }, 1);
         }),
     );
@@ -160,13 +171,14 @@ export class Client {
     });
   }
 
+  /** Resolves to a function that cancels the consumer. */
   async consume(queue: string, prefetch: number, received: (message: Received) => void) {
     const [life, credit] = [this.#newLife(queue), new Credit(0)];
     const deliver = (delivery: Delivery) => {
       const message = this.#receive(life, delivery, credit);
       if (message !== undefined) at(time.now + 0.01, () => received(message));
     };
-    await this.#operate("consume", queue, async () => {
+    const consumer = await this.#operate("consume", queue, async () => {
       const subscription = await this.#host.subscribe(
         this.#client,
         queue,
@@ -175,9 +187,14 @@ export class Client {
       );
       if (isRefusal(subscription)) return subscription;
       if (!this.isOpen) return await subscription.cancel();
-      this.#subscriptions.push(subscription);
+      this.#subscriptions.add(subscription);
       credit.grant(prefetch);
+      return subscription;
     });
+    return () =>
+      this.#ask(`cancel ${queue}`, async () => {
+        if (consumer && this.#subscriptions.delete(consumer)) await consumer.cancel();
+      });
   }
 
   settle(message: Received, settlement: keyof typeof OUTCOMES) {
@@ -217,11 +234,11 @@ export class Client {
     Object.assign(seen, isStored ? { syncedAt: time.now } : { settlement: "requeue" });
   }
 
-  #newPublish(exchange: string, routingKey: string, priority: number) {
+  #newPublish(exchange: string, routingKey: string, priority: number, id?: string) {
     const place = this.#site.nextNumber();
     const channel = `${this.name} priority ${priority}`;
     const publish: recorded.Publish = {
-      id: `m${place}`,
+      id: id ?? `m${place}`,
       channel,
       place,
       exchange,
@@ -236,9 +253,10 @@ export class Client {
     return publish;
   }
 
-  #toMessage({ exchange, routingKey, priority, id }: recorded.Publish) {
-    const properties = toProperties(priority, this.#site.expiration());
-    const body = Buffer.alloc(Math.max(id.length, this.#site.bodyBytes()), " ");
+  #toMessage({ exchange, routingKey, priority, id }: recorded.Publish, content?: Content) {
+    const { expiration, bytes } = content ?? { expiration: this.#site.expiration(), bytes: this.#site.bodyBytes() };
+    const properties = toProperties(priority, expiration);
+    const body = Buffer.alloc(Math.max(id.length, bytes), " ");
     body.write(id);
     return {
       route: this.#host.route(exchange, routingKey) as Route,

@@ -1,7 +1,9 @@
-// Faults of a queue's owner, its takeover and its sessions. The scenarios of owner-rules.ts find them.
+// Faults of a queue's owner, its takeover and its sessions. The scenarios of owner-rules.ts and ending-rules.ts find them.
 import type { Patch } from "./source.ts";
 
 export const PLANTED_IN_OWNER: Readonly<Record<string, readonly Patch[]>> = {
+  "expiry-unfinished": [["leader/queues.ts", "mayOweDeadLetters(idle)", "false"]],
+  "ending-unfinished": [["leader/queues.ts", "this.#endings.finishDeadLetters(queue);", "undefined;"]],
   "handover-lost": [["owner/owner.ts", "return { ...handover,", "void { ...handover,"]],
   "owner-stale": [["queue/claim.ts", "this.#drop(this.owner.abort())", "undefined"]],
   "census-skipped": [["owner/gateways.ts", "!this.#isShared", "true"]],

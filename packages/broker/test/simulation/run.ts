@@ -4,6 +4,7 @@ import { check, explain } from "../../../../e2e/random/torture/laws/check.ts";
 import { Actor, ROLES, type Role } from "./actors.ts";
 import { storeBallast } from "./cost-rules.ts";
 import { Neighbour } from "./neighbour.ts";
+import { playQueueLives } from "./queue-lives.ts";
 import { Resident } from "./residents.ts";
 import { type Gateway, note, Site, violate } from "./site.ts";
 import { drawLimits } from "./source.ts";
@@ -87,8 +88,12 @@ const FAULTS: Record<string, (site: Site, gateway: Gateway, ms: number) => Promi
     nats[loss] = () => false;
   },
   // It lasts into the next faults.
-  full: async ({ nats }) => {
-    nats.isFull = !nats.isFull;
+  full: async (site) => site.setFull(!site.nats.isFull),
+  // As during the election of the stream's leader, while the bucket answers.
+  "lost dead letters": async ({ nats }, _, ms) => {
+    nats.loses = (subject) => subject.includes("-dead") && !subject.includes("$pos");
+    await sleep(ms);
+    nats.loses = () => false;
   },
   lag: async ({ nats }, _, ms) => nats.isClustered && (await nats.lag(nats.anyServer(), ms)),
   "kill a server": async (site, _, ms) =>
@@ -105,9 +110,11 @@ async function injure(site: Site) {
       random.pick([50, 50, 1_000, 4_000, 9_000]),
     ];
     note(`FAULT ${kind}: g${gateway.number}, ${ms} ms`);
+    const disturbance = site.disturb(kind === "clock step" ? "clock-step" : "other");
     await FAULTS[kind]?.(site, gateway, ms);
+    disturbance.until = time.now;
   }
-  site.nats.isFull = false;
+  site.setFull(false);
   note("the faults have ended");
 }
 
@@ -145,12 +152,14 @@ export async function randomRun() {
   const residents = site.gateways
     .filter(() => random.chance(0.5))
     .map((gateway) => Resident.on(site, gateway, random.pick([...site.histories.keys()])));
+  const lives = playQueueLives(site, random.pick([...site.histories.keys()]), () => isOver);
   await injure(site);
   isOver = true;
   await Promise.all([until(() => stalled.size === 0, RECOVERY_MS).then(() => sleep(500)), sleep(REQUEUE_MS)]);
   for (const { queue } of stalled) return violate(`${queue} delivers nothing ${RECOVERY_MS} ms after the faults`);
   await Promise.all(actors.map((actor) => actor.finish()));
   for (const resident of await Promise.all(residents)) await resident.leave();
+  await lives;
   const { nats } = site;
   if (!(await until(() => nats.messages.length + nats.consumers.size === 0, CLEANUP_MS)))
     violate(

@@ -7,6 +7,7 @@ import { ABSENCE_RULES } from "./absence-rules.ts";
 import { Client, type Received } from "./client.ts";
 import { CLOCK_RULES } from "./clock-rules.ts";
 import { COST_RULES } from "./cost-rules.ts";
+import { ENDING_RULES } from "./ending-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { OWNER_RULES } from "./owner-rules.ts";
 import { prepare as prepareSite } from "./prepare.ts";
@@ -207,6 +208,7 @@ const racesWith = (
 export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...TTL_RULES,
   ...PROOF_RULES,
+  ...ENDING_RULES,
   ...USE_RULES,
   ...ABSENCE_RULES,
   ...CLOCK_RULES,

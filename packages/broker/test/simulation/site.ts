@@ -1,5 +1,6 @@
 // Starts, stops, freezes and kills whole replicas, and keeps the record of one run.
 import { emptyHistory, type Fault, type History } from "../../../../e2e/random/torture/history.ts";
+import type { Disturbance } from "../../../../e2e/random/torture/laws/conservation.ts";
 import { newBudgets } from "../../../core/src/host/replica.ts";
 import { Sorter } from "../../../core/src/reader/sorter.ts";
 import { HeaderScan } from "../../../core/src/storage/header-scan.ts";
@@ -157,6 +158,8 @@ export class Gateway {
 export class Site {
   readonly nats: Nats;
   readonly faults: Fault[] = [];
+  /** The faults that only the law of conservation takes into account. */
+  readonly disturbances: Disturbance[] = [];
   /** The ids of the messages that the neighbour has deleted. */
   readonly deleted = new Set<string>();
   /** By virtual host. */
@@ -186,6 +189,25 @@ export class Site {
 
   nextNumber() {
     return ++this.#lastNumber;
+  }
+
+  /** Whether the bucket has the queue's record, and no deletion has begun. */
+  hasQueue(name: string, vhost = "/") {
+    const entry = this.nats.entries.get(`${vhost === "/" ? "" : `o.${vhost}.`}q.${name}`);
+    return `${Buffer.from(entry?.value ?? [])}`.includes('"ready"');
+  }
+
+  /** Records the start of a disturbance. */
+  disturb(kind: Disturbance["kind"]) {
+    const disturbance = { kind, target: -1, from: time.now, until: Number.POSITIVE_INFINITY };
+    this.disturbances.push(disturbance);
+    return disturbance;
+  }
+
+  setFull(isFull: boolean) {
+    this.nats.isFull = isFull;
+    for (const each of this.disturbances) if (each.kind === "storage-full") each.until = Math.min(each.until, time.now);
+    if (isFull) this.disturb("storage-full");
   }
 
   async start() {
