@@ -208,7 +208,7 @@ describe("an owner", () => {
       consumers: {},
       ledger: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
       sessions: { remove: () => true },
-      purge: vi.fn(),
+      purge: () => 0,
       endPurge: vi.fn(),
     };
     const parts = {

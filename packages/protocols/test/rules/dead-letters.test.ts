@@ -148,7 +148,14 @@ describe.concurrent("publishing a dead letter", () => {
       target: DeadLetterPolicy = queue.policy.deadLetter,
       reason = "expired",
     ) => {
-      const isRemovable = await letters.send("q", target, message, reason as DeathReason, isHeld, () => parked++);
+      const isRemovable = await letters.send(
+        "q",
+        target,
+        message,
+        reason as DeathReason,
+        isHeld,
+        (obstacle) => obstacle === "target" && parked++,
+      );
       return { isRemovable, attempts: published.length, parked };
     };
     return { send, published, log, letters, queue };
