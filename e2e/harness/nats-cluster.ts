@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { Network, type Partition } from "../faults/cluster/network.ts";
+import { type LinkCut, Network, type Partition } from "../faults/cluster/network.ts";
 import { freePorts } from "./free-ports.ts";
 import { endProcess, exited, own, removeFolder, temporaryFolder } from "./owned.ts";
 import { PATIENCE } from "./patience.ts";
@@ -128,6 +128,12 @@ export class NatsCluster {
   isolate(server: ClusterServer, partition: Partition, except?: ClusterServer): void {
     if (this.#network === undefined) throw new Error("start the cluster with `partitionable`");
     this.#network.isolate(this.servers.indexOf(server), partition, except && this.servers.indexOf(except));
+  }
+
+  /** Breaks the link between two servers, until {@link heal}. */
+  cutLink(one: ClusterServer, other: ClusterServer, partition: LinkCut = "routes"): void {
+    if (this.#network === undefined) throw new Error("start the cluster with `partitionable`");
+    this.#network.cutLink(this.servers.indexOf(one), this.servers.indexOf(other), partition);
   }
 
   heal(): void {

@@ -20,14 +20,14 @@ export interface TcpProxy {
   close(): Promise<void>;
 }
 
-/** Forwards each connection to `host:port`, after a `hello` of its own. */
-export async function startProxy(host: string, port: number, hello?: string): Promise<TcpProxy> {
+/** Forwards each connection to `host:port`, after a `hello` of its own. A function chooses the port each time. */
+export async function startProxy(host: string, port: number | (() => number), hello?: string): Promise<TcpProxy> {
   const sockets: Map<Socket, { readonly other: Socket; readonly direction: Direction }> = new Map();
   let stalled: readonly Direction[] = [];
   let accepted = 0;
   const server = createServer((near) => {
     accepted++;
-    const far = connect(port, host);
+    const far = connect(typeof port === "number" ? port : port(), host);
     if (hello !== undefined) far.write(hello);
     for (const [socket, other, direction] of [
       [near, far, "to-server"],

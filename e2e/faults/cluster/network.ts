@@ -7,6 +7,7 @@ import { type Direction, startProxy, type TcpProxy } from "../../harness/proxy.t
  */
 export const PARTITIONS = ["routes", "reset", "black-hole", "one-way"] as const;
 export type Partition = (typeof PARTITIONS)[number];
+export type LinkCut = Extract<Partition, "routes" | "reset">;
 
 const BOTH: readonly Direction[] = ["to-server", "to-client"];
 
@@ -45,6 +46,15 @@ export class Network {
     for (const { from, to, proxy } of this.#routes) {
       if ((from !== server && to !== server) || from === except || to === except) continue;
       proxy.stall(partition === "one-way" ? [from === server ? "to-server" : "to-client"] : BOTH);
+      if (partition === "reset") proxy.cut();
+    }
+  }
+
+  /** Drops the traffic between two servers only. */
+  cutLink(one: number, other: number, partition: LinkCut): void {
+    for (const { from, to, proxy } of this.#routes) {
+      if (![from, to].includes(one) || ![from, to].includes(other)) continue;
+      proxy.stall(BOTH);
       if (partition === "reset") proxy.cut();
     }
   }

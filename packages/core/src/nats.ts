@@ -31,5 +31,6 @@ export {
   serviceBusStream,
 } from "./nats/provision/specs.ts";
 export { readStorage, type StoredStream, type StreamReplica } from "./nats/provision/storage-report.ts";
+export { moveStreamLeaders } from "./nats/provision/stream-leaders.ts";
 export { queueOfSubject } from "./nats/side/specs.ts";
 export { WatchedStream } from "./nats/watched-stream.ts";

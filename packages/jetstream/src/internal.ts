@@ -28,6 +28,7 @@ export {
 } from "./connection/connection.ts";
 export { ClientFrame, type Frame } from "./connection/frame.ts";
 export { ignoreLateErrors } from "./connection/late-errors.ts";
+export { LinkWatch } from "./connection/link-watch.ts";
 export { givesUp } from "./connection/nats-client.ts";
 export { PeerWatch } from "./connection/peers.ts";
 export { encodeHeaders, type SharedInbox } from "./connection/reply-inbox.ts";

@@ -24,7 +24,15 @@ import { readServiceBus } from "../config/servicebus/service-bus.ts";
 import { readTenantStreams } from "../config/storage/tenant-streams.ts";
 import { type LegacyConfig, upgradeConfig } from "../deprecated.ts";
 import { logCommands } from "../nats/command-audit.ts";
-import { checkLogins, connectNats, dialer, explain, type NatsAddress, type NatsConnections } from "../nats/nats.ts";
+import {
+  checkLogins,
+  connectNats,
+  connectOnce,
+  dialer,
+  explain,
+  type NatsAddress,
+  type NatsConnections,
+} from "../nats/nats.ts";
 import { hasStoredUsers } from "../nats/stored-users.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { startTracing } from "../telemetry/tracing.ts";
@@ -237,6 +245,7 @@ async function openWithOneLogin(chosen: ConfigOnNats, told: Told, connect: Conne
   const options = {
     ...brokerOptions(config, told.log),
     ...tenants,
+    connectTo: (server: string) => connectOnce(nats, server),
     publishing,
     delivering,
     auth: auth.kind === "none" ? { ...auth, unlessUsers: config.ignoresStoredUsers !== true } : auth,
@@ -268,6 +277,8 @@ async function openWithAccountLogins(chosen: ConfigOnNats, { log, tracer }: Told
   const { accountsFile } = auth;
   const connected = new Map<string, NatsConnections>();
   let checked: Promise<void> | undefined;
+  /** Any account's login can ask which servers run. */
+  let working: NatsAddress = nats;
   const connect = async (account: string): Promise<NatsConnections> => {
     // Read each time: it may have been corrected.
     const login = (await readAccounts(accountsFile)).get(account);
@@ -282,12 +293,14 @@ async function openWithAccountLogins(chosen: ConfigOnNats, { log, tracer }: Told
     });
     logCommands(connections, chosen.bucket, log);
     connected.set(account, connections);
+    working = { ...nats, login };
     return connections;
   };
   const names = [...(await readAccounts(accountsFile)).keys()];
   const accounts = new Map(names.map((name) => [name, () => connect(name)]));
   const config = await withFeaturesOfAccounts(chosen, accounts.values(), log);
-  const options = { ...brokerOptions(config, log), accounts, dial: dialer(nats, log), log, tracer };
+  const connectTo: BrokerOptions["connectTo"] = (server) => connectOnce(working, server);
+  const options = { ...brokerOptions(config, log), accounts, connectTo, dial: dialer(nats, log), log, tracer };
   const { definitions, limits } = config;
   const restore =
     definitions &&

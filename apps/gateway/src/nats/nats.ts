@@ -124,7 +124,11 @@ function restoreServers(connection: NatsConnection, given: readonly string[]): v
 }
 
 /** Connects to one of the servers, and never reconnects. Rejects with the NATS client's error. */
-export async function connectOnce(address: NatsAddress, server: string, timeout: number): Promise<NatsConnection> {
+export async function connectOnce(
+  address: NatsAddress,
+  server: string,
+  timeout: number = SERVER_TIMEOUT_MS,
+): Promise<NatsConnection> {
   const options = { ...(await connecting(address)), ...(await authentication(address.login)) };
   return await connect({ ...options, servers: [server], timeout, reconnect: false, name: "amqp-gateway probe" });
 }

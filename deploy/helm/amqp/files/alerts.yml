@@ -92,6 +92,13 @@ groups:
           summary: "The stream {{ $labels.stream }} does not answer"
           description: "Most of its NATS servers are down, or cannot reach each other."
 
+      - alert: AmqpNatsLinkBroken
+        expr: max by (job, namespace, server) (amqp_trouble{kind="nats-link-broken"})
+        labels: { severity: critical }
+        annotations:
+          summary: "The NATS server {{ $labels.server }} has lost its link to another one"
+          description: "A gateway finds no server that reaches all others, so deliveries and declarations can stop."
+
       - alert: AmqpDiskSyncFails
         expr: |
           increase(amqp_background_failures_total{task="disk-sync"}[5m]) > 0

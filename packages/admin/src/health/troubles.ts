@@ -21,6 +21,11 @@ const KINDS = {
     "NATS server down",
     "start the NATS servers that are down, or repair the network; gateways reconnect by themselves",
   ],
+  "nats-link-broken": [
+    "critical",
+    "Link between NATS servers broken",
+    "repair the network between the NATS servers, and list all of them in NATS_URL",
+  ],
   "stream-unavailable": [
     "critical",
     "Stream unavailable",

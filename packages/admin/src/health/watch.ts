@@ -54,11 +54,12 @@ const ALARM_TEXTS: Readonly<Record<Alarm["kind"], string>> = {
   "queue-stalled": `has ready messages and a consumer with credit on ${hostname()}, but has delivered nothing for 30 seconds`,
   "due-message-late": "has a delayed or scheduled message that is more than 30 seconds late",
   "stream-unavailable": "does not answer",
+  "nats-link-broken": `has lost its link to another NATS server, and the gateway on ${hostname()} finds no server that reaches all others`,
   "clock-differs": `on ${hostname()}: it differs by more than 5 seconds from that of the NATS server that leads the streams, and either may be wrong`,
 };
 
 function describeAlarm({ kind, labels }: Alarm): string {
-  if (labels.server === undefined) return `${nameOf(labels)} ${ALARM_TEXTS[kind]}`;
+  if (kind !== "clock-differs" || labels.server === undefined) return `${nameOf(labels)} ${ALARM_TEXTS[kind]}`;
   return `the clock of NATS server ${labels.server} is more than 5 seconds ahead of another server's`;
 }
 

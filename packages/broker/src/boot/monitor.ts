@@ -14,7 +14,14 @@ import {
   splitConsumerName,
   type TrafficCounts,
 } from "@amqp/core/ports";
-import { fullSpaces, LATENCY_BOUNDS, Latencies, type LatencyCounts } from "@amqp/jetstream/internal";
+import {
+  type Deployment,
+  fullSpaces,
+  LATENCY_BOUNDS,
+  Latencies,
+  type LatencyCounts,
+  type Requests,
+} from "@amqp/jetstream/internal";
 import { backgroundFailures } from "@amqp/jetstream/util";
 import type { ConnectionStatistics, ProtocolName, Server } from "@amqp/protocols";
 import type { EntityStatus, EntityStream, ServiceBus } from "@amqp/servicebus";
@@ -103,6 +110,8 @@ export class Monitored {
   readonly latencies: Latencies = new Latencies();
   /** Reads the deployment's streams, by the root virtual host of each NATS account. */
   readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
+  /** The deployment's names and its access to JetStream, by the root virtual host of each NATS account. */
+  readonly deployments: Map<string, Deployment & { readonly requests: Requests }> = new Map();
   /** By the root virtual host of each NATS account. */
   readonly replicatedQueues: Map<string, ReplicatedQueues> = new Map();
   /** With `AMQP_AUTH=nats`: the name of each account, by the connection that guards its streams. */

@@ -116,6 +116,7 @@ export async function openAccounts(given: AccountsOptions): Promise<RunningBroke
     autoCreate: options.autoCreate,
     unconfirmed: options.unconfirmed,
     loopbackUsers: options.loopbackUsers,
+    connectTo: options.connectTo,
   });
 }
 

@@ -20,7 +20,14 @@ import {
   withSyncedWrites,
 } from "@amqp/core/nats";
 import { JetStreamUnavailable, type Log, ReplicatedQueues, serves } from "@amqp/core/ports";
-import { givesUp, type NatsConnections, RollbackGuard, retryUnanswered, unguarded } from "@amqp/jetstream/internal";
+import {
+  clientRequests,
+  givesUp,
+  type NatsConnections,
+  RollbackGuard,
+  retryUnanswered,
+  unguarded,
+} from "@amqp/jetstream/internal";
 import type { NatsPair } from "@amqp/protocols";
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
@@ -62,8 +69,10 @@ export async function openStorage(
   const namespace = tenant?.namespace;
   const root = namespace?.root ?? ROOT;
   const scope = namespace === undefined ? "" : rpcScope(namespace);
-  if (tenant === undefined)
+  if (tenant === undefined) {
     monitored.storage.set(vhost, () => readStorage(publishing, { stream, bucket: bucketName }, options));
+    monitored.deployments.set(vhost, { stream, bucket: bucketName, requests: clientRequests(publishing, { domain }) });
+  }
   const listener = new JetStreamListeners();
   const guard = new RollbackGuard({
     connection: unguarded(publishing),

@@ -63,6 +63,7 @@ import { closeOnFailure, openVirtualHost } from "./open-virtual-host.ts";
 import type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens } from "./options.ts";
 import { readStoreId } from "./store-id.ts";
 import { authInForce } from "./stored-users.ts";
+import { watchLinks } from "./watch-links.ts";
 
 export type { AuthOptions, BrokerOptions, OpenOptions, ServiceBusSettings, ServiceBusTokens };
 
@@ -209,6 +210,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       autoCreate: options.autoCreate,
       unconfirmed: options.unconfirmed,
       loopbackUsers: options.loopbackUsers,
+      connectTo: options.connectTo,
     });
   }
   // This virtual host has no clients: it trims the stream, which all tenants share. A tenant's virtual host is opened when its
@@ -244,6 +246,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
     autoCreate: options.autoCreate,
     unconfirmed: options.unconfirmed,
     loopbackUsers: options.loopbackUsers,
+    connectTo: options.connectTo,
   });
 }
 
@@ -322,6 +325,7 @@ export interface Opened {
   readonly unconfirmed?: number | undefined;
   readonly loopbackUsers?: readonly string[] | undefined;
   readonly issuers?: Issuers;
+  readonly connectTo?: OpenOptions["connectTo"];
   storeId?(): Promise<string>;
   readonly authenticator: Authenticator;
   readonly users?: Users | undefined;
@@ -354,6 +358,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   const monitor = new Monitor(server, monitored, serviceBus);
   const pauses = new PauseWatch(log);
   const clock = watchClock(log, () => monitor.streams());
+  const links = watchLinks(monitored, opened.connectTo, log);
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
     loopbackUsers,
@@ -382,6 +387,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     ...(serviceBus !== undefined && { serviceBus: serviceBus.administration }),
     close: async (reason = "the broker is stopping") => {
       clock.close();
+      links.close();
       pauses.close();
       await server.close(reason);
       await opened.close();

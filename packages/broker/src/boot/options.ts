@@ -72,6 +72,11 @@ export interface BrokerOptions {
   readonly checkpointsQuorumQueues?: boolean | undefined;
   /** Refuses queues with replicated consumers, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */
   readonly maxReplicatedQueues?: number | undefined;
+  /**
+   * Opens a connection to exactly that address of a NATS cluster, with the broker's login. While a server is silent, the broker asks the
+   * others whether they still hear it, and closes the connection again. Without this it relies on its own connections and on other gateways.
+   */
+  readonly connectTo?: ((server: string) => Promise<NatsConnections["publishing"]>) | undefined;
   readonly log: Log;
 }
 

@@ -55,6 +55,7 @@ import {
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import type { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
+import { hasSilentPeer } from "../replicas/silent-peers.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
 import { commit } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
@@ -419,6 +420,12 @@ export class LocalVirtualHost implements VirtualHost {
 
   get holdsLease(): boolean {
     return this.#replica.holdsLease;
+  }
+
+  /** Whether another gateway renews its lease, but does not answer. */
+  hasSilentPeer(): Promise<boolean> {
+    const { topology, replicas } = this.#replica.context;
+    return hasSilentPeer(topology, replicas);
   }
 
   leaseRestored(): Promise<boolean> {

@@ -5,8 +5,8 @@ import type { Log } from "../logger.ts";
 
 /** A fault that lasts at this moment. */
 export interface Alarm {
-  readonly kind: "queue-stalled" | "due-message-late" | "stream-unavailable" | "clock-differs";
-  /** The affected object: `vhost` with `queue` or `exchange`, a Service Bus `entity`, a `stream`, or the `clock` of this machine or of a `server`. */
+  readonly kind: "queue-stalled" | "due-message-late" | "stream-unavailable" | "clock-differs" | "nats-link-broken";
+  /** The affected object: `vhost` with `queue` or `exchange`, a Service Bus `entity`, a `stream`, a NATS `server`, or the `clock` of this machine or of a `server`. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -23,6 +23,10 @@ const TEXTS: Readonly<Record<Alarm["kind"], readonly [begins: string, ends: stri
   ],
   "due-message-late": ["a due message is more than 30 s late", "due messages are no longer late"],
   "stream-unavailable": ["a stream does not answer", "a stream answers again"],
+  "nats-link-broken": [
+    "a NATS server has lost its link to another one, and this gateway finds no server that reaches all others",
+    "this gateway is no longer held up by a broken link between NATS servers",
+  ],
   "clock-differs": [
     "the clock of this machine or of the named server differs from NATS's by more than 5 s",
     "the clock agrees with NATS's again",

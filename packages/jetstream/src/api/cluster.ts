@@ -59,6 +59,7 @@ export async function untilCreated(
   const began = performance.now();
   let info = created;
   let pause = 1;
+  let hasMovedLeader = false;
   for (;;) {
     const { leader, replicas = [] } = info.cluster ?? {};
     const missing = replicas.filter(({ active }) => active === 0).map(({ name }) => name);
@@ -67,6 +68,8 @@ export async function untilCreated(
     if (leader !== undefined) {
       if (missing.length === 0) return;
       if (waited > USUAL_CREATION_MS && (await areAway(requests, stream, missing, waited))) return;
+      if (waited > MAX_SILENCE_MS && !hasMovedLeader)
+        hasMovedLeader = await moveToStreamLeader(requests, stream, consumer, info);
     }
     if (waited > ELECTION_TIMEOUT_MS)
       throw new JetStreamError(`a NATS server has not created the consumer ${consumer}`, { code: 0, timeout: true });
@@ -81,6 +84,25 @@ export async function untilCreated(
     }
     pause = Math.min(pause * 2, MAX_POLL_INTERVAL_MS);
   }
+}
+
+/**
+ * A consumer's leader at one end of a broken link never hears the other end. Asks it to hand over to the stream's leader, which does,
+ * if that server has the consumer's state. Resolves to whether it has asked.
+ */
+async function moveToStreamLeader(
+  requests: Requests,
+  stream: string,
+  consumer: string,
+  { cluster }: StreamLeadership,
+): Promise<boolean> {
+  const preferred = (await requests.read<StreamLeadership>(`STREAM.INFO.${stream}`)).cluster?.leader;
+  if (!cluster?.replicas?.some(({ name, current, active }) => name === preferred && current && active > 0))
+    return false;
+  await requests
+    .write(`CONSUMER.LEADER.STEPDOWN.${stream}.${consumer}`, { placement: { preferred } })
+    .catch(() => undefined);
+  return true;
 }
 
 /** Whether none of these servers leads the stream or receives its messages. `waited`: milliseconds so far. */

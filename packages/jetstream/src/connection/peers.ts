@@ -10,7 +10,7 @@ import { createInbox, type Msg, type NatsConnection, type Subscription } from "@
 /** Every server answers this for any account. */
 export const SERVER_PING_SUBJECT = "$SYS.REQ.ACCOUNT.PING.STATZ";
 /** The fewest servers that tolerate the loss of one. */
-const SMALLEST_CLUSTER = 3;
+export const SMALLEST_CLUSTER = 3;
 const ROUND_MS = 1_000;
 /** Below the shortest election timeout of nats-server, 4 s: connections have moved when the majority has new leaders. */
 const SILENT_ROUNDS = 3;
@@ -68,6 +68,7 @@ export class Reachability {
 
 export interface MovableConnection {
   readonly client: NatsConnection;
+  readonly isUp: boolean;
   /** Reconnects, to another server if there is one. */
   leaveServer(reason: string): void;
 }
@@ -77,12 +78,14 @@ const watches: Map<NatsConnection, PeerWatch> = new Map();
 
 export class PeerWatch {
   readonly #observer: NatsConnection;
-  readonly #members: Set<MovableConnection> = new Set();
+  /** Each member, and whether it has the observer's login. */
+  readonly #members: Map<MovableConnection, boolean> = new Map();
   readonly #reachability: Reachability;
   readonly #timer: NodeJS.Timeout = setInterval(() => this.#nextRound(), ROUND_MS).unref();
   #replies: Subscription | undefined;
   #info: { readonly server_id: string; readonly client_id: number } | undefined;
   #isAnswered: boolean = false;
+  #mayAsk: boolean = false;
   #askedAt = 0;
 
   private constructor(observer: NatsConnection) {
@@ -97,7 +100,8 @@ export class PeerWatch {
   static join(observer: NatsConnection, members: readonly MovableConnection[]): () => void {
     const watch = watches.get(observer) ?? new PeerWatch(observer);
     watches.set(observer, watch);
-    for (const member of members) watch.#members.add(member);
+    const isSameLogin = members.some(({ client }) => client === observer);
+    for (const member of members) watch.#members.set(member, isSameLogin);
     return () => {
       for (const member of members) watch.#members.delete(member);
       if (watch.#members.size > 0 || watches.get(observer) !== watch) return;
@@ -105,6 +109,17 @@ export class PeerWatch {
       watch.#replies?.unsubscribe();
       watches.delete(observer);
     };
+  }
+
+  /** All watched connections of this process. */
+  static members(): readonly MovableConnection[] {
+    return [...watches.values()].flatMap((watch) => [...watch.#members.keys()]);
+  }
+
+  /** The connections to a cluster that are up, and whose login is known to be permitted to ask its servers. */
+  static askers(): readonly NatsConnection[] {
+    const members = [...watches.values()].flatMap((watch) => (watch.#mayAsk ? [...watch.#members] : []));
+    return members.flatMap(([{ client, isUp }, isSameLogin]) => (isUp && isSameLogin ? [client] : []));
   }
 
   /** Whether a watch of this process finds that the connection's server is cut off. */
@@ -126,7 +141,7 @@ export class PeerWatch {
       this.#reachability.restart();
     } else if (this.#isAnswered) {
       this.#reachability.endRound();
-      for (const member of this.#members)
+      for (const member of this.#members.keys())
         if (this.#isCutOff(member.client)) member.leaveServer("is cut off from its cluster");
     } else if (performance.now() - this.#askedAt < UNANSWERED_RETRY_MS) return;
     this.#isAnswered = false;
@@ -144,6 +159,7 @@ export class PeerWatch {
     const { server } = reply.json<{ server?: { name: string; cluster?: string } }>();
     const { info } = this.#observer;
     if (server === undefined || server.cluster !== info?.cluster) return;
+    this.#mayAsk = true;
     this.#reachability.heard(server.name);
     if (server.name === info?.server_name) this.#isAnswered = true;
   }
