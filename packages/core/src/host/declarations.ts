@@ -5,8 +5,9 @@ import { difference } from "../leader/queues.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
+import { usesReader } from "../ports/queue-storage.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
-import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type {
   BindingSpec,
   Client,

@@ -14,6 +14,7 @@ import { ReplicaInspector } from "../monitoring/inspector.ts";
 import { SizeScan } from "../monitoring/size-scan.ts";
 import { serves } from "../ports/behaviours.ts";
 import { HEADERS_EXCHANGES } from "../ports/profile.ts";
+import { storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import { CheckpointPace } from "../queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../queue/clock.ts";
 import { LocalQueues } from "../queue/local-queues.ts";
@@ -383,7 +384,8 @@ export class Replica {
         if (before?.state === "ready" && (queue?.state !== "ready" || queue.id !== before.id)) this.#queueEnded(before);
         if (queue?.state === "ready" && queue.id !== before?.id) this.#queueAppeared(queue);
         localQueues.queueChanged(name, queue);
-        if (before?.id === queue?.id && before?.server?.id !== queue?.server?.id) localQueues.consumerChanged(name);
+        if (before?.id === queue?.id && storageOf(before)?.server?.id !== storageOf(queue)?.server?.id)
+          localQueues.consumerChanged(name);
         this.context.streamQueues.queueChanged(name, queue);
         for (const routing of this.#routings) routing.queueChanged(name, queue);
         this.leader.queueChanged(name, queue);
@@ -510,7 +512,7 @@ export class Replica {
   async #repair(name: string): Promise<void> {
     const { topology, replicas } = this.context;
     if (this.#visits && replicas.serving.length === 0) {
-      if (topology.queue(name)?.epoch === undefined) return;
+      if (!storesCheckpoints(topology.queue(name))) return;
       this.#needsRebuild = true;
     }
     await this.leaderClient.call("repair", { queue: name });

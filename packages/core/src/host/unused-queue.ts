@@ -1,6 +1,6 @@
 /** Recognises a queue that has nothing to count. A recovering client declares thousands of those, and an owner for each costs seven requests. */
 import type { Queue } from "@amqp/topology";
-import { usesReader } from "../ports/specs.ts";
+import { usesReader } from "../ports/queue-storage.ts";
 import { isCheapToSearch } from "../reader/seek.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { Replica } from "./replica.ts";

@@ -25,7 +25,8 @@ import { hasClosing, hasOpen, living, MAX_FILTERED_BINDINGS, openInterval } from
 import { antichain, checkBindingKey, type ExchangeKind, isFault, toFilters, toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
-import { type ExchangeBindingSpec, toRoutedPlace, usesReader } from "../ports/specs.ts";
+import { storageOf, usesReader } from "../ports/queue-storage.ts";
+import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { bindingError } from "../routing/matchers.ts";
@@ -250,7 +251,7 @@ export class Bindings {
   async #announceOpening(queue: Queue, binds: readonly Bind[]): Promise<void> {
     const { topology, jetstream, replicas } = this.#context;
     // The owner from before a conversion may still read the consumer, which would skip the new messages.
-    if (queue.isConverting === true) await this.#repair.consumerLocked(queue, await this.#repair.stateOf(queue));
+    if (storageOf(queue).isConverting) await this.#repair.consumerLocked(queue, await this.#repair.stateOf(queue));
     const least = await jetstream.lastSequence();
     await Promise.all(
       binds.map((bind) => this.#write(queue, bind, { from: least, until: least, closing: true, opening: true })),

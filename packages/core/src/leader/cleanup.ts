@@ -10,8 +10,8 @@ import { type Binding, type Interval, living, type Queue } from "@amqp/topology"
 import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
+import { storageOf } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile, usesReader } from "../ports/specs.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
@@ -147,13 +147,13 @@ export class Cleanup {
    */
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;
-    // It may be a single copy on a silent server, and a declaration of that name waits for this.
-    const state = await jetstream.consumerState(name, /* isSingleCopy */ true);
+    // It may be a consumer in memory on a silent server, and a declaration of that name waits for this.
+    const state = await jetstream.consumerState(name, /* isInMemory */ true);
     if (state === undefined) return;
     const isNative = state.queueId === 0;
     const isEmpty = async (): Promise<boolean> =>
       state.ackPending === 0 && !(await anyAbove(jetstream, state.filters, state.delivered, undefined));
-    const endsWithBroker = state.isSingleCopy === true && state.isDurable !== true;
+    const endsWithBroker = state.isInMemory === true && state.isDurable !== true;
     if (!isNative && (endsWithBroker || (await isEmpty()) || (await topology.wasDeleted(name)))) {
       await jetstream.deleteConsumer(name, election.leaseCheck);
       return;
@@ -175,16 +175,30 @@ export class Cleanup {
     const closed = topology
       .bindingsOf(queue.name)
       .filter((binding) => binding.intervals.length > 0 && isSpent(binding, queue));
-    if (usesReader(queue))
-      return (
-        closed.length === 0 ||
-        (await this.#removeEmptied(queue, closed, await this.#context.readerStates.of(topology, queue)))
-      );
+    switch (storageOf(queue).kind) {
+      case "reader":
+        return (
+          closed.length === 0 ||
+          (await this.#removeEmptied(queue, closed, await this.#context.readerStates.of(topology, queue)))
+        );
+      case "memory":
+        return await this.#narrowConsumer(queue, closed, { awaitsRebuild: true });
+      case "replicated":
+        return await this.#narrowConsumer(queue, closed, { awaitsRebuild: false });
+    }
+  }
+
+  /** `awaitsRebuild`: a missing consumer is about to be rebuilt, so the cleanup is not done yet. */
+  async #narrowConsumer(
+    queue: Queue,
+    closed: readonly Binding[],
+    { awaitsRebuild }: { awaitsRebuild: boolean },
+  ): Promise<boolean> {
+    const { topology } = this.#context;
     // An earlier removal of filters may have failed, though no record asks for it any more.
     if (closed.length === 0 && this.#filters.match(queue, topology.filters(queue.name))) return true;
     const state = await this.#filters.read(queue);
-    // A consumer in memory is about to be rebuilt.
-    if (state?.queueId !== queue.id) return !isVolatile(queue);
+    if (state?.queueId !== queue.id) return !awaitsRebuild;
     if (await this.#repair.restoreFilters(queue, state)) return false;
     const isDone = await this.#removeEmptied(queue, closed, state);
     const filters = topology.filters(queue.name);

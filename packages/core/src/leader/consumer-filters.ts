@@ -153,7 +153,7 @@ export class ConsumerFilters {
     const isUpdated = await update().catch(async (error: unknown) => {
       if (!isTimeout(error)) throw error;
       // The outcome is unknown, and an update of many filters is too slow to repeat needlessly.
-      const state = await jetstream.consumerState(spec.queue, spec.isSingleCopy);
+      const state = await jetstream.consumerState(spec.queue, spec.isInMemory);
       if (state === undefined) return false;
       const isDone =
         state.revision === spec.revision && state.ackWaitMs === spec.ackWaitMs && isSame(state.filters, spec.filters);

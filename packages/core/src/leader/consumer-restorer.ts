@@ -2,20 +2,20 @@
 import type { Queue, QueueRecord, ServerRun } from "@amqp/topology";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerSpec, type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
+import { isVolatile, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile } from "../ports/specs.ts";
 import type { QueuePosition } from "../replicas/rpc.ts";
 import { readCheckpoint } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { changeQueue, type LeaderContext } from "./context.ts";
-import { MAX_PLACEMENTS, type SingleCopyQueues } from "./single-copy.ts";
+import { MAX_PLACEMENTS, type MemoryConsumers } from "./memory-consumers.ts";
 
 const POSITION_TIMEOUT_MS = 300;
 export const MISSING = "was missing";
 /** The damage after which checkpoints are wrong too, since they have passed messages that nobody saw. */
 export const LOST_FILTER = "had lost a filter";
 
-type ConsumerStart = Pick<ConsumerSpec, "isSingleCopy" | "deliversAll" | "startsAbove">;
+type ConsumerStart = Pick<ConsumerSpec, "isInMemory" | "deliversAll" | "startsAbove">;
 
 export async function flagRedelivered(context: LeaderContext, queue: Queue, upTo: number): Promise<void> {
   await changeQueue(context, queue, ({ suspect = 0 }) => (suspect < upTo ? { suspect: upTo } : {}));
@@ -24,12 +24,12 @@ export async function flagRedelivered(context: LeaderContext, queue: Queue, upTo
 export class ConsumerRestorer {
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
-  readonly #singleCopies: SingleCopyQueues;
+  readonly #memoryConsumers: MemoryConsumers;
 
-  constructor(context: LeaderContext, filters: ConsumerFilters, singleCopies: SingleCopyQueues) {
+  constructor(context: LeaderContext, filters: ConsumerFilters, memoryConsumers: MemoryConsumers) {
     this.#context = context;
     this.#filters = filters;
-    this.#singleCopies = singleCopies;
+    this.#memoryConsumers = memoryConsumers;
   }
 
   /**
@@ -40,8 +40,8 @@ export class ConsumerRestorer {
     const context = this.#context;
     if (isVolatile(queue) && damage !== LOST_FILTER) {
       // It may not have had its first checkpoint.
-      if (queue.isConverting === true) await flagRedelivered(context, queue, await context.jetstream.lastSequence());
-      return await this.rebuild(queue, damage === MISSING && queue.server === undefined);
+      if (storageOf(queue).isConverting) await flagRedelivered(context, queue, await context.jetstream.lastSequence());
+      return await this.rebuild(queue, damage === MISSING && storageOf(queue).server === undefined);
     }
     const suspect = await context.jetstream.lastSequence();
     const restoredAt = context.topology.revision;
@@ -59,7 +59,7 @@ export class ConsumerRestorer {
     const { jetstream, election } = this.#context;
     await this.#filters.announceExtension(queue);
     this.#filters.forget(queue.name);
-    await jetstream.deleteConsumer(queue.name, election.leaseCheck, queue.server !== undefined);
+    await jetstream.deleteConsumer(queue.name, election.leaseCheck, storageOf(queue).server !== undefined);
     await this.#create(queue, { deliversAll: true });
   }
 
@@ -71,18 +71,18 @@ export class ConsumerRestorer {
     const { jetstream, topology, replicas, localQueues, log } = this.#context;
     const [positions, stored = NO_CHECKPOINT, end] = await Promise.all([
       this.#askPositions(queue),
-      readCheckpoint(jetstream, topology.root, queue),
+      readCheckpoint(jetstream, topology.root, { name: queue.name, epoch: storageOf(queue).epoch }),
       jetstream.lastSequence(),
     ]);
     const startsAbove = Math.min(end, Math.max(queue.from, settledUpTo(stored), ...positions.values()));
     // Only its connection's gateway has ever delivered from an exclusive queue.
-    if (queue.exclusive === null && (queue.epoch === undefined || replicas.wantCheckpoints === undefined))
+    if (queue.exclusive === null && (!storesCheckpoints(queue) || replicas.wantCheckpoints === undefined))
       await flagRedelivered(this.#context, queue, end);
     const { made, server } = await this.#place(queue, startsAbove, isDeleted);
-    const isConverting = (queue.epoch !== undefined && made.isSingleCopy !== true) || undefined;
+    const isConverting = (storesCheckpoints(queue) && made.isInMemory !== true) || undefined;
     await changeQueue(this.#context, queue, (): Partial<QueueRecord> => ({ server, isConverting }));
     // An owner that is not pulling would not notice the new consumer.
-    if (server?.id === queue.server?.id) {
+    if (server?.id === storageOf(queue).server?.id) {
       localQueues.consumerChanged(queue.name);
       for (const replica of positions.keys())
         if (replica !== replicas.self)
@@ -106,7 +106,7 @@ export class ConsumerRestorer {
     return new Map(all.flatMap(([replica, each]) => (each?.queueId === id ? [[replica, each.settledUpTo]] : [])));
   }
 
-  /** Resolves to the new consumer, with its server if it is a single copy on a cluster. */
+  /** Resolves to the new consumer, with its server if it is in memory on a cluster. */
   async #place(
     queue: Queue,
     startsAbove: number,
@@ -115,19 +115,24 @@ export class ConsumerRestorer {
     const { jetstream, topology, election, replicas, purgeFence } = this.#context;
     this.#filters.forget(queue.name);
     for (let tries = 1; ; tries++) {
-      const isSingleCopy = this.#singleCopies.takes(queue);
+      const isInMemory = this.#memoryConsumers.takes(queue);
       try {
         if (tries > 1 || !isDeleted)
-          await jetstream.deleteConsumer(queue.name, election.leaseCheck, tries > 1 || queue.server !== undefined);
+          await jetstream.deleteConsumer(
+            queue.name,
+            election.leaseCheck,
+            tries > 1 || storageOf(queue).server !== undefined,
+          );
         await topology.sync();
         await purgeFence.passed(queue.name, topology.revision);
         // A leader of an earlier release could not update a consumer with a start sequence.
-        const start = replicas.areCurrent ? { isSingleCopy, startsAbove } : { deliversAll: true };
+        const start = replicas.areCurrent ? { isInMemory, startsAbove } : { deliversAll: true };
         const { made, server: name } = await this.#create(queue, start);
-        const server = name === undefined ? undefined : await this.#singleCopies.run(name, queue.server !== undefined);
+        const server =
+          name === undefined ? undefined : await this.#memoryConsumers.run(name, storageOf(queue).server !== undefined);
         if (name === undefined || server !== undefined) return { made, server };
       } catch (error) {
-        if (!isSingleCopy || !isUnanswered(error) || tries >= MAX_PLACEMENTS) throw error;
+        if (!isInMemory || !isUnanswered(error) || tries >= MAX_PLACEMENTS) throw error;
       }
     }
   }

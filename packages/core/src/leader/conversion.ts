@@ -12,30 +12,29 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import { type Queue, queueKey } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerState } from "../ports/jetstream.ts";
-import { type QueueKind, usesReader } from "../ports/specs.ts";
+import { type StorageKind, storageOf, storesCheckpoints, usesReader } from "../ports/queue-storage.ts";
+import type { QueueKind } from "../ports/specs.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerRestorer } from "./consumer-restorer.ts";
 import { changeQueue, type LeaderContext, leaderTask, queueLock } from "./context.ts";
+import type { MemoryConsumers } from "./memory-consumers.ts";
 import type { Repair } from "./repair.ts";
-import type { SingleCopyQueues } from "./single-copy.ts";
 
 const INTERVAL_MS = 1_000;
 const CONCURRENCY = 8;
 /** The pause after a round with a failure. Each attempt interrupts the queue's deliveries for a moment. */
 const RETRY_DELAY_MS = 10_000;
 
-type Storage = "replicated" | "memory" | "reader";
-
 export class Conversion {
   readonly #context: LeaderContext;
-  readonly #singleCopies: SingleCopyQueues;
+  readonly #memoryConsumers: MemoryConsumers;
   readonly #restorer: ConsumerRestorer;
   readonly #repair: Repair;
   readonly #status: TaskStatus;
 
-  constructor(context: LeaderContext, singleCopies: SingleCopyQueues, restorer: ConsumerRestorer, repair: Repair) {
+  constructor(context: LeaderContext, memoryConsumers: MemoryConsumers, restorer: ConsumerRestorer, repair: Repair) {
     this.#context = context;
-    this.#singleCopies = singleCopies;
+    this.#memoryConsumers = memoryConsumers;
     this.#restorer = restorer;
     this.#repair = repair;
     this.#status = new TaskStatus(leaderTask(context, "conversion", "converting a queue failed"));
@@ -56,8 +55,8 @@ export class Conversion {
     if (due.length === 0) return true;
     if (
       replicas.wantReader("classic") !== true &&
-      due.some((queue) => this.#singleCopies.takes(queue)) &&
-      !(await this.#singleCopies.mayWatch())
+      due.some((queue) => this.#memoryConsumers.takes(queue)) &&
+      !(await this.#memoryConsumers.mayWatch())
     )
       return false;
     const converted: Queue[] = [];
@@ -76,22 +75,22 @@ export class Conversion {
     return converted.length === due.length;
   }
 
-  #wanted(queue: QueueKind): Storage | undefined {
+  #wanted(queue: QueueKind): StorageKind | undefined {
     const wantsReader = this.#context.replicas.wantReader(queue.type);
     if (wantsReader === undefined) return undefined;
     if (wantsReader) return "reader";
-    const wantsCheckpoints = this.#singleCopies.wantsCheckpoints(queue);
+    const wantsCheckpoints = this.#memoryConsumers.wantsCheckpoints(queue);
     return wantsCheckpoints === undefined ? undefined : wantsCheckpoints ? "memory" : "replicated";
   }
 
   async #toReader(queue: Queue): Promise<void> {
     const context = this.#context;
-    if (queue.epoch === undefined) await this.#step(queue, (present) => this.#begin(present));
+    if (!storesCheckpoints(queue)) await this.#step(queue, (present) => this.#begin(present));
     await this.#checkpoint(queue);
     await this.#step(queue, async (present) => {
       if (usesReader(present)) return;
       await this.#soundState(present);
-      if (this.#wanted(present) !== "reader" || present.epoch === undefined) throw new Error("the queue has changed");
+      if (this.#wanted(present) !== "reader" || !storesCheckpoints(present)) throw new Error("the queue has changed");
       await changeQueue(context, present, ({ epoch }) => ({ reader: epoch, server: undefined, isConverting: true }));
     });
     // By then the owner has left the consumer in order.
@@ -122,7 +121,7 @@ export class Conversion {
     if (!usesReader(queue)) return;
     if ((await this.#repair.stateOf(queue))?.queueId === 0)
       throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
-    if (!this.#singleCopies.takes(queue)) await this.#begin(queue);
+    if (!this.#memoryConsumers.takes(queue)) await this.#begin(queue);
     await changeQueue(context, queue, () => ({ reader: undefined }));
     // From now on, no reader passes a message for this queue, so its bindings need not be stored as opening.
     await context.replicas.barrier(context.topology.revision);
@@ -136,13 +135,13 @@ export class Conversion {
       if (present === undefined || !isDue(present, this.#wanted(present))) return;
     }
     const { localQueues } = this.#context;
-    const isInMemory = this.#singleCopies.takes(queue);
+    const isInMemory = this.#memoryConsumers.takes(queue);
     await this.#step(queue, (present) => this.#begin(present));
     await this.#checkpoint(queue);
     await this.#step(queue, async (present) => {
       if (usesReader(present)) throw new Error("the queue has changed");
       const state = await this.#soundState(present);
-      if ((state?.isSingleCopy === true) !== isInMemory) await this.#restorer.rebuild(present);
+      if ((state?.isInMemory === true) !== isInMemory) await this.#restorer.rebuild(present);
       else if (isInMemory) await changeQueue(this.#context, present, () => ({ isConverting: undefined }));
     });
     if (isInMemory) return;
@@ -162,7 +161,7 @@ export class Conversion {
     const { replicatedQueues, keyPrefix = "" } = this.#context;
     const begin = (): Promise<void> =>
       changeQueue(this.#context, queue, ({ epoch = newEpoch() }) => ({ epoch, isConverting: true }));
-    if (replicatedQueues === undefined || !queue.durable || queue.epoch === undefined) return await begin();
+    if (replicatedQueues === undefined || !queue.durable || !storesCheckpoints(queue)) return await begin();
     await replicatedQueues.admit([keyPrefix + queueKey(queue.name)], begin, (limit) => {
       throw new Error(`its replicated consumer would exceed ${limit}`);
     });
@@ -179,10 +178,17 @@ export class Conversion {
   }
 }
 
-function isDue(queue: Queue, wanted: Storage | undefined): boolean {
-  const { state, type, exclusive, epoch, isConverting } = queue;
+function isDue(queue: Queue, wanted: StorageKind | undefined): boolean {
+  const { state, type, exclusive } = queue;
   if (state !== "ready" || type === "stream" || exclusive !== null) return false;
   if (type === "quorum" && wanted === undefined) return false;
-  if (usesReader(queue)) return isConverting === true || wanted !== "reader";
-  return wanted !== undefined && (isConverting === true || wanted !== (epoch === undefined ? "replicated" : "memory"));
+  const { kind, epoch, isConverting } = storageOf(queue);
+  switch (kind) {
+    case "reader":
+      return isConverting || wanted !== "reader";
+    case "memory":
+    case "replicated":
+      // For a transient queue, whose consumer is in memory anyway, the wish decides only whether it stores checkpoints.
+      return wanted !== undefined && (isConverting || wanted !== (epoch === undefined ? "replicated" : "memory"));
+  }
 }

@@ -9,7 +9,7 @@ import type { Queue } from "@amqp/topology";
 import { merged, NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import type { Delivery } from "../ports/message.ts";
-import { usesReader } from "../ports/specs.ts";
+import { storageOf, usesReader } from "../ports/queue-storage.ts";
 import type { RefusedCheckpoint } from "../replicas/rpc.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { changeQueue, type LeaderContext, queueLock, retryConflicts } from "./context.ts";
@@ -55,7 +55,7 @@ export async function recordSettled(
   const { topology, mutex, replicas } = context;
   return await mutex.run(queueLock(name), async () => {
     const queue = topology.queue(name);
-    if (queue?.epoch !== epoch || !replicas.areCurrent) return false;
+    if (queue === undefined || storageOf(queue).epoch !== epoch || !replicas.areCurrent) return false;
     const change = withoutRanges(queue, settled);
     if (change === undefined) return false;
     await changeQueue(context, queue, () => ({ ...change, suspect: Math.max(queue.suspect ?? 0, seenUpTo) }));

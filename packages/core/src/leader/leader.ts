@@ -11,8 +11,8 @@ import {
   splitConsumerName,
 } from "../ports/jetstream.ts";
 import { DELAYED_KIND } from "../ports/profile.ts";
+import { isVolatile, reliesOnCheckpoints, storageOf } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile, reliesOnCheckpoints } from "../ports/specs.ts";
 import { isRefusal } from "../refusals.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import type { Grant, LeaderOperations, Ownership } from "../replicas/rpc.ts";
@@ -28,6 +28,7 @@ import { DeadReplicas } from "./dead-replicas.ts";
 import { Exchanges } from "./exchanges.ts";
 import { exclude, recordSettled } from "./exclusion.ts";
 import { Expiry } from "./expiry.ts";
+import { MemoryConsumers } from "./memory-consumers.ts";
 import { OwnerRegistry } from "./owners.ts";
 import { Policies } from "./policies.ts";
 import { QueueLifecycle } from "./queue-lifecycle.ts";
@@ -35,7 +36,6 @@ import { Queues } from "./queues.ts";
 import { Rebuilds } from "./rebuilds.ts";
 import { reconcile } from "./reconcile.ts";
 import { Repair } from "./repair.ts";
-import { SingleCopyQueues } from "./single-copy.ts";
 import { BacklogSkip } from "./skip.ts";
 import { SubscriptionRegistry } from "./subscriptions.ts";
 
@@ -49,7 +49,7 @@ export class Leader {
   readonly operations: LeaderOperations;
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
-  readonly #singleCopies: SingleCopyQueues;
+  readonly #memoryConsumers: MemoryConsumers;
   readonly #lifecycle: QueueLifecycle;
   readonly #closer: IntervalCloser;
   readonly #cleanup: Cleanup;
@@ -71,18 +71,18 @@ export class Leader {
     this.#flaggedUpTo = flaggedUpTo;
     this.#owners = new OwnerRegistry((id) => context.replicas.presentId(id) === id);
     this.#subscriptions = new SubscriptionRegistry((id) => context.replicas.presentId(id));
-    this.#singleCopies = new SingleCopyQueues(context, (queues) => this.#rebuilds.add(queues));
-    this.#filters = new ConsumerFilters(context, this.#singleCopies);
-    const restorer = new ConsumerRestorer(context, this.#filters, this.#singleCopies);
-    this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#singleCopies, restorer);
+    this.#memoryConsumers = new MemoryConsumers(context, (queues) => this.#rebuilds.add(queues));
+    this.#filters = new ConsumerFilters(context, this.#memoryConsumers);
+    const restorer = new ConsumerRestorer(context, this.#filters, this.#memoryConsumers);
+    this.#lifecycle = new QueueLifecycle(context, this.#filters, this.#memoryConsumers, restorer);
     this.#closer = new IntervalCloser(context);
-    this.#repair = new Repair(context, this.#filters, restorer, this.#singleCopies);
+    this.#repair = new Repair(context, this.#filters, restorer, this.#memoryConsumers);
     this.#rebuilds = new Rebuilds(
       context,
       (name) => this.#check(name),
       (queue) => this.#ownerOf(queue) !== undefined || this.#subscriptions.has(queue.level?.queue ?? queue.name),
     );
-    new Conversion(context, this.#singleCopies, restorer, this.#repair).start();
+    new Conversion(context, this.#memoryConsumers, restorer, this.#repair).start();
     this.#cleanup = new Cleanup(context, this.#filters, this.#lifecycle, this.#repair, this.#closer, (exchange) =>
       this.exchanges.bindingsRemovedInBackground(exchange),
     );
@@ -128,7 +128,7 @@ export class Leader {
       exchanges: this.exchanges,
       cleanup: this.#cleanup,
       repair: this.#repair,
-      singleCopies: this.#singleCopies,
+      memoryConsumers: this.#memoryConsumers,
       subscriptions: this.#subscriptions,
       owners: this.#owners,
     };
@@ -165,16 +165,16 @@ export class Leader {
   consumerUpdated(state: ConsumerState): void {
     if (state.revision <= (this.#queueOf(state.queue)?.extendedAt ?? -1)) this.#trim?.awaitRepair();
     // A consumer in memory may be lost before the trim finds that it lacks a filter.
-    if (state.isSingleCopy === true) this.consumersMissing([state.queue]);
+    if (state.isInMemory === true) this.consumersMissing([state.queue]);
     if (!this.#filters.mayHide(state)) return;
     const task = leaderTask(this.#context, "repair", "checking a consumer after a late update failed");
     void untilDone(task, () => this.#repair.afterUpdate(state));
   }
 
-  /** A single copy elects a leader only while NATS moves it to another server. */
+  /** A consumer in memory elects a leader only while NATS moves it to another server. */
   consumerLeaderChanged(name: string): void {
-    if (this.#context.topology.queue(name)?.server === undefined) return;
-    this.#singleCopies.moving.add(name);
+    if (storageOf(this.#context.topology.queue(name))?.server === undefined) return;
+    this.#memoryConsumers.moving.add(name);
     this.consumersMissing([name]);
   }
 

@@ -5,15 +5,16 @@ import { effectiveOfQueue } from "../policies/effective.ts";
 import { PatternTooSlow } from "../policies/patterns.ts";
 import { serves } from "../ports/behaviours.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
-import { endsWithBroker, type QueueSpec, usesReader } from "../ports/specs.ts";
+import { storageOf, usesReader } from "../ports/queue-storage.ts";
+import { endsWithBroker, type QueueSpec } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import type { ConsumerRestorer } from "./consumer-restorer.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
+import { MAX_PLACEMENTS, type MemoryConsumers } from "./memory-consumers.ts";
 import { removeRouted } from "./routed-bindings.ts";
-import { MAX_PLACEMENTS, type SingleCopyQueues } from "./single-copy.ts";
 import { createStream } from "./stream-queues.ts";
 
 /** The auto-delete exchanges of these bindings; not one that was declared again since, which may not have been bound yet. */
@@ -45,24 +46,24 @@ export class QueueLifecycle {
   readonly unrecordedStreams: Set<number> = new Set();
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
-  readonly #singleCopies: SingleCopyQueues;
+  readonly #memoryConsumers: MemoryConsumers;
   readonly #restorer: ConsumerRestorer;
 
   constructor(
     context: LeaderContext,
     filters: ConsumerFilters,
-    singleCopies: SingleCopyQueues,
+    memoryConsumers: MemoryConsumers,
     restorer: ConsumerRestorer,
   ) {
     this.#context = context;
     this.#filters = filters;
-    this.#singleCopies = singleCopies;
+    this.#memoryConsumers = memoryConsumers;
     this.#restorer = restorer;
   }
 
   /** Whether a queue of that kind would cost a Raft group. */
   isReplicated(spec: QueueSpec): boolean {
-    return !endsWithBroker(spec) && !this.#takesReader(spec) && !this.#singleCopies.takes(spec);
+    return !endsWithBroker(spec) && !this.#takesReader(spec) && !this.#memoryConsumers.takes(spec);
   }
 
   #takesReader({ type }: Pick<QueueSpec, "type">): boolean {
@@ -136,7 +137,7 @@ export class QueueLifecycle {
   }
 
   /**
-   * Creates the consumer of a new queue, with one copy or replicated. Resolves to the server of a single copy, and to the
+   * Creates the consumer of a new queue, in memory or replicated. Resolves to the server of a consumer in memory, and to the
    * stream's last sequence at its creation: the consumer cannot have passed anything above it.
    */
   async #place(queue: NewQueue): Promise<Pick<QueueRecord, "from" | "server" | "epoch" | "reader"> | Refusal> {
@@ -146,17 +147,17 @@ export class QueueLifecycle {
       const epoch = queue.exclusive === null ? newEpoch() : undefined;
       return { from: await jetstream.lastSequence(), epoch, reader: epoch ?? "" };
     }
-    // A returning server creates its single copies again, and would start them at the stream's end of that time.
-    const isPinned = jetstream.isClustered && this.#singleCopies.takes(queue);
+    // A returning server creates its consumers in memory again, and would start them at the stream's end of that time.
+    const isPinned = jetstream.isClustered && this.#memoryConsumers.takes(queue);
     const startsAbove = isPinned ? await jetstream.lastSequence() : undefined;
     const created = await this.#createFirst(queue, startsAbove);
     if (isRefusal(created)) return created;
     const { made, server: name, from = startsAbove ?? (await jetstream.lastSequence()) } = created;
-    // The gateways' wish may have changed meanwhile, and only checkpoints make a single copy durable.
-    const needsEpoch = !endsWithBroker(queue) || this.#singleCopies.wantsCheckpoints(queue) === true;
-    const placed = { from, ...(made.isSingleCopy === true && needsEpoch && { epoch: newEpoch() }) };
+    // The gateways' wish may have changed meanwhile, and only checkpoints make a consumer in memory durable.
+    const needsEpoch = !endsWithBroker(queue) || this.#memoryConsumers.wantsCheckpoints(queue) === true;
+    const placed = { from, ...(made.isInMemory === true && needsEpoch && { epoch: newEpoch() }) };
     if (name === undefined) return placed;
-    const server = await this.#singleCopies.run(name);
+    const server = await this.#memoryConsumers.run(name);
     if (server !== undefined) return { ...placed, server };
     // The end of that server would not be noticed.
     await jetstream.deleteConsumer(queue.name, election.leaseCheck);
@@ -164,7 +165,7 @@ export class QueueLifecycle {
   }
 
   /**
-   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a single copy that JetStream
+   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a consumer in memory that JetStream
    * placed on a server that had just been killed. Three kinds are kept: a replicated consumer whose servers have yet to elect a
    * leader, that of a queue which an earlier leader has just created, and a NATS client's.
    */
@@ -172,26 +173,26 @@ export class QueueLifecycle {
     const { jetstream, election, topology } = this.#context;
     const { revision } = topology;
     const filters = [implicitFilter(toName(queue.name), topology.root)];
-    const mayBeSingleCopy = this.#singleCopies.takes(queue);
+    const mayBeInMemory = this.#memoryConsumers.takes(queue);
     // The last attempt creates it replicated.
-    const attempts = mayBeSingleCopy ? MAX_PLACEMENTS : MAX_CREATE_ATTEMPTS;
+    const attempts = mayBeInMemory ? MAX_PLACEMENTS : MAX_CREATE_ATTEMPTS;
     let refusals = 0;
     for (let tries = 1; ; tries++) {
-      const isSingleCopy = mayBeSingleCopy && tries < attempts;
+      const isInMemory = mayBeInMemory && tries < attempts;
       try {
-        return await this.#filters.create(queue, { filters, isSingleCopy, startsAbove }, revision);
+        return await this.#filters.create(queue, { filters, isInMemory, startsAbove }, revision);
       } catch (error) {
         if (isUnanswered(error) ? tries >= attempts : ++refusals >= MAX_CREATE_ATTEMPTS) throw error;
         // Creating the same consumer again does not change it; another one might need an election too.
-        if (!isSingleCopy && isUnanswered(error)) continue;
+        if (!isInMemory && isUnanswered(error)) continue;
         await topology.sync();
         // An earlier leader has just created that queue.
         if (topology.queue(queue.name) !== undefined) throw error;
         const present = await jetstream
-          .consumerState(queue.name, /* isSingleCopy */ true)
+          .consumerState(queue.name, /* isInMemory */ true)
           .catch(async (silence: unknown) => {
-            // A single copy on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
-            if (!mayBeSingleCopy && !(await topology.wasDeleted(queue.name))) throw silence;
+            // A consumer in memory on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
+            if (!mayBeInMemory && !(await topology.wasDeleted(queue.name))) throw silence;
             return undefined;
           });
         if (present?.queueId === 0) return refuse("native-consumer", { queue: queue.name });
@@ -236,7 +237,7 @@ export class QueueLifecycle {
     const { topology, replicas, jetstream, election } = this.#context;
     await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
     if (queue.type === "stream") await jetstream.sideStreams.delete(topology.root, queue.id, election.leaseCheck);
-    else if (!usesReader(queue) || queue.isConverting === true)
+    else if (!usesReader(queue) || storageOf(queue).isConverting)
       await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);

@@ -14,8 +14,9 @@ import { levelName, levelPolicy } from "../policies/priorities.ts";
 import type { Profile } from "../ports/behaviours.ts";
 import { comparedArguments, firstDifference } from "../ports/difference.ts";
 import { Discarded, ELECTION_TIMEOUT_MS, isRejection, NameClash } from "../ports/jetstream.ts";
+import { countsAsReplicated } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { checkQuorum, isReplicated, type QueueSpec } from "../ports/specs.ts";
+import { checkQuorum, type QueueSpec } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import type { QueueDeletion } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
@@ -161,7 +162,7 @@ export class Queues {
       const creation = await this.#create(asker, spec, signal);
       // A tenant with its own stream has its own watch, which can be ahead of the one that counts.
       const queue = topology.queue(spec.name);
-      if (queue?.state === "ready") replicatedQueues.changed(key, isReplicated(queue));
+      if (queue?.state === "ready") replicatedQueues.changed(key, countsAsReplicated(queue));
       return creation;
     };
     return await replicatedQueues.admit([key], create, (text) => refuse("queue-nats-limit", { text }));

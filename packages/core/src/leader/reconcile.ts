@@ -10,12 +10,12 @@ import { untilDone } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
+import { storageOf, usesReader } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile, usesReader } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import type { QueueUses } from "../replicas/rpc.ts";
 import { REQUESTED } from "../replicas/verdicts.ts";
-import { isLostCopy } from "../storage/consumer-state.ts";
+import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import { holdsAny } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings.ts";
@@ -24,11 +24,11 @@ import type { ConsumerFilters } from "./consumer-filters.ts";
 import { type LeaderContext, leaderTask, queueLock } from "./context.ts";
 import { reportUnfinished } from "./endings.ts";
 import type { Exchanges } from "./exchanges.ts";
+import type { MemoryConsumers } from "./memory-consumers.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
 import type { Repair } from "./repair.ts";
 import { removeRouted } from "./routed-bindings.ts";
-import type { SingleCopyQueues } from "./single-copy.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 /** How many queues are reconciled at once. */
@@ -42,7 +42,7 @@ export interface ReconcileParts {
   readonly exchanges: Exchanges;
   readonly cleanup: Cleanup;
   readonly repair: Repair;
-  readonly singleCopies: SingleCopyQueues;
+  readonly memoryConsumers: MemoryConsumers;
   readonly subscriptions: SubscriptionRegistry;
   readonly owners: OwnerRegistry;
 }
@@ -58,14 +58,13 @@ export async function reconcile(parts: ReconcileParts, restart: Verdict | undefi
   await learnUses(parts);
   /** Exchanges that lost a binding here. */
   const unbound = new Set<string>();
-  const listed = await ownConsumers(context.jetstream, await parts.singleCopies.offline());
+  const listed = await ownConsumers(context.jetstream, await parts.memoryConsumers.offline());
   const states = new Map(listed.map((state) => [state.queue, state]));
   const lost: Queue[] = [];
   await forEachConcurrently(context.topology.queues(), RECONCILE_CONCURRENCY, async (queue) => {
     const state = states.get(queue.name);
-    const isLost = usesReader(queue) || (state === undefined ? isVolatile(queue) : isLostCopy(queue, state));
-    // The same check deletes a consumer that its queue no longer uses.
-    if (usesReader(queue) ? state !== undefined : isLost) lost.push(queue);
+    const { isLost, needsCheck } = assess(queue, state);
+    if (needsCheck) lost.push(queue);
     // This replica began to rebuild it before its lease lapsed.
     if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, restart);
     try {
@@ -93,6 +92,20 @@ export async function reconcile(parts: ReconcileParts, restart: Verdict | undefi
       await parts.exchanges.bindingsRemoved(exchange.name);
   }
   return lost;
+}
+
+/** `isLost`: the queue is reconciled without a consumer. `needsCheck`: its consumer is rebuilt or deleted afterwards. */
+function assess(queue: Queue, state: ConsumerState | undefined): { isLost: boolean; needsCheck: boolean } {
+  const { kind } = storageOf(queue);
+  switch (kind) {
+    case "reader":
+      return { isLost: true, needsCheck: state !== undefined };
+    case "memory":
+    case "replicated": {
+      const isLost = state === undefined ? kind === "memory" : isLostFromMemory(queue, state);
+      return { isLost, needsCheck: isLost };
+    }
+  }
 }
 
 /**

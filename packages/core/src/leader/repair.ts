@@ -8,7 +8,7 @@
 import type { Fleet, Interval, Queue } from "@amqp/topology";
 import { forEachConcurrently, sleep } from "@amqp/util";
 import { type ConsumerState, STALE_LEADER_MS } from "../ports/jetstream.ts";
-import { isVolatile, usesReader } from "../ports/specs.ts";
+import { isVolatile, storageOf, usesReader } from "../ports/queue-storage.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import {
@@ -22,7 +22,7 @@ import {
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { type ConsumerRestorer, LOST_FILTER, MISSING } from "./consumer-restorer.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
-import type { SingleCopyQueues } from "./single-copy.ts";
+import type { MemoryConsumers } from "./memory-consumers.ts";
 
 /** A cached stream state of this age is enough to rule damage out, because sequences only grow while the stream is open. */
 const STATE_MAX_AGE_MS = 1_000;
@@ -33,7 +33,7 @@ export class Repair {
   readonly #context: LeaderContext;
   readonly #filters: ConsumerFilters;
   readonly #restorer: ConsumerRestorer;
-  readonly #singleCopies: SingleCopyQueues;
+  readonly #memoryConsumers: MemoryConsumers;
   /** The stream's end when a rollback was last confirmed, so that thousands of queues do not each wait for that. */
   #confirmedEnd: number | undefined;
 
@@ -41,12 +41,12 @@ export class Repair {
     context: LeaderContext,
     filters: ConsumerFilters,
     restorer: ConsumerRestorer,
-    singleCopies: SingleCopyQueues,
+    memoryConsumers: MemoryConsumers,
   ) {
     this.#context = context;
     this.#filters = filters;
     this.#restorer = restorer;
-    this.#singleCopies = singleCopies;
+    this.#memoryConsumers = memoryConsumers;
   }
 
   /** Moves every sequence in the records back to the stream's end. Runs before a replica accepts publishes. */
@@ -79,17 +79,28 @@ export class Repair {
     return highestIn(fleet) > end && (await topology.writeFleet(rewoundFleet(fleet, end), election.leaseCheck));
   }
 
-  /** Checks the consumers of all queues, but for single copies on a cluster. Resolves to the queues that have lost one in memory. */
+  /** Checks the consumers of all queues, but for consumers in memory on a cluster. Resolves to the queues that have lost one. */
   async consumers(): Promise<readonly Queue[]> {
     const { jetstream, topology } = this.#context;
-    const watched = [...topology.queues()].flatMap(({ name, server }) => (server === undefined ? [] : name));
+    const watched = [...topology.queues()].flatMap((queue) =>
+      storageOf(queue).server === undefined ? [] : queue.name,
+    );
     const states = new Map((await ownConsumers(jetstream, watched)).map((state) => [state.queue, state]));
     const lost: Queue[] = [];
     await forEachConcurrently(topology.queues(), REPAIR_CONCURRENCY, async (queue) => {
       const state = states.get(queue.name);
-      if (queue.state !== "ready" || usesReader(queue) || state?.isLeaderless === true) return;
-      if (state === undefined && isVolatile(queue)) lost.push(queue);
-      else await this.#unlessSound(queue, state);
+      if (queue.state !== "ready" || state?.isLeaderless === true) return;
+      const { kind } = storageOf(queue);
+      switch (kind) {
+        case "reader":
+          return;
+        case "memory":
+          return state === undefined ? void lost.push(queue) : await this.#unlessSound(queue, state);
+        case "replicated":
+          return await this.#unlessSound(queue, state);
+        default:
+          return kind satisfies never;
+      }
     });
     return lost;
   }
@@ -103,10 +114,10 @@ export class Repair {
   /** A consumer that a restarted server has created again counts as missing, because it has lost its position. */
   async stateOf(queue: Queue): Promise<ConsumerState | undefined> {
     // Its former consumer may be on a server that is gone.
-    if (usesReader(queue) && queue.isConverting === true) return undefined;
-    const { server } = queue;
-    const state = await findConsumer(this.#context, queue.name, this.#singleCopies);
-    return state && server !== undefined && (await this.#singleCopies.hasRestarted(server)) ? undefined : state;
+    if (usesReader(queue) && storageOf(queue).isConverting) return undefined;
+    const { server } = storageOf(queue);
+    const state = await findConsumer(this.#context, queue.name, this.#memoryConsumers);
+    return state && server !== undefined && (await this.#memoryConsumers.hasRestarted(server)) ? undefined : state;
   }
 
   /** `listed` is the consumer's state, read without the queue's mutex. */
@@ -128,12 +139,19 @@ export class Repair {
 
   /** Gives the queue a sound consumer with the filters of its records, or none if it uses the reader. The caller holds the queue's mutex. */
   async consumerLocked(queue: Queue, state: ConsumerState | undefined): Promise<void> {
-    if (usesReader(queue)) {
-      const { jetstream, election } = this.#context;
-      this.#filters.forget(queue.name);
-      if (queue.isConverting === true || (state?.queueId ?? 0) > 0)
-        await jetstream.deleteConsumer(queue.name, election.leaseCheck);
-      return;
+    const { kind, isConverting } = storageOf(queue);
+    switch (kind) {
+      case "reader": {
+        const { jetstream, election } = this.#context;
+        this.#filters.forget(queue.name);
+        if (isConverting || (state?.queueId ?? 0) > 0) await jetstream.deleteConsumer(queue.name, election.leaseCheck);
+        return;
+      }
+      case "memory":
+      case "replicated":
+        break;
+      default:
+        return kind satisfies never;
     }
     if (state?.queueId === 0)
       throw new Error(`a NATS application's consumer has the name of the queue ${queue.name}: delete that consumer`);
@@ -188,8 +206,8 @@ export class Repair {
     const { jetstream, replicas } = this.#context;
     const { queueId, delivered, deliveredSequence, startsAbove } = state;
     if (queueId !== queue.id) return "belonged to an earlier queue";
-    // Earlier releases gave a single copy no start sequence.
-    if (queue.server !== undefined && startsAbove === undefined)
+    // Earlier releases gave a consumer in memory no start sequence.
+    if (storageOf(queue).server !== undefined && startsAbove === undefined)
       return replicas.areCurrent ? "had no start" : undefined;
     const { firstSequence, lastSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
     if (delivered > lastSequence && (await this.#isBeyondEnd(delivered))) return "was ahead of the stream";

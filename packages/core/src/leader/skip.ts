@@ -12,7 +12,7 @@ import { natsNow } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { sleep } from "@amqp/util";
 import { type ConsumerState, isRejection } from "../ports/jetstream.ts";
-import { usesReader } from "../ports/specs.ts";
+import { usesReader } from "../ports/queue-storage.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { parkedFilter } from "../storage/consumer-state.ts";
 import { countByConsumers } from "../storage/stream-count.ts";
@@ -115,7 +115,7 @@ export class BacklogSkip {
   }
 
   /** JetStream first sends the messages that were requeued. The owner has those, and its takeover follows. */
-  async #pullToEnd({ queue, ackPending, isSingleCopy }: ConsumerState): Promise<void> {
+  async #pullToEnd({ queue, ackPending, isInMemory }: ConsumerState): Promise<void> {
     const { jetstream } = this.#context;
     let arrivals = 0;
     const pull = jetstream.openPull(queue, { message: () => arrivals++, ended: () => undefined });
@@ -123,7 +123,7 @@ export class BacklogSkip {
       pull.request(ackPending + 1, /* wait */ true);
       for (let before = -1; before < arrivals; await sleep(PULL_QUIET_MS)) {
         before = arrivals;
-        await jetstream.consumerState(queue, isSingleCopy);
+        await jetstream.consumerState(queue, isInMemory);
       }
     } finally {
       await pull.drain();

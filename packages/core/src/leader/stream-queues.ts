@@ -14,7 +14,7 @@ export async function createStream(
   queue: Pick<Queue, "name" | "id" | "policy">,
 ): Promise<void> {
   // The consumer of an earlier queue of that name would hold back the trim.
-  const former = await jetstream.consumerState(queue.name, /* isSingleCopy */ true);
+  const former = await jetstream.consumerState(queue.name, /* isInMemory */ true);
   if (former !== undefined && former.queueId > 0 && (await topology.wasDeleted(queue.name)))
     await jetstream.deleteConsumer(queue.name, election.leaseCheck);
   await jetstream.sideStreams.ofQueue(topology.root, queue).provision(election.leaseCheck);

@@ -20,6 +20,7 @@ import {
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { type Mute, mutesIn } from "../ports/mutes.ts";
 import { declaredKind } from "../ports/profile.ts";
+import { usesReader } from "../ports/queue-storage.ts";
 import type {
   BlockedPublisher,
   ChannelReport,
@@ -41,7 +42,7 @@ import type {
   StorageUse,
 } from "../ports/reports.ts";
 import { NO_TRAFFIC } from "../ports/reports.ts";
-import { type ExchangeBindingSpec, usesReader } from "../ports/specs.ts";
+import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
 import type { Routing } from "../routing/routing.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
@@ -535,7 +536,7 @@ export class ReplicaInspector implements Inspector {
       quorumUsesCheckpoints: this.#context.replicas.wantReader("quorum") === true,
       usesCheckpoints:
         this.#context.replicas.wantReader("classic") === true ||
-        (this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsSingleCopies),
+        (this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsMemoryConsumers),
       replicatedQueues: this.#context.replicatedQueues?.usage,
       memory: process.memoryUsage.rss(),
       ...processResources(),

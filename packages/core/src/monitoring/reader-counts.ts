@@ -2,7 +2,7 @@
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState } from "../ports/jetstream.ts";
-import { usesReader } from "../ports/specs.ts";
+import { usesReader } from "../ports/queue-storage.ts";
 import { emptyUpTo, toReaderState } from "../replicas/reader-states.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
 import { HeaderScan } from "../storage/header-scan.ts";

@@ -319,14 +319,14 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
   }
 
   /** Nothing watches the server of an unreplicated stream on a cluster, which would create a consumer in memory again by itself. */
-  get allowsSingleCopies(): boolean {
+  get allowsMemoryConsumers(): boolean {
     return this.#isReplicated || this.#isStandalone;
   }
 
   async createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer> {
     const create = (): Promise<CreatedConsumer> => this.#consumers.create(spec, leaseCheck);
     // The consumer of an existing queue is rebuilt even if an earlier version allowed it a clashing name. One in memory has no folder.
-    return await (spec.deliversAll === true || spec.isSingleCopy === true
+    return await (spec.deliversAll === true || spec.isInMemory === true
       ? create()
       : withOwnFolder({ ...this.#options, name: fittedName(spec.queue) }, create));
   }
@@ -345,8 +345,8 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return wasThere;
   }
 
-  async consumerState(queue: string, isSingleCopy: boolean = false): Promise<ConsumerState | undefined> {
-    return await this.#consumers.state(queue, isSingleCopy);
+  async consumerState(queue: string, isInMemory: boolean = false): Promise<ConsumerState | undefined> {
+    return await this.#consumers.state(queue, isInMemory);
   }
 
   async queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]> {

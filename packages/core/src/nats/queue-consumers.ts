@@ -55,7 +55,7 @@ export class QueueConsumers {
     });
     const made = toState(info);
     if (!requests.isClustered) return made.deliveredSequence > 0 ? { made } : { made, from: made.delivered };
-    if (spec.isSingleCopy === true) return { made, server: info.cluster?.leader };
+    if (spec.isInMemory === true) return { made, server: info.cluster?.leader };
     await untilCreated(requests, name, info.name, info);
     return { made };
   }
@@ -67,9 +67,9 @@ export class QueueConsumers {
     return (await unless(updating, Code.consumerDoesNotExist, Code.consumerNotFound)) !== undefined;
   }
 
-  async state(queue: string, isSingleCopy: boolean = false): Promise<ConsumerState | undefined> {
+  async state(queue: string, isInMemory: boolean = false): Promise<ConsumerState | undefined> {
     const { consumers, requests } = this.#stream;
-    const info = await consumers.info(queue, isSingleCopy && requests.isClustered ? LEADERLESS_TIMEOUT_MS : undefined);
+    const info = await consumers.info(queue, isInMemory && requests.isClustered ? LEADERLESS_TIMEOUT_MS : undefined);
     return info && toState(info);
   }
 
@@ -122,11 +122,11 @@ function toConfig(spec: ConsumerSpec): ConsumerConfig {
     max_ack_pending: -1,
     max_deliver: -1,
     ...toFilters(spec.filters),
-    ...(spec.isSingleCopy === true ? { num_replicas: 1, mem_storage: true } : {}),
+    ...(spec.isInMemory === true ? { num_replicas: 1, mem_storage: true } : {}),
     metadata: {
       [QUEUE_ID_KEY]: String(spec.queueId),
       [REVISION_KEY]: String(spec.revision),
-      ...(spec.isSingleCopy === true && spec.isDurable === true && { [DURABLE_KEY]: "true" }),
+      ...(spec.isInMemory === true && spec.isDurable === true && { [DURABLE_KEY]: "true" }),
       ...(name !== spec.queue && { [QUEUE_KEY]: spec.queue }),
     },
   };
@@ -152,7 +152,7 @@ function toState(info: ConsumerInfo): ConsumerState {
     filters: config.filter_subjects ?? (config.filter_subject === undefined ? [] : [config.filter_subject]),
     revision: Number(config.metadata?.[REVISION_KEY] ?? 0),
     queueId: Number(config.metadata?.[QUEUE_ID_KEY] ?? 0),
-    ...(config.mem_storage === true && { isSingleCopy: true, server: info.cluster?.leader }),
+    ...(config.mem_storage === true && { isInMemory: true, server: info.cluster?.leader }),
     ...(config.metadata?.[DURABLE_KEY] === "true" && { isDurable: true }),
     ...(config.deliver_policy === "all" && { deliversAll: true }),
     ...(config.opt_start_seq !== undefined && { startsAbove: config.opt_start_seq - 1 }),

@@ -100,8 +100,8 @@ export interface ConsumerSpec {
   /** The revision at which the queue's record was created: it tells a queue from an earlier one of the same name. */
   readonly queueId: number;
   /** Kept by one server only, in memory. */
-  readonly isSingleCopy?: boolean | undefined;
-  /** Of a single copy: its queue is durable. */
+  readonly isInMemory?: boolean | undefined;
+  /** Of a consumer in memory: its queue is durable. */
   readonly isDurable?: boolean | undefined;
   /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
   readonly deliversAll?: boolean | undefined;
@@ -115,7 +115,7 @@ export interface ConsumerSpec {
 export interface ConsumerState extends ConsumerSpec {
   /** Tells it from a consumer that it has replaced. */
   readonly created?: string | undefined;
-  /** The server of a cluster that has a single copy now. */
+  /** The server of a cluster that has a consumer in memory now. */
   readonly server?: string | undefined;
   /** Matching messages that were not delivered yet. */
   readonly pending: number;
@@ -141,7 +141,7 @@ export interface ConsumerState extends ConsumerSpec {
 /** The placement and start of a consumer that was just created. */
 export interface CreatedConsumer {
   readonly made: ConsumerSpec;
-  /** The server of a cluster that keeps a single copy. */
+  /** The server of a cluster that keeps a consumer in memory. */
   readonly server?: string | undefined;
   /** The stream's last sequence at that time; absent on a cluster. */
   readonly from?: number | undefined;
@@ -268,7 +268,7 @@ export interface QueueAcks {
 
 export interface QueueConsumers {
   /** Whether the loss of a consumer in memory would be noticed. */
-  readonly allowsSingleCopies: boolean;
+  readonly allowsMemoryConsumers: boolean;
   /**
    * Also succeeds if the very same consumer exists; fails if another one does. `leaseCheck`, here and in the operations
    * below: JetStream has no compare-and-set for consumers, so a change that was delayed must not undo what the next
@@ -285,8 +285,8 @@ export interface QueueConsumers {
   consumerNames(): Promise<readonly string[]>;
   /** `false` if there was none. */
   deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean>;
-  /** `isSingleCopy`: it is not waited for as long as for an election, since its only server may be gone. */
-  consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined>;
+  /** `isInMemory`: it is not waited for as long as for an election, since its only server may be gone. */
+  consumerState(queue: string, isInMemory?: boolean): Promise<ConsumerState | undefined>;
   /** The consumers of all queues, known by their metadata; not those of native readers. The `offline` ones are not asked. */
   queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]>;
 }

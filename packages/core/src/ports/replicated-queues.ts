@@ -5,7 +5,7 @@
  */
 import type { Bucket, Entry } from "@amqp/topology";
 import { deriveBucket } from "../util/derive-bucket.ts";
-import { isReplicated } from "./specs.ts";
+import { countsAsReplicated } from "./queue-storage.ts";
 
 const QUEUE_KEY = /^(o\.[^.]+\.)?q\.[^.]+$/;
 
@@ -59,7 +59,7 @@ export class ReplicatedQueues {
 function isReplicatedRecord({ value }: Entry): boolean {
   try {
     const record = JSON.parse(Buffer.from(value ?? []).toString() || "{}");
-    return record.state === "ready" && isReplicated(record);
+    return record.state === "ready" && countsAsReplicated(record);
   } catch {
     return false;
   }

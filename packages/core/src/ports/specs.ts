@@ -32,7 +32,7 @@ export interface QueueSpec {
 }
 
 /** A declaration or a record, as far as it decides how the queue's consumer is stored. */
-export interface QueueKind extends Pick<QueueRecord, "type" | "durable" | "epoch" | "isConverting"> {
+export interface QueueKind extends Pick<QueueRecord, "type" | "durable"> {
   readonly exclusive: boolean | QueueRecord["exclusive"];
 }
 
@@ -69,23 +69,4 @@ export function checkQuorum({ name, type, durable, exclusive, autoDelete }: Queu
 /** Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no replicas. */
 export function endsWithBroker({ durable, exclusive }: QueueKind): boolean {
   return !durable || Boolean(exclusive);
-}
-
-/** Whether NATS may keep the queue's consumer in memory only, so that its loss is routine. */
-export function isVolatile(queue: QueueKind): boolean {
-  return endsWithBroker(queue) || queue.epoch !== undefined;
-}
-
-export function reliesOnCheckpoints({ epoch, isConverting }: QueueKind): boolean {
-  return epoch !== undefined && isConverting !== true;
-}
-
-/** Whether the queue costs files, and on a cluster a Raft group. */
-export function isReplicated(queue: QueueKind): boolean {
-  return !endsWithBroker(queue) && !reliesOnCheckpoints(queue);
-}
-
-/** Whether the queue has no consumer, and its owner gets its messages from the gateway's reader. */
-export function usesReader(queue: Pick<QueueRecord, "epoch" | "reader"> | undefined): boolean {
-  return queue !== undefined && queue.reader === (queue.epoch ?? "");
 }

@@ -16,6 +16,7 @@ import type { Owner } from "./owner/owner.ts";
 import type { OwnerOperations } from "./protocol.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { Progress } from "./state/progress.ts";
+import { historyOf } from "./state/progress.ts";
 
 const TICK_MS = 1_000;
 /** A takeover needs several turns of the event loop, so long turns would make thousands of them take minutes. */
@@ -176,7 +177,7 @@ export class LocalQueues {
     const record = this.#context.topology.queue(level);
     const { claim, record: queue } = this.find(level) ?? {};
     const progress = claim?.progress.get(level);
-    if (record === undefined || progress?.holdsFor(record) !== true) return undefined;
+    if (record === undefined || progress?.holdsFor(historyOf(record)) !== true) return undefined;
     if (queue?.id !== (record.level?.queueId ?? record.id)) return undefined;
     claim?.owner?.checkpoint();
     return { queueId: record.id, settledUpTo: settledUpTo(progress.checkpoint) };

@@ -8,6 +8,7 @@ import type { Topology } from "@amqp/topology";
 import type { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
+import { storesCheckpoints } from "../ports/queue-storage.ts";
 import type { Replicas, Uncertainty } from "./replicas.ts";
 
 const RETRY_DELAY_MS = 1_000;
@@ -38,7 +39,7 @@ export class Crashes {
   /** A lease has ended without being released. */
   async expired(id: string): Promise<void> {
     const { topology, replicas, log } = this.#context;
-    if (![...topology.queues()].some(({ epoch }) => epoch !== undefined)) return;
+    if (![...topology.queues()].some(storesCheckpoints)) return;
     this.#unrecorded.add(id);
     const task = {
       name: "recovery",

@@ -7,6 +7,7 @@ import type { Queue } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
 import { NO_CHECKPOINT, type ReaderPosition, settledUpTo } from "../ports/checkpoint.ts";
 import type { ConsumerState, JetStream } from "../ports/jetstream.ts";
+import { storageOf } from "../ports/queue-storage.ts";
 import type { Sorter } from "../reader/sorter.ts";
 import { checkpointSubject, readCheckpoint } from "../storage/checkpoints.ts";
 import type { QueueBindings } from "../storage/stream-search.ts";
@@ -97,7 +98,10 @@ export class ReaderStates {
       await forEachConcurrently(some, READ_CONCURRENCY, async ([index, { queue }]) => {
         if (stored?.has(checkpointSubject(root, queue.name)) === false) return;
         positions[index] = emptyUpTo(
-          settledUpTo((await readCheckpoint(this.#jetstream, root, queue)) ?? NO_CHECKPOINT),
+          settledUpTo(
+            (await readCheckpoint(this.#jetstream, root, { name: queue.name, epoch: storageOf(queue).epoch })) ??
+              NO_CHECKPOINT,
+          ),
         );
       });
     }

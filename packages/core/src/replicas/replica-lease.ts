@@ -6,14 +6,13 @@
  *   taking → held → lapsed (taking a new one, taking over what the old one owned) → held … → released
  */
 import { randomBytes } from "node:crypto";
-
 import { untilDone } from "@amqp/jetstream/util";
 import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import { Lifetime, settledOr } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
-import { isReplicated } from "../ports/specs.ts";
+import { countsAsReplicated } from "../ports/queue-storage.ts";
 import { PauseWatch } from "../util/pause-watch.ts";
 
 /** How long a lease lasts without a refresh, and so how long after a crash other replicas may take over. */
@@ -55,7 +54,7 @@ export interface Wishes {
  * Each replicated queue is a Raft group. A burst to 1,000 of them delays a write to the bucket by over 3 s on two cores. With
  * thousands of other queues, a lease should outlast an election, since each queue needs a takeover after a lapse.
  */
-const LEASE_PER_QUEUE_MS = { replicated: 8, inMemory: 1.5 } as const;
+const LEASE_PER_QUEUE_MS = { replicated: 8, other: 1.5 } as const;
 /** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
 const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
@@ -117,7 +116,7 @@ export function leaseFor(topology: Topology, isClustered: boolean): number {
   let needed = 0;
   for (const namespace of [topology, ...tenants])
     for (const queue of namespace.queues())
-      needed += LEASE_PER_QUEUE_MS[isReplicated(queue) ? "replicated" : "inMemory"];
+      needed += LEASE_PER_QUEUE_MS[countsAsReplicated(queue) ? "replicated" : "other"];
   return Math.min(MAX_LEASE_TTL_MS, needed);
 }
 

@@ -10,7 +10,7 @@ import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerState, StreamState, TrimmedStream } from "../ports/jetstream.ts";
-import { isLostCopy } from "../storage/consumer-state.ts";
+import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 
@@ -77,7 +77,7 @@ export class ConsumerStates {
   #isCurrent(state: ConsumerState): boolean {
     const { queue: name, queueId, filters } = state;
     const queue = this.#context.topology.queue(name);
-    return queue?.id === queueId && !isLostCopy(queue, state) && this.#filters.match(queue, filters);
+    return queue?.id === queueId && !isLostFromMemory(queue, state) && this.#filters.match(queue, filters);
   }
 }
 

@@ -9,10 +9,10 @@ import type { Queue, Topology } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
-import { isVolatile, usesReader } from "../ports/specs.ts";
+import { isVolatile, type QueueStorage, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import type { RecordedQueue } from "../replicas/reader-states.ts";
 import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
-import { isLostCopy } from "../storage/consumer-state.ts";
+import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { HeaderScan, visitedPrefixes } from "../storage/header-scan.ts";
 import { intervalsOf, uncovered } from "../storage/stream-search.ts";
 import type { ConsumerStates } from "./consumer-states.ts";
@@ -56,8 +56,10 @@ export class RetentionView {
     await topology.sync();
     const unlisted = readyQueues(topology);
     // A consumer that does not answer may be listed under its hashed name.
-    const singleCopies = new Map(
-      [...unlisted].flatMap(([name, queue]) => (queue.server === undefined ? [] : [[fittedName(name), queue]])),
+    const memoryConsumers = new Map(
+      [...unlisted].flatMap(([name, queue]) =>
+        storageOf(queue).server === undefined ? [] : [[fittedName(name), queue]],
+      ),
     );
     const consumers: ConsumerState[] = [];
     const lost = new Set<number>();
@@ -66,12 +68,12 @@ export class RetentionView {
       const { queue: name, queueId, isLeaderless } = state;
       const owned = unlisted.get(name);
       // Reports a consumer that a conversion to the reader left behind, so that its virtual host's leader deletes it.
-      if (usesReader(owned) && (queueId > 0 || (isLeaderless === true && owned?.isConverting === true))) {
+      if (owned !== undefined && isLeftBehind(storageOf(owned), state)) {
         missing.push(name);
         continue;
       }
-      const queue = singleCopies.get(fittedName(name));
-      if (queue !== undefined && (isLeaderless === true || queueId === queue.id) && isLostCopy(queue, state)) {
+      const queue = memoryConsumers.get(fittedName(name));
+      if (queue !== undefined && (isLeaderless === true || queueId === queue.id) && isLostFromMemory(queue, state)) {
         lost.add(queue.id);
         continue;
       }
@@ -86,11 +88,22 @@ export class RetentionView {
       const recorded = findQueue(topology, name, queueId);
       if (recorded?.queue.state !== "ready") return;
       const { queue, namespace } = recorded;
-      if (usesReader(queue)) return void readers.set(name, recorded);
-      // A consumer in memory may be rebuilt at any moment.
-      const state = isVolatile(queue) ? undefined : await jetstream.durableConsumer(name);
-      if (state?.queueId === queueId || state?.isLeaderless === true)
-        throw new IncompleteView(`JetStream's list of consumers lacks ${name}`);
+      const { kind } = storageOf(queue);
+      switch (kind) {
+        case "reader":
+          return void readers.set(name, recorded);
+        case "memory":
+          // Its consumer may be rebuilt at any moment.
+          break;
+        case "replicated": {
+          const state = await jetstream.durableConsumer(name);
+          if (state?.queueId === queueId || state?.isLeaderless === true)
+            throw new IncompleteView(`JetStream's list of consumers lacks ${name}`);
+          break;
+        }
+        default:
+          return kind satisfies never;
+      }
       missing.push(name);
       const startsAbove = await storedPosition(context, recorded);
       // A purge by filter could disturb a consumer that is only slow: see `outsideOf`.
@@ -184,7 +197,7 @@ export class RetentionView {
 
   /** Whether the consumer's checkpoint at that sequence makes the earlier ones needless. */
   async supersedes({ queue, queueId }: ConsumerState, sequence: number): Promise<boolean> {
-    const epoch = findQueue(this.#context.topology, queue, queueId)?.queue.epoch;
+    const epoch = storageOf(findQueue(this.#context.topology, queue, queueId)?.queue)?.epoch;
     if (epoch === undefined) return true;
     const message = await this.#context.jetstream.readMessage(sequence);
     return message !== undefined && !mayHideOthers(message, epoch);
@@ -193,14 +206,14 @@ export class RetentionView {
   /** Returns the sequence up to which the consumer has settled everything, even if it is rebuilt from its checkpoint. */
   async safelySettledTo(state: ConsumerState): Promise<number> {
     const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
-    if (recorded?.queue.epoch === undefined) return settledTo(state);
+    if (recorded === undefined || !storesCheckpoints(recorded.queue)) return settledTo(state);
     return Math.min(settledTo(state), await storedPosition(this.#context, recorded));
   }
 
   /** Whether one of these consumers in memory was lost since it was read. See `purge-fence.ts`. */
   async mayBeRebuilt(states: readonly ConsumerState[]): Promise<boolean> {
-    const checks = states.map(async ({ queue, isSingleCopy, created, deliveredSequence }) => {
-      if (isSingleCopy !== true) return false;
+    const checks = states.map(async ({ queue, isInMemory, created, deliveredSequence }) => {
+      if (isInMemory !== true) return false;
       const present = await this.#jetstream.durableConsumer(queue);
       return present === undefined || present.created !== created || present.deliveredSequence < deliveredSequence;
     });
@@ -285,8 +298,21 @@ export class RetentionView {
   }
 }
 
+function isLeftBehind({ kind, isConverting }: QueueStorage, { queueId, isLeaderless }: ConsumerState): boolean {
+  switch (kind) {
+    case "reader":
+      return queueId > 0 || (isLeaderless === true && isConverting);
+    case "memory":
+    case "replicated":
+      return false;
+  }
+}
+
 async function storedPosition({ jetstream }: RetentionContext, { queue, namespace }: RecordedQueue): Promise<number> {
-  return settledUpTo((await readCheckpoint(jetstream, namespace.root, queue)) ?? NO_CHECKPOINT);
+  return settledUpTo(
+    (await readCheckpoint(jetstream, namespace.root, { name: queue.name, epoch: storageOf(queue).epoch })) ??
+      NO_CHECKPOINT,
+  );
 }
 
 /** Consumer name → queue, for all namespaces on this stream. */

@@ -11,6 +11,7 @@ import type { Queue } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
 import type { StreamReader, WholeMessage } from "../ports/jetstream.ts";
+import type { QueueStorage } from "../ports/queue-storage.ts";
 import { OWN_STREAM_ROOT } from "./namespace.ts";
 
 /** No exchange has this name, since none contains a `$`. */
@@ -108,7 +109,7 @@ export function mayHideOthers(message: Pick<WholeMessage, "body" | "sequence" | 
 export async function readCheckpoint(
   stream: Pick<StreamReader, "lastOn" | "messageAbove">,
   root: string,
-  { name, epoch }: Pick<Queue, "name" | "epoch">,
+  { name, epoch }: Pick<Queue, "name"> & Pick<QueueStorage, "epoch">,
 ): Promise<Checkpoint | undefined> {
   if (epoch === undefined) return undefined;
   const subject = checkpointSubject(root, name);

@@ -1,8 +1,8 @@
 import type { Queue, ServerRun, Topology } from "@amqp/topology";
 import { atMost } from "@amqp/util";
 import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
+import { isVolatile, storageOf } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { isVolatile } from "../ports/specs.ts";
 
 const USUAL_ANSWER_MS = 100;
 
@@ -26,17 +26,18 @@ export function parkedFilter(root: string): string {
 export class ConsumerMissing extends JetStreamUnavailable {}
 
 /**
- * Whether a single copy on a cluster is offline, or not on the server in its queue's record. One that NATS has moved counts as lost:
+ * Whether a consumer in memory on a cluster is offline, or not on the server in its queue's record. One that NATS has moved counts as lost:
  * nobody watches its new server, and before 2.15 nats-server moves it without its unacknowledged messages.
  */
-export function isLostCopy(queue: Pick<Queue, "server">, { server, isLeaderless }: ConsumerState): boolean {
-  if (queue.server === undefined) return false;
-  return isLeaderless === true || (server !== undefined && server !== queue.server.name);
+export function isLostFromMemory(queue: Queue, { server, isLeaderless }: ConsumerState): boolean {
+  const recorded = storageOf(queue).server;
+  if (recorded === undefined) return false;
+  return isLeaderless === true || (server !== undefined && server !== recorded.name);
 }
 
 /**
  * Reads the state of a queue's consumer.
- * Undefined if there is none, or if it is a single copy that is lost. NATS does not answer for one whose server is gone, so a caller
+ * Undefined if there is none, or if it is a consumer in memory that is lost. NATS does not answer for one whose server is gone, so a caller
  * that holds the queue's mutex, and thereby delays the rebuild, has to pass `servers`.
  */
 export async function findConsumer(
@@ -46,8 +47,8 @@ export async function findConsumer(
 ): Promise<ConsumerState | undefined> {
   const { jetstream, topology } = context;
   const queue = topology.queue(name);
-  if (queue?.server === undefined) return await jetstream.consumerState(name);
-  const { server } = queue;
+  const server = storageOf(queue)?.server;
+  if (queue === undefined || server === undefined) return await jetstream.consumerState(name);
   if (servers?.hasEnded(server) === true) return undefined;
   let isAnswered = false;
   let isUnserved = false;
@@ -64,14 +65,14 @@ export async function findConsumer(
   const since = performance.now();
   for (;;) {
     // The leader has rebuilt it meanwhile.
-    if (topology.queue(name)?.server?.id !== server.id) return await findConsumer(context, name, servers);
+    if (storageOf(topology.queue(name))?.server?.id !== server.id) return await findConsumer(context, name, servers);
     if (isAnswered) break;
     if (isUnserved || servers?.hasEnded(server) === true) return undefined;
     if (servers?.explainsSilence(performance.now() - since) === true) return undefined;
     await atMost(USUAL_ANSWER_MS, reading);
   }
   const state = await reading;
-  return state !== undefined && isLostCopy(queue, state) ? undefined : state;
+  return state !== undefined && isLostFromMemory(queue, state) ? undefined : state;
 }
 
 /**

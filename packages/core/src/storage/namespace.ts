@@ -117,8 +117,8 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.outageTimeoutMs;
   }
 
-  get allowsSingleCopies(): boolean {
-    return this.#jetstream.allowsSingleCopies;
+  get allowsMemoryConsumers(): boolean {
+    return this.#jetstream.allowsMemoryConsumers;
   }
 
   record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome> {
@@ -233,8 +233,8 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.deleteConsumer(this.#prefix + queue, leaseCheck, isOffline);
   }
 
-  async consumerState(queue: string, isSingleCopy?: boolean): Promise<ConsumerState | undefined> {
-    const state = await this.#jetstream.consumerState(this.#prefix + queue, isSingleCopy);
+  async consumerState(queue: string, isInMemory?: boolean): Promise<ConsumerState | undefined> {
+    const state = await this.#jetstream.consumerState(this.#prefix + queue, isInMemory);
     return state === undefined ? undefined : { ...state, queue };
   }
 

@@ -98,8 +98,8 @@ describe("the broker's deletion of a queue", () => {
 it.for([
   [{}, false, false],
   [{}, true, true],
-  [{ isSingleCopy: true }, false, true],
-  [{ isSingleCopy: true, isDurable: true }, false, false],
+  [{ isInMemory: true }, false, true],
+  [{ isInMemory: true, isDurable: true }, false, false],
   [{ queueId: 0 }, true, false],
 ] as const)(
   "a consumer %j with messages, whose queue is known as deleted (%s), is deleted: %s",
@@ -299,9 +299,9 @@ it.for([
       localQueues: { checkpoint: async () => ({ seenUpTo: 9, isCaughtUp }) },
     };
     Object.assign(context.replicas, { wantReader: () => false });
-    const singleCopies = { takes: () => false, wantsCheckpoints: () => false };
+    const memoryConsumers = { takes: () => false, wantsCheckpoints: () => false };
     const repair = { stateOf: vi.fn(), restoreFilters: async () => isRepaired };
-    new Conversion(context as never, singleCopies as never, {} as never, repair as never).start();
+    new Conversion(context as never, memoryConsumers as never, {} as never, repair as never).start();
     await context.lifetime.every.mock.lastCall?.[1]();
     expect(context.queue).toMatchObject({ ...record, isConverting: record.epoch && true });
   },

@@ -1,8 +1,8 @@
 // Which consumers count as damaged, and where their replacements start.
 import { describe, expect, it, vi } from "vitest";
 import { ConsumerRestorer, flagRedelivered, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
+import { MAX_PLACEMENTS } from "../../src/leader/memory-consumers.ts";
 import { Repair } from "../../src/leader/repair.ts";
-import { MAX_PLACEMENTS } from "../../src/leader/single-copy.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 import { leaderWith } from "./context.ts";
 
@@ -213,12 +213,15 @@ describe("the restorer", () => {
     [new JetStreamUnavailable("silent"), true, MAX_PLACEMENTS],
     [new JetStreamUnavailable("silent"), false, 1],
     [new Error("refused"), true, 1],
-  ] as const)("fails with %s, for a single copy (%s), after %i attempts", async ([error, isSingleCopy, attempts]) => {
-    const { context, restore, create, takes } = stage({});
-    takes.mockReturnValue(isSingleCopy);
-    create.mockRejectedValue(error);
-    await expect(restore()).rejects.toBe(error);
-    expect(create).toHaveBeenCalledTimes(attempts);
-    expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(attempts - 1);
-  });
+  ] as const)(
+    "fails with %s, for a consumer in memory (%s), after %i attempts",
+    async ([error, isInMemory, attempts]) => {
+      const { context, restore, create, takes } = stage({});
+      takes.mockReturnValue(isInMemory);
+      create.mockRejectedValue(error);
+      await expect(restore()).rejects.toBe(error);
+      expect(create).toHaveBeenCalledTimes(attempts);
+      expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(attempts - 1);
+    },
+  );
 });

@@ -41,7 +41,7 @@ function stage({ queue, state = {}, stored = [], restart, exchange, intervals }:
     context,
     filters: { forgetAll: vi.fn() },
     repair: { records: vi.fn(), stateOf: vi.fn(async () => listed[0]), consumerLocked: vi.fn() },
-    singleCopies: { offline: vi.fn() },
+    memoryConsumers: { offline: vi.fn() },
     subscriptions: { clear: vi.fn(), add: vi.fn() },
     owners: { clear: vi.fn(), claim: vi.fn() },
     lifecycle: {

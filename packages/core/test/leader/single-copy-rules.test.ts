@@ -1,7 +1,7 @@
-// Which consumers get a single copy, and when that copy counts as lost.
+// Which consumers get a consumer in memory, and when that copy counts as lost.
 import { afterEach, expect, it, vi } from "vitest";
+import { MemoryConsumers } from "../../src/leader/memory-consumers.ts";
 import { Servers } from "../../src/leader/servers.ts";
-import { SingleCopyQueues } from "../../src/leader/single-copy.ts";
 import { leader, QUEUE } from "./context.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -14,13 +14,13 @@ function stage({ queue = {}, replicas = {}, jetstream = {}, election = {}, topol
   Object.assign(context.replicas, { wantCheckpoints: true }, replicas);
   Object.assign(
     context.jetstream,
-    { allowsSingleCopies: true, askServers: vi.fn(), isUnserved: async () => false },
+    { allowsMemoryConsumers: true, askServers: vi.fn(), isUnserved: async () => false },
     jetstream,
   );
   Object.assign(context.election, election);
   Object.assign(context.topology, { queues: () => [context.queue, other] }, topology);
   const lost = vi.fn();
-  return { context, lost, copies: new SingleCopyQueues(context as never, lost) };
+  return { context, lost, copies: new MemoryConsumers(context as never, lost) };
 }
 
 it.for<[object, boolean | undefined, boolean]>([
@@ -32,8 +32,8 @@ it.for<[object, boolean | undefined, boolean]>([
   [{ replicas: { wantCheckpoints: undefined } }, undefined, false],
   [{ replicas: { wantCheckpoints: undefined }, queue: { epoch: 1 } }, undefined, true],
   [{ replicas: { areCurrent: false }, queue: { durable: false } }, undefined, false],
-  [{ jetstream: { allowsSingleCopies: false }, queue: { durable: false } }, false, false],
-])("with %j: checkpoints %s, single copy %s", ([scene, ...expected]) => {
+  [{ jetstream: { allowsMemoryConsumers: false }, queue: { durable: false } }, false, false],
+])("with %j: checkpoints %s, consumer in memory %s", ([scene, ...expected]) => {
   const { copies, context } = stage(scene);
   expect([copies.wantsCheckpoints(context.queue as never), copies.takes(context.queue as never)]).toEqual(expected);
 });

@@ -10,7 +10,7 @@ import { eventually } from "../whole.ts";
 
 let server: NatsServer;
 let rig: Rig;
-/** What the server that keeps a single copy says of itself; nothing where it is undefined. */
+/** What the server that keeps a consumer in memory says of itself; nothing where it is undefined. */
 let run: string | undefined;
 let single: string[];
 
@@ -30,7 +30,7 @@ function several(js: JetStream): JetStream {
       if (name === "createConsumer")
         return async (spec: ConsumerSpec, ...more: never[]) => {
           const made = await target.createConsumer(spec, ...more);
-          if (spec.isSingleCopy !== true) return made;
+          if (spec.isInMemory !== true) return made;
           single.push(spec.queue);
           return { ...made, server: "n1" };
         };

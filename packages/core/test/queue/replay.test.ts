@@ -67,7 +67,7 @@ it.for([
   [{ deliveredSequence: 1 }, false],
   [{ server: undefined }, false],
 ] as const)("a new consumer at 6, with %j, needs the leader's check: %s", async ([change, isChecked]) => {
-  const { begin } = stage({ server: {}, deliveredSequence: 0, delivered: 6, ...change });
+  const { begin } = stage({ server: {}, from: 0, deliveredSequence: 0, delivered: 6, ...change });
   expect(await begin().catch((error: unknown) => error)).toEqual(isChecked ? expect.any(ConsumerMissing) : undefined);
 });
 

@@ -192,7 +192,12 @@ it.for([
 
 describe("an owner", () => {
   function operationsWith({ isStored = true, isSynced = true, undeliverable = 0 }) {
-    const level = { name: "q", isSynced, undeliverable, progress: { epoch: "own", checkpoint: NO_CHECKPOINT } };
+    const level = {
+      name: "q",
+      isSynced,
+      consumer: { undeliverable },
+      progress: { epoch: "own", checkpoint: NO_CHECKPOINT },
+    };
     const checkpoints = { secure: async () => isStored, write: async () => isStored };
     const storage = {
       level,

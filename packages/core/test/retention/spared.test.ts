@@ -95,8 +95,8 @@ describe("the trim's view", () => {
     [{ created: "first", deliveredSequence: 1 }, true],
     [{ created: "later", deliveredSequence: 2 }, true],
     [undefined, true],
-  ] as const)("takes a single copy that now reports %j for rebuilt: %s", async ([asked, isRebuilt]) => {
-    const state = { ...QUEUE, isSingleCopy: true, created: "first", deliveredSequence: 2 };
+  ] as const)("takes a consumer in memory that now reports %j for rebuilt: %s", async ([asked, isRebuilt]) => {
+    const state = { ...QUEUE, isInMemory: true, created: "first", deliveredSequence: 2 };
     expect(await (await viewOf([state], asked)).mayBeRebuilt([state as never])).toBe(isRebuilt);
   });
 });

@@ -17,12 +17,12 @@ const CURSOR_PREFIX = "$cursor-";
 const LIST_PREFIX = "$list-";
 /** How long a server may take to learn that received messages are confirmed. */
 const COMMIT_LAG_MS = 20;
-/** States read at once: if a server is gone, each of its single copies takes {@link LEADERLESS_TIMEOUT_MS}. */
+/** States read at once: if a server is gone, each of its consumers in memory takes {@link LEADERLESS_TIMEOUT_MS}. */
 const READ_CONCURRENCY = 512;
 /** How long the answer to a deletion is waited for before it is repeated. */
 const FIRST_DELETE_TIMEOUT_MS = 500;
 const OFFLINE_DELETE_TIMEOUT_MS = 150;
-/** How long the creation of a single copy may take: on a live server it takes milliseconds. */
+/** How long the creation of a consumer in memory may take: on a live server it takes milliseconds. */
 const SINGLE_COPY_TIMEOUT_MS = 1_000;
 /** Enough to outlast an election. The last attempt has the full timeout. */
 const PLACEMENT_ATTEMPTS = 15;
@@ -113,7 +113,7 @@ export class Consumers {
     } catch (error) {
       if (!isUnavailable(error)) throw error;
     }
-    // A single copy whose server is gone does not answer, though it is deleted: now there is none.
+    // A consumer in memory whose server is gone does not answer, though it is deleted: now there is none.
     await unless(this.#requests.change(verb, undefined, leaseCheck), Code.consumerNotFound);
     return true;
   }

@@ -20,7 +20,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
   const { site, name, subject } = stage;
   const random = randomOf(seed, "model");
   const nats = new Nats(1);
-  const consumer = nats.newConsumer({ queue: name, filters: [subject], revision: 0, queueId: 1, isSingleCopy: true });
+  const consumer = nats.newConsumer({ queue: name, filters: [subject], revision: 0, queueId: 1, isInMemory: true });
   nats.consumers.set(name, consumer);
   const { model } = consumer;
   // A purge has to remove something.

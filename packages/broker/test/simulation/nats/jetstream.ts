@@ -144,7 +144,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
       return confirmedUpTo;
     },
     isClustered,
-    allowsSingleCopies: true,
+    allowsMemoryConsumers: true,
     hasCapacity: true,
     outageTimeoutMs: NATS_TIMEOUT_MS,
     maxPayload: 2 ** 20,
@@ -195,7 +195,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
         startsAbove,
         revision: 0,
         queueId: 0,
-        isSingleCopy: true,
+        isInMemory: true,
       });
       nats.cursors.add(cursor);
       return {
@@ -240,7 +240,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
           return Object.assign(new Error("consumer already exists"), { name: "BusError", code: 10148, timeout: false });
         consumers.set(spec.queue, consumer);
         const { delivered, deliveredSequence } = consumer.model.position;
-        const server = isClustered && spec.isSingleCopy ? consumer.server.name : undefined;
+        const server = isClustered && spec.isInMemory ? consumer.server.name : undefined;
         return { made: spec, server, from: isClustered || deliveredSequence > 0 ? undefined : delivered };
       }, check),
     updateConsumer: ({ queue, filters, revision, queueId, ackWaitMs }, check) => {

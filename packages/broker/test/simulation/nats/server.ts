@@ -168,7 +168,7 @@ export class Nats {
   }
 
   changed(consumer: Consumer) {
-    if (consumer.isDirty || consumer.spec.isSingleCopy) return;
+    if (consumer.isDirty || consumer.spec.isInMemory) return;
     consumer.isDirty = true;
     at(time.now + FLUSH_MS, () => {
       const { model } = consumer;
@@ -234,7 +234,7 @@ export class Nats {
       if (consumer.server !== server) continue;
       Object.assign(consumer.model, { requests: [], redeliveries: [] });
       consumer.server = this.anyServer();
-      if (consumer.spec.isSingleCopy) this.consumers.delete(name);
+      if (consumer.spec.isInMemory) this.consumers.delete(name);
       else this.broadcast((link) => link.listener.consumerLeaderChanged(name));
     }
     await sleep(ms);

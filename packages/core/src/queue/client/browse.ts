@@ -13,7 +13,7 @@ import { isInQueue } from "../../ports/checkpoint.ts";
 import type { PulledMessage, StreamCursor } from "../../ports/jetstream.ts";
 import { Fetch } from "../../ports/jetstream.ts";
 import { type Delivery, ownLifetime } from "../../ports/message.ts";
-import { usesReader } from "../../ports/specs.ts";
+import { usesReader } from "../../ports/queue-storage.ts";
 import type { Browser } from "../../ports/virtual-host.ts";
 import { ConsumerLag } from "../../storage/consumer-lag.ts";
 import { readConsumerState } from "../../storage/consumer-state.ts";

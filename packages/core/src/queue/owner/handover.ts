@@ -37,9 +37,9 @@ export function toHandover(
       marks.set(sequence, [sequence, time, failures]);
   }
   const levels = state.levels.map((level): Handover["levels"][number] => {
-    const { name, progress, consumerCreated } = level;
+    const { name, progress, consumer } = level;
     const positions = [name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const;
-    return progress.isVolatile && consumerCreated !== undefined ? [...positions, consumerCreated] : positions;
+    return progress.isVolatile && consumer.created !== undefined ? [...positions, consumer.created] : positions;
   });
   return { queue, queueId, levels, marks: [...marks.values()], ...(deaths.length > 0 && { deaths }) };
 }

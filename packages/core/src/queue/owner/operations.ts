@@ -37,7 +37,7 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     const storage = await storageOf(name);
     storage.resync();
     await parts.serving();
-    if (!storage.level.isSynced || storage.level.undeliverable > 0)
+    if (!storage.level.isSynced || storage.level.consumer.undeliverable > 0)
       throw new JetStreamUnavailable(`the unacknowledged messages of the queue ${shownName(name)} are not known`);
     return storage;
   };
@@ -134,9 +134,11 @@ export function toOperations(parts: OperationParts, session: Session, gateway: G
     },
     view: async ({ level: name, above, upTo, withLooping }) => {
       const storage = await storageOf(name);
-      const { ready, repeats, progress, flaggedUpTo, highestDelivered } = storage.level;
+      const { ready, consumer, progress, flaggedUpTo, highestDelivered } = storage.level;
       const position = storage.report(0)?.delivered ?? storage.level.position;
-      const ranges = storage.usesReader ? progress.checkpoint.settled : repeats.map((each): Range => [each - 1, each]);
+      const ranges = storage.usesReader
+        ? progress.checkpoint.settled
+        : consumer.repeats.map((each): Range => [each - 1, each]);
       const settled = ranges.filter(([from, until]) => until > above && from < upTo);
       const seenUpTo = storage.usesReader ? Math.max(flaggedUpTo, highestDelivered) : 0;
       const reports: ReadyReport[] = [];

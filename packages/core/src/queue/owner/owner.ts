@@ -12,8 +12,9 @@ import { ownPriority } from "../../policies/priorities.ts";
 import { serves } from "../../ports/behaviours.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { ownLifetime } from "../../ports/message.ts";
+import { isVolatile, usesReader } from "../../ports/queue-storage.ts";
 import { shownName } from "../../ports/shown-name.ts";
-import { endsWithBroker, isVolatile, usesReader } from "../../ports/specs.ts";
+import { endsWithBroker } from "../../ports/specs.ts";
 import type { Published } from "../../ports/virtual-host.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import { deathsOf } from "../../storage/handovers.ts";
@@ -21,7 +22,7 @@ import { Conditions, within } from "../clock.ts";
 import type { GatewayEvent, JoinEvent, Message, OwnerOperations } from "../protocol.ts";
 import type { QueueContext } from "../queue-context.ts";
 import type { SharedCache } from "../state/ledger.ts";
-import { Progress } from "../state/progress.ts";
+import { historyOf, Progress } from "../state/progress.ts";
 import { type Effects, type Inspection, QueueState } from "../state/queue-state.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";
 import type { Consumer, Entry, Gateway, Level, StateView } from "../state/view.ts";
@@ -160,9 +161,9 @@ export class Owner {
     }
     if (record.level === undefined) this.state.policyChanged(record.policy, record.formerTtls, record.hasExpiring);
     const level = this.state.levels.find(({ name }) => name === record.name) ?? this.#addLevel(record);
-    if (!level.progress.holdsFor(record)) {
+    if (!level.progress.holdsFor(historyOf(record))) {
       this.#storages.get(level)?.resync();
-      level.progress.begin(record, isVolatile(record));
+      level.progress.begin(historyOf(record), isVolatile(record));
     }
     level.suspect(record.suspect ?? 0);
     const excluded = record.purged?.gaps?.flatMap(([above, until]) => (until === above + 1 ? until : []));
@@ -296,7 +297,7 @@ export class Owner {
 
   #addLevel(record: Queue): Level {
     const { flaggedUpTo, handovers, mayBeDamaged } = this.#inheritance;
-    const progress = this.#inheritance.progress.get(record.name) ?? new Progress(record, isVolatile(record));
+    const progress = this.#inheritance.progress.get(record.name) ?? new Progress(historyOf(record), isVolatile(record));
     this.#inheritance.progress.set(record.name, progress);
     const level = this.state.addLevel(record.name, ownPriority(record), progress);
     level.suspect(flaggedUpTo);

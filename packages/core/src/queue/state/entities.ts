@@ -67,27 +67,36 @@ export class Entry {
   }
 }
 
-/** The messages of one priority, which have a JetStream consumer of their own. Most queues have one level. */
+/** What a level knows of its JetStream consumer. A level on the reader keeps the initial values. */
+export class LevelConsumer {
+  /** How many messages JetStream counted as unacknowledged, and did not deliver to the latest takeover. */
+  undeliverable: number = 0;
+  /** Those messages lie at or below this sequence, and have no entries. */
+  unknownUpTo: number = 0;
+  /** A rebuilt consumer delivers settled messages up to this sequence again. */
+  replaysUpTo: number = 0;
+  /** Those of them that the latest takeover has left above the position, ascending. */
+  repeats: readonly number[] = [];
+  /** See `ConsumerState.created`, as the latest takeover has found it. */
+  created: string | undefined;
+  /** The consumer has passed these without a delivery, so a purge need not pull them. */
+  skippedUpTo: number = 0;
+}
+
+/** The messages of one priority, which are stored like a queue of their own. Most queues have one level. */
 export class Level {
   readonly name: string;
   readonly priority: number;
   readonly progress: Progress;
   readonly ready: ReadyList<Entry> = new ReadyList();
   readonly backlog: Backlog = new Backlog();
+  readonly consumer: LevelConsumer = new LevelConsumer();
   /** Every unsettled message up to {@link position} has an entry. Nothing is delivered or acknowledged otherwise. */
   isSynced: boolean = false;
-  /** How many messages JetStream counted as unacknowledged, and did not deliver to the latest takeover. */
-  undeliverable: number = 0;
-  /** Those messages lie at or below this sequence, and have no entries. */
-  unknownUpTo: number = 0;
   /** Settled while it was not synced. */
   readonly deferred: { readonly entry: Entry; readonly how: "ack" | "term" }[] = [];
   /** The highest sequence that JetStream has delivered. */
   position: number = 0;
-  /** A rebuilt consumer delivers settled messages up to this sequence again. */
-  replaysUpTo: number = 0;
-  /** Those of them that the latest takeover has left above the position, ascending. */
-  repeats: readonly number[] = [];
   /** The stream may have a message above the position, so lower levels wait. */
   hasMore: boolean = true;
   /** JetStream's count of the messages behind the latest arrival. */
@@ -105,13 +114,9 @@ export class Level {
   highestDelivered: number = 0;
   /** The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of takeovers. */
   knowsCounts: boolean = false;
-  /** See `ConsumerState.created`, as the latest takeover has found it. */
-  consumerCreated: string | undefined;
   /** Messages up to these sequences are removed when they arrive. */
   overflowUpTo: number = 0;
   purgeUpTo: number = 0;
-  /** The consumer has passed these without a delivery, so a purge need not pull them. */
-  skippedUpTo: number = 0;
   purged: number = 0;
   /** Removed without a delivery since the last pull. More are likely to follow. */
   dropped: number = 0;
@@ -120,6 +125,18 @@ export class Level {
     this.progress = progress;
     this.name = name;
     this.priority = priority;
+  }
+
+  /**
+   * Describes a pair of sequences that is out of order. No other pair has a fixed order: a rebuilt consumer moves the position back, and a
+   * purge or a length limit runs ahead of it.
+   */
+  get disorder(): string | undefined {
+    const { suspectUpTo, flaggedUpTo, position, consumer } = this;
+    if (suspectUpTo > flaggedUpTo) return `messages are suspect up to ${suspectUpTo}, but flagged up to ${flaggedUpTo}`;
+    if (consumer.unknownUpTo > position)
+      return `messages are unknown up to ${consumer.unknownUpTo}, but delivered up to ${position}`;
+    return undefined;
   }
 
   /** Clients may have received the messages up to that sequence under an earlier owner. */
@@ -135,12 +152,12 @@ export class Level {
 
   /** How many of the messages that JetStream counts above that sequence are settled. */
   repeatsAbove(sequence: number): number {
-    return this.repeats.length - 1 - this.repeats.findLastIndex((each) => each <= sequence);
+    return this.consumer.repeats.length - 1 - this.consumer.repeats.findLastIndex((each) => each <= sequence);
   }
 
   /** Records the settlement of a message that has no entry any more. */
   settled(sequence: number): void {
-    this.progress.settled(sequence, this.isSynced && sequence > this.unknownUpTo);
+    this.progress.settled(sequence, this.isSynced && sequence > this.consumer.unknownUpTo);
   }
 
   /** The level has no further message up to that sequence. */
@@ -155,7 +172,7 @@ export class Level {
   }
 
   replays(upTo: number): void {
-    this.replaysUpTo = Math.max(this.replaysUpTo, upTo);
+    this.consumer.replaysUpTo = Math.max(this.consumer.replaysUpTo, upTo);
   }
 
   /** JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed. */

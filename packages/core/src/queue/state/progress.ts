@@ -9,9 +9,17 @@ import {
   type Range,
   settledUpTo,
 } from "../../ports/checkpoint.ts";
+import { storageOf } from "../../ports/queue-storage.ts";
 
 /** A checkpoint is void once either of these has changed. */
-type History = Pick<QueueRecord, "epoch" | "restoredAt">;
+interface History {
+  readonly epoch?: string | undefined;
+  readonly restoredAt?: number | undefined;
+}
+
+export function historyOf(queue: QueueRecord): History {
+  return { epoch: storageOf(queue).epoch, restoredAt: queue.restoredAt };
+}
 
 /** No checkpoint or handover has room for the failures of more messages. Those nearest to the head are kept. */
 export const MAX_FAILURE_COUNTS = 100_000;
@@ -26,7 +34,7 @@ export interface Unsettled {
 export class Progress {
   /** NATS may lose the level's consumer. Otherwise no checkpoint is made. */
   isVolatile: boolean = false;
-  /** See `QueueRecord.epoch`. Without one, the checkpoint stays in memory. */
+  /** See `QueueStorage.epoch`. Without one, the checkpoint stays in memory. */
   epoch: string | undefined;
   checkpoint: Checkpoint = NO_CHECKPOINT;
   /** Counts settlements and failed deliveries. */

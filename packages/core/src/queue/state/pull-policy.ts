@@ -67,7 +67,7 @@ export class PullPolicy {
     const supply = ready.at(0)?.isEvicted === true ? 0 : ready.length;
     const doomed =
       Math.max(level.purgeUpTo, this.#queue.isCongested ? 0 : level.overflowUpTo) >
-      Math.max(level.position, level.skippedUpTo);
+      Math.max(level.position, level.consumer.skippedUpTo);
     let wanted = Math.max(level.asked, doomed ? supply + REMOVAL_BATCH : 0);
     if (!this.#queue.isCongested) wanted = Math.max(wanted, this.#wanted(level, supply, outstanding));
     if (wanted > supply) wanted += Math.min(level.dropped * 2, REMOVAL_BATCH);

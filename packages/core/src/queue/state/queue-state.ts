@@ -132,15 +132,16 @@ export class QueueState {
   }
 
   /**
-   * Asserts that the ledger balances, and returns false for good once it does not. A message without an entry counts as settled, so
-   * call this before a checkpoint, a handover or a position is derived from the ledger.
+   * Asserts that the ledger balances and each level's sequences are in order, and returns false for good once that fails. A message without
+   * an entry counts as settled, so call this before a checkpoint, a handover or a position is derived from the ledger.
    */
   verify(): boolean {
     if (this.#isDamaged) return false;
-    const imbalance = this.ledger.imbalance(this.levels);
-    if (imbalance === undefined) return true;
+    let fault = this.ledger.imbalance(this.levels);
+    for (const level of this.levels) fault ??= level.disorder;
+    if (fault === undefined) return true;
     this.#isDamaged = true;
-    const error = failedAssertion(imbalance);
+    const error = failedAssertion(fault);
     this.#effects.damaged?.(error);
     return false;
   }
@@ -167,7 +168,11 @@ export class QueueState {
       seenUpTo = entry.follows ?? seenUpTo - 1;
       entry = this.ledger.entries.get(seenUpTo);
     }
-    progress.reach([level.unknownUpTo, position], this.ledger.entriesOf(level), Math.max(flaggedUpTo, seenUpTo));
+    progress.reach(
+      [level.consumer.unknownUpTo, position],
+      this.ledger.entriesOf(level),
+      Math.max(flaggedUpTo, seenUpTo),
+    );
   }
 
   /** JetStream may have delivered a message that did not arrive, or may have lost acknowledgements. */
@@ -193,12 +198,12 @@ export class QueueState {
     for (const [sequence, , name] of this.#deaths.values())
       if (name === level.name && sequence <= delivered) this.#deaths.delete(sequence);
     level.position = delivered;
-    level.consumerCreated = created;
-    level.undeliverable = undeliverable;
-    level.unknownUpTo = undeliverable > 0 ? delivered : 0;
+    level.consumer.created = created;
+    level.consumer.undeliverable = undeliverable;
+    level.consumer.unknownUpTo = undeliverable > 0 ? delivered : 0;
     // From now on, only this owner raises the counts of JetStream.
     level.knowsCounts = true;
-    level.repeats = repeats;
+    level.consumer.repeats = repeats;
     level.backlog.removeUpTo(Math.max(delivered, this.#uncountedUpTo(level)));
     if (repeats.length > 0) level.backlog.remove(new Set(repeats));
     level.announced(pending, { isWatching: false });
@@ -303,7 +308,7 @@ export class QueueState {
     entry.ackSubject = message.ackSubject;
     if (level.isSynced && sequence > position) entry.follows = position;
     // From any other consumer, a repeated delivery proves that the checkpoint is wrong: a takeover has missed the message.
-    const isRebuilt = message.attempts === 1 || sequence <= level.replaysUpTo;
+    const isRebuilt = message.attempts === 1 || sequence <= level.consumer.replaysUpTo;
     const isReplayed = progress.isVolatile && isRebuilt && isSettled(progress.checkpoint, sequence);
     if (known === undefined && (isReplayed || this.#acks.has(sequence))) {
       if (isReplayed) this.#acks.add(sequence, this.ledger.entries.size);
@@ -391,7 +396,7 @@ export class QueueState {
   }
 
   skipped(level: Level, upTo: number): void {
-    level.skippedUpTo = upTo;
+    level.consumer.skippedUpTo = upTo;
   }
 
   resume(): void {

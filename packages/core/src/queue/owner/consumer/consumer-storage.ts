@@ -13,6 +13,7 @@ import {
   type PulledMessage,
   type Settlement,
 } from "../../../ports/jetstream.ts";
+import { storageOf } from "../../../ports/queue-storage.ts";
 import { shownName } from "../../../ports/shown-name.ts";
 import { ConsumerMissing } from "../../../storage/consumer-state.ts";
 import { pause } from "../../clock.ts";
@@ -105,8 +106,8 @@ export class ConsumerStorage implements LevelStorage {
   resync(mayBeDamaged: boolean = false): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
-    // The leader watches the server of a single copy itself.
-    this.#needsRepair ||= mayBeDamaged && this.#parts.topology.queue(this.level.name)?.server === undefined;
+    // The leader watches the server of a consumer in memory itself.
+    this.#needsRepair ||= mayBeDamaged && storageOf(this.#parts.topology.queue(this.level.name))?.server === undefined;
     if (!this.#isSyncing) void this.#sync();
   }
 
@@ -273,7 +274,7 @@ export class ConsumerStorage implements LevelStorage {
       this.settled().then(() => jetstream.consumerState(level.name));
     const { ackPending = 0 } = (await this.confirm(read).catch(() => undefined)) ?? {};
     if (ackPending === 0 || sent !== this.#sent) return;
-    if (ackPending > state.ledger.entriesOf(level).length + level.undeliverable) this.resync();
+    if (ackPending > state.ledger.entriesOf(level).length + level.consumer.undeliverable) this.resync();
   }
 
   tick(): void {

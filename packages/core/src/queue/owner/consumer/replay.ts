@@ -1,6 +1,7 @@
 /** Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have rebuilt. */
 import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../../ports/checkpoint.ts";
 import type { ConsumerState, PulledMessage } from "../../../ports/jetstream.ts";
+import { storageOf } from "../../../ports/queue-storage.ts";
 import { readCheckpoint } from "../../../storage/checkpoints.ts";
 import { ConsumerMissing } from "../../../storage/consumer-state.ts";
 import type { Level } from "../../state/view.ts";
@@ -89,8 +90,9 @@ export class Replay {
   /** A returning server creates its consumers again with their old starts, which are wrong if the stream has lost its tail since. */
   #requireKnownStart({ deliveredSequence, delivered }: ConsumerState): void {
     const { name, progress } = this.#level;
-    const { server, from = 0 } = this.#parts.topology.queue(name) ?? {};
-    if (server !== undefined && deliveredSequence === 0 && delivered > Math.max(from, settledUpTo(progress.checkpoint)))
+    const queue = this.#parts.topology.queue(name);
+    if (queue === undefined || storageOf(queue).server === undefined) return;
+    if (deliveredSequence === 0 && delivered > Math.max(queue.from, settledUpTo(progress.checkpoint)))
       throw new ConsumerMissing("the leader has to check where a consumer starts");
   }
 

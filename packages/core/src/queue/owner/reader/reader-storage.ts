@@ -2,7 +2,7 @@
 import { isAnySettled, lastSettled, type ReaderPosition } from "../../../ports/checkpoint.ts";
 import type { PulledMessage } from "../../../ports/jetstream.ts";
 import { ownLifetime } from "../../../ports/message.ts";
-import { usesReader } from "../../../ports/specs.ts";
+import { usesReader } from "../../../ports/queue-storage.ts";
 import { Bodies } from "../../../reader/bodies.ts";
 import { Feed } from "../../../reader/feed.ts";
 import type { Entry, Level } from "../../state/view.ts";

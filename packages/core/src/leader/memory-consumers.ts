@@ -7,20 +7,21 @@
  */
 
 import type { Queue, ServerRun } from "@amqp/topology";
+import { storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import { endsWithBroker, type QueueKind } from "../ports/specs.ts";
 import type { LeaderContext } from "./context.ts";
 import { SERVER_SILENCE_TIMEOUT_MS, Servers } from "./servers.ts";
 
-/** For minutes, nats-server 2.15.1 keeps giving a third of the new single copies to a server that was killed. */
+/** For minutes, nats-server 2.15.1 keeps giving a third of the new consumers in memory to a server that was killed. */
 export const MAX_PLACEMENTS = 12;
 /** The interval between two pings of the servers. */
 const PING_INTERVAL_MS = 1_000;
 /** A server in lame duck mode still answers pings, so one consumer of each server is probed. Its queues pause for about this long. */
 const PROBE_INTERVAL_MS = 200;
 /** How long new queues are replicated after a server did not answer. */
-const SINGLE_COPY_COOLDOWN_MS = 600_000;
+const COOLDOWN_MS = 600_000;
 
-export class SingleCopyQueues {
+export class MemoryConsumers {
   readonly #context: LeaderContext;
   readonly #lost: (queues: readonly Queue[]) => void;
   readonly #servers: Servers;
@@ -44,20 +45,20 @@ export class SingleCopyQueues {
     if (type !== "classic" || exclusive) return false;
     const areWanted = replicas.wantCheckpoints;
     if (areWanted === undefined) return undefined;
-    if (!jetstream.allowsSingleCopies || (durable && !areWanted)) return false;
+    if (!jetstream.allowsMemoryConsumers || (durable && !areWanted)) return false;
     return this.#mayPlace || undefined;
   }
 
-  /** Whether a new consumer of that queue has a single copy. */
+  /** Whether a new consumer of that queue is kept in memory. */
   takes(queue: QueueKind): boolean {
-    return (endsWithBroker(queue) || (this.wantsCheckpoints(queue) ?? queue.epoch !== undefined)) && this.#mayPlace;
+    return (endsWithBroker(queue) || (this.wantsCheckpoints(queue) ?? storesCheckpoints(queue))) && this.#mayPlace;
   }
 
-  /** A leader of an earlier release would delete a queue with its single copy. */
+  /** A leader of an earlier release would delete a queue with its consumer in memory. */
   get #mayPlace(): boolean {
     const { jetstream, replicas } = this.#context;
-    const isWatched = performance.now() - this.#unanswered > SINGLE_COPY_COOLDOWN_MS;
-    return jetstream.allowsSingleCopies && replicas.areCurrent && isWatched;
+    const isWatched = performance.now() - this.#unanswered > COOLDOWN_MS;
+    return jetstream.allowsMemoryConsumers && replicas.areCurrent && isWatched;
   }
 
   /** Whether there are no servers to watch, or this login may ask them. */
@@ -97,7 +98,7 @@ export class SingleCopyQueues {
 
   /** The queues whose servers do not answer now. */
   async offline(): Promise<readonly string[]> {
-    const byServer = Map.groupBy(this.#context.topology.queues(), ({ server }) => server?.name);
+    const byServer = Map.groupBy(this.#context.topology.queues(), (queue) => storageOf(queue).server?.name);
     const found = [...byServer].map(async ([name, queues]) =>
       name === undefined || (await this.#servers.run(name)) !== undefined ? [] : queues,
     );
@@ -110,21 +111,24 @@ export class SingleCopyQueues {
     // Also during an election and while reconciling, so that it is known afterwards which servers do not answer.
     if (!election.mayWrite && election.hasReplicaLease) return;
     const samples = new Map<string, { readonly name: string; readonly server: ServerRun }>();
-    for (const { name, server, state } of topology.queues())
+    for (const queue of topology.queues()) {
+      const { name, state } = queue;
+      const { server } = storageOf(queue);
       if (server !== undefined && state === "ready" && !samples.has(server.id))
         samples.set(server.id, { name, server });
+    }
     if (samples.size === 0) return;
     // First, since this drops the replies from before a pause.
     this.#servers.ask();
     if (!election.isLeader) return;
     const leave = ({ id }: ServerRun): void => {
-      if (samples.delete(id)) this.#lost([...topology.queues()].filter(({ server }) => server?.id === id));
+      if (samples.delete(id)) this.#lost([...topology.queues()].filter((queue) => storageOf(queue).server?.id === id));
     };
     const probe = (): void => {
       for (const { name, server } of samples.values())
         void jetstream.isUnserved(name).then((isUnserved) => {
-          const { state, server: present } = topology.queue(name) ?? {};
-          if (isUnserved && state === "ready" && present?.id === server.id) leave(server);
+          const queue = topology.queue(name);
+          if (isUnserved && queue?.state === "ready" && storageOf(queue).server?.id === server.id) leave(server);
         });
     };
     for (const { server } of samples.values()) if (this.#servers.hasEnded(server)) leave(server);
