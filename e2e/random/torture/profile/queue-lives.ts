@@ -62,7 +62,7 @@ function toSession(gateway: number, channel: ConfirmChannel, http: Http): Sessio
       expires === undefined
         ? isFound("DELETE", `policies/%2F/${queue}`)
         : isFound("PUT", `policies/%2F/${queue}`, { pattern: `^${queue}$`, definition: { expires } }),
-    exists: (queue) => isFound("GET", `queues/%2F/${queue}/bindings`),
+    exists: (queue) => isFound("GET", `queues/%2F/${queue}`),
   };
 }
 
