@@ -39,6 +39,7 @@ export {
   type StreamState,
   splitConsumerName,
 } from "./ports/jetstream.ts";
+export { DEPARTURE_RETENTION_MS, FAILOVER_TIMEOUT_MS, LONGEST_LEASE_TTL_MS } from "./ports/lease-times.ts";
 export {
   checkSize,
   type DeadLetter,
@@ -93,6 +94,7 @@ export type {
 } from "./ports/reports.ts";
 export { LOOP_RETURNS } from "./ports/reports.ts";
 export type { PolicyKind, SettingsChange } from "./ports/settings-change.ts";
+export { SharedTopic } from "./ports/shared-topic.ts";
 export { checkQuorum, toRoutedPlace } from "./ports/specs.ts";
 export type { UseVerdicts, Verdict } from "./ports/verdict.ts";
 export {

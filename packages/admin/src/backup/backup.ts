@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Profile } from "@amqp/broker";
 import { PROFILE_NAMES } from "@amqp/core";
+import { LONGEST_LEASE_TTL_MS } from "@amqp/core/ports";
 import { BootError } from "@amqp/util";
 import { type ArchivedStream, type Manifest, writeManifest, writeSnapshot } from "./archive.ts";
 import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
@@ -16,8 +17,6 @@ import { patiently } from "./stream-copy.ts";
 /** Every gateway has a lease in the default virtual host. */
 const LEASE_KEYS: readonly string[] = ["r.*"];
 const USER_KEYS: readonly string[] = ["u.*"];
-/** Twice the longest lifetime of a lease. */
-const LEASE_EXPIRY_TIMEOUT_MS = 30_000;
 
 /** Creates the job's folder, and removes it again after a failure. `profile` is the one that the settings or the data folder name. */
 export async function backUp(job: Job, profile?: Profile): Promise<Manifest> {
@@ -76,7 +75,7 @@ async function archiveStream(job: Job, name: string): Promise<ArchivedStream> {
 
 /** The lease of a killed gateway expires. Resolves to false if a gateway runs, and renews its lease. */
 async function untilLeasesExpire(job: Job, revision: number): Promise<boolean> {
-  const deadline = performance.now() + LEASE_EXPIRY_TIMEOUT_MS;
+  const deadline = performance.now() + LONGEST_LEASE_TTL_MS;
   while (await hasValues(job, LEASE_KEYS, 0)) {
     if (performance.now() > deadline || (await hasValues(job, LEASE_KEYS, revision))) return false;
     await sleep(POLL_INTERVAL_MS, undefined, { signal: job.signal });

@@ -2,12 +2,13 @@
 
 import type { BrokerStatistics, RunningBroker, StreamStorage } from "@amqp/broker";
 import type { GatewayReport, Gathered } from "@amqp/core/ports";
-import { SHOVEL, type ShovelStatus } from "../shovels/store.ts";
+import { SharedTopic } from "@amqp/core/ports";
+import { SHOVEL_TOPIC, type ShovelStatus } from "../shovels/store.ts";
 import { readLargest } from "./largest.ts";
 import { isOfStorage, withStorageCauses } from "./storage-causes.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
-export const HEALTH_TOPIC = "health";
+export const HEALTH_TOPIC: SharedTopic<ProcessHealth> = new SharedTopic("health");
 /** The number of replicated queues that a small cluster carries. */
 const SMALL_CLUSTER_QUEUES = 1_000;
 const QUEUES_WARNING_RATIO = 0.8;
@@ -73,8 +74,8 @@ export async function readDeployment(
   const [streams, gateways = { items: [], missing: [] }, shared, shovels] = await Promise.all([
     broker.storage(account).catch(() => undefined),
     root?.gateways(),
-    root?.shared?.<ProcessHealth>(HEALTH_TOPIC),
-    root?.shared?.<ShovelStatus>(SHOVEL),
+    HEALTH_TOPIC.read(root),
+    SHOVEL_TOPIC.read(root),
   ]);
   const processes = shared?.items ?? [];
   const queues = replicatedQueuesOf(gateways.items);

@@ -1,9 +1,10 @@
 /** Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it leads, on request. */
 import type { RunningBroker, StreamStorage } from "@amqp/broker";
 import type { StorageUse } from "@amqp/core/ports";
+import { SharedTopic } from "@amqp/core/ports";
 import { atMost, forEachConcurrently } from "@amqp/util";
 
-export const LARGEST_TOPIC = "largest";
+export const LARGEST_TOPIC: SharedTopic<Keeper> = new SharedTopic("largest");
 const MAX_RANKED = 20;
 /** Shorter than the time for which another gateway waits. A longer measurement answers the next request. */
 const MAX_WAIT_MS = 1_200;
@@ -91,7 +92,7 @@ export async function readLargest(
   streams: readonly StreamStorage[],
 ): Promise<readonly Keeper[]> {
   const root = broker.inspectors().find(({ vhost, isRoot }) => isRoot && vhost === account)?.inspector;
-  const { items = [] } = (await root?.shared?.<Keeper>(LARGEST_TOPIC)) ?? {};
+  const { items = [] } = (await LARGEST_TOPIC.read(root)) ?? {};
   const streamQueues = streams.flatMap(({ name: stream, queue, messages, bytes }): Keeper[] =>
     queue === undefined
       ? []

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Alarm, BrokerStatistics, RunningBroker, TlsOptions } from "@amqp/broker";
+import { SharedTopic } from "@amqp/core/ports";
 import { SUBJECT_LIMIT } from "@amqp/jetstream/internal";
 import { UsualDuration, within } from "@amqp/util";
 import { Applications } from "./applications/applications.ts";
@@ -30,7 +31,7 @@ const PAUSE_RATIO = 100;
 const MAX_PAUSE_INTERVALS = 6;
 /** A scrape must not wait for a JetStream that does not answer. */
 const SCRAPE_TIMEOUT_MS = 5_000;
-const HINTS_TOPIC = "hints";
+const HINTS_TOPIC: SharedTopic<Trouble> = new SharedTopic("hints");
 /** The queues are read at least this often in that period. */
 const MIN_READINGS = 4;
 /** How often a slow reading of the deployment is interrupted to look for an outage. */
@@ -148,7 +149,7 @@ export class HealthWatch {
   /** The suspicions of all gateways. */
   async hints(): Promise<readonly Trouble[]> {
     const root = this.#broker.inspectors().find(({ vhost }) => vhost === "/");
-    return (await root?.inspector.shared?.<Trouble>(HINTS_TOPIC))?.items ?? [];
+    return (await HINTS_TOPIC.read(root?.inspector))?.items ?? [];
   }
 
   #during(outage: Outage): readonly Trouble[] {
@@ -227,14 +228,14 @@ export class HealthWatch {
     for (const { vhost: account, inspector } of this.#broker.inspectors().filter(({ isRoot }) => isRoot)) {
       const isVisible = ({ kind, labels }: Trouble): boolean =>
         account === "/" || ((labels.account ?? labels.vhost ?? account) === account && kind !== "stream-unavailable");
-      if (account === "/") inspector.share?.(ENTITY_USES_TOPIC, () => this.#broker.entityUses?.() ?? []);
-      if (account === "/") inspector.share?.(HINTS_TOPIC, () => this.#verdicts().hints);
-      inspector.share?.(
-        LARGEST_TOPIC,
+      if (account === "/") ENTITY_USES_TOPIC.share(inspector, () => this.#broker.entityUses?.() ?? []);
+      if (account === "/") HINTS_TOPIC.share(inspector, () => this.#verdicts().hints);
+      LARGEST_TOPIC.share(
+        inspector,
         () => this.#largest.latest.filter(({ vhost }) => account === "/" || vhost === account),
         () => this.#largest.refresh(),
       );
-      inspector.share?.(HEALTH_TOPIC, (): ProcessHealth[] => {
+      HEALTH_TOPIC.share(inspector, (): ProcessHealth[] => {
         const { streamReplicas, stream, bucket } = this.#options;
         const health = {
           gateway: this.#gateway,

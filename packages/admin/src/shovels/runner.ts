@@ -9,7 +9,7 @@ import type { NamespaceLimits } from "../vhosts/quota.ts";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type Endpoint, localEndpoint } from "./endpoint.ts";
 import { Pump, type PumpEnds, type PumpStatus } from "./pump.ts";
-import { findShovel, type Parameter, SHOVEL, type ShovelStatus, storedShovels } from "./store.ts";
+import { findShovel, type Parameter, SHOVEL_TOPIC, type ShovelStatus, storedShovels } from "./store.ts";
 import { type AmqpUri, isAllowed } from "./uri.ts";
 
 const FOLLOW_INTERVAL_MS = 250;
@@ -45,7 +45,7 @@ export class Shovels {
   constructor(root: Management, options: ShovelsOptions) {
     this.#options = options;
     this.#root = root;
-    root.inspector.share?.(SHOVEL, () =>
+    SHOVEL_TOPIC.share(root.inspector, () =>
       [...this.#running.values()].flatMap(({ parameter: { vhost, name }, pump, failure, stopped }): ShovelStatus[] => {
         const status = pump?.status ?? failure;
         return status === undefined || stopped !== undefined ? [] : [{ vhost, name, ...status }];

@@ -1,6 +1,7 @@
 /** The stored shovels, which are parameters in the settings of `/`, and their states. */
 
 import { isDeepStrictEqual } from "node:util";
+import { SharedTopic } from "@amqp/core/ports";
 import type { JsonObject, Management } from "@amqp/protocols";
 import { hasTenants } from "../util/tenants.ts";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
@@ -12,6 +13,7 @@ export type Parameter = NonNullable<NonNullable<Management["settings"]>["paramet
 export type ShovelStatus = PumpStatus & Pick<Parameter, "vhost" | "name">;
 
 export const SHOVEL = "shovel";
+export const SHOVEL_TOPIC: SharedTopic<ShovelStatus> = new SharedTopic("shovel");
 export const NEEDS_PROFILE = "shovels need AMQP_PROFILE=rabbitmq";
 export const NEEDS_OWN_USERS =
   "with AMQP_AUTH=jwt or nats there are no shovels, because a tenant could make the gateway connect to any address: run it on the other broker";
@@ -45,7 +47,7 @@ export function describeShovel({ component, vhost, name, value }: Parameter): Js
 /** By the fields of RabbitMQ's `/api/shovels`. A shovel that no gateway reports is `starting`. */
 export async function shovelStates(root: Management): Promise<readonly JsonObject[]> {
   const stored = storedShovels(root);
-  const reported = stored.length === 0 ? undefined : await root.inspector.shared?.<ShovelStatus>(SHOVEL);
+  const reported = stored.length === 0 ? undefined : await SHOVEL_TOPIC.read(root.inspector);
   return stored.map(({ vhost, name, value }) => {
     const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
     const { state = "starting", reason, since, forwarded, pending, remaining } = status ?? {};

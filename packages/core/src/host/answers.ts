@@ -1,27 +1,16 @@
 /** Answers the questions that other replicas ask this one. Calls to the topology leader go to `LeaderClient.serve` instead. */
 
 import type { ReplicaInspector } from "../monitoring/inspector.ts";
-import type { SizeQuestion } from "../monitoring/queue-sizes.ts";
 import type { Claims } from "../replicas/claims.ts";
 import type { Crashes } from "../replicas/crashes.ts";
 import type { ReplicaGateways } from "../replicas/gateways.ts";
-import { UNKNOWN_QUESTION, type UseQuestion } from "../replicas/rpc.ts";
+import type { Answer, Details, Question } from "../replicas/questions.ts";
+import { UNKNOWN_QUESTION } from "../replicas/rpc.ts";
 import type { WatchedLeases } from "../replicas/verdicts.ts";
 import type { ReplicaContext } from "./context.ts";
 
 /** The answer to a leader of a release without queue owners, beside which this replica reads no queue. */
-const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true };
-
-/** The parameters of other replicas' calls. */
-interface Details {
-  readonly revision: number;
-  readonly queue: string;
-  readonly name: string;
-  readonly kind: string;
-  readonly after: readonly [string | number, number];
-  readonly id: string;
-  readonly reason: string;
-}
+const NOTHING_HELD = { consumers: 0, held: [], written: 0, isCurrent: true } as const;
 
 /** The parts of a `Replica` that have the answers. */
 interface Answering {
@@ -34,60 +23,41 @@ interface Answering {
   displace(queue: string, name: string): Promise<boolean>;
 }
 
+/** `Replica` answers the others itself, because they need the call's stamp. */
+type Answered = Exclude<Question, "cancel" | `lead.${string}`>;
+
+const ANSWERS: {
+  readonly [Q in Answered]: (replica: Answering, details: Details<Q>) => Answer<Q> | Promise<Answer<Q>>;
+} = {
+  applied: ({ context }, { revision }) => context.replicas.applied(revision),
+  cache: ({ gateways }, details) => gateways.answer(details),
+  uses: ({ context }) => context.localQueues.report(),
+  silences: (replica) => replica.leases.watch.report(),
+  crashes: ({ crashes }) => crashes.report(),
+  summon: ({ context }, { queue }) => context.localQueues.summoned(queue),
+  ending: ({ context }, { queue }) => context.localQueues.ending(queue),
+  connected: ({ context }, { id }) => context.isConnected(id),
+  reconnected: ({ context }) => ++context.replicas.reconnects,
+  position: ({ context }, { queue }) => context.localQueues.position(queue) ?? null,
+  positions: ({ context }, details) => context.readerStates.answer(details),
+  rebuilt: ({ context }, { queue }) => context.localQueues.consumerChanged(queue),
+  claiming: ({ context }, { queue }) => context.localQueues.find(queue)?.claim.isClaiming === true,
+  consumers: ({ context }, details) =>
+    context.streamQueues.consumerCount(details.queue) + context.localQueues.useCount(details),
+  contest: ({ claims }, { name, id }) => claims.contest(name, id),
+  inspect: ({ inspector }, { kind, after, queue }) => inspector.answer(kind, after, queue === "" ? undefined : queue),
+  sizes: ({ inspector }, details) => inspector.queueSizes.answer(details),
+  close: ({ inspector }, { id, reason }) => inspector.closeOwn(id, reason),
+  displace: (replica, { queue, name }) => replica.displace(queue, name),
+  consuming: () => [],
+  pause: () => NOTHING_HELD,
+  freeze: () => NOTHING_HELD,
+  holding: () => NOTHING_HELD,
+};
+
 /** Returns the answer, or a promise of it. Throws if the question is unknown. */
 export function answer(replica: Answering, question: string, details: unknown): unknown {
-  const { replicas, localQueues, streamQueues, readerStates } = replica.context;
-  const { revision = 0, queue = "", name = "" } = (details ?? {}) as Partial<Details>;
-  switch (question) {
-    case "applied":
-      return replicas.applied(revision);
-    case "cache":
-      return replica.gateways.answer(details);
-    case "uses":
-      return localQueues.report();
-    case "silences":
-      return replica.leases.watch.report();
-    case "crashes":
-      return replica.crashes.report();
-    case "summon":
-      return localQueues.summoned(queue);
-    case "ending":
-      return localQueues.ending(queue);
-    case "connected":
-      return replica.context.isConnected((details as Details).id);
-    case "reconnected":
-      return ++replicas.reconnects;
-    case "position":
-      return localQueues.position(queue) ?? null;
-    case "positions":
-      return readerStates.answer(details);
-    case "rebuilt":
-      return localQueues.consumerChanged(queue);
-    case "claiming":
-      return localQueues.find(queue)?.claim.isClaiming === true;
-    case "consumers":
-      return streamQueues.consumerCount(queue) + localQueues.useCount(details as UseQuestion);
-    case "contest":
-      return replica.claims.contest(name, (details as Details).id);
-    case "inspect": {
-      const { kind = "", after } = details as Partial<Details>;
-      return replica.inspector.answer(kind, after, queue === "" ? undefined : queue);
-    }
-    case "sizes":
-      return replica.inspector.queueSizes.answer(details as readonly SizeQuestion[]);
-    case "close": {
-      const { id = "", reason = "" } = details as Partial<Details>;
-      return replica.inspector.closeOwn(id, reason);
-    }
-    case "displace":
-      return replica.displace(queue, name);
-    case "consuming":
-      return [];
-    case "pause":
-    case "freeze":
-    case "holding":
-      return NOTHING_HELD;
-    default:
-      throw new Error(`${UNKNOWN_QUESTION} ${question}`);
-  }
+  if (!Object.hasOwn(ANSWERS, question)) throw new Error(`${UNKNOWN_QUESTION} ${question}`);
+  // The caller's details were checked against the same table.
+  return ANSWERS[question as Answered](replica, (details ?? {}) as never);
 }

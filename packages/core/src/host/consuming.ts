@@ -226,7 +226,7 @@ export class Consuming {
   async #displaceAll(queue: string, name: string): Promise<boolean> {
     const [here, elsewhere] = await Promise.all([
       this.#displace(queue, name),
-      this.#replica.context.replicas.callAll<boolean>("displace", { queue, name }),
+      this.#replica.context.replicas.callAll("displace", { queue, name }),
     ]);
     return here || [...elsewhere.answers.values()].includes(true);
   }

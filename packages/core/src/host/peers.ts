@@ -92,7 +92,7 @@ export class ReplicaPeers implements Peers {
   }
 
   summon(replica: string, queue: string): Promise<boolean | undefined> {
-    return this.#options.replicas.ask<boolean>(replica, "summon", { queue }, CALL_TIMEOUT_MS).catch(() => undefined);
+    return this.#options.replicas.ask(replica, "summon", { queue }, CALL_TIMEOUT_MS).catch(() => undefined);
   }
 
   disown(reported: (replica: string) => boolean): Promise<boolean> {
@@ -190,7 +190,7 @@ export class ReplicaPeers implements Peers {
    * Without a gateway there is no leader. A visitor takes a queue that no other one has or wants; a starting leader asks it.
    */
   async #contest({ queue }: Ownership): Promise<Grant> {
-    const { answers } = await this.#options.replicas.callAll<boolean>("claiming", { queue });
+    const { answers } = await this.#options.replicas.callAll("claiming", { queue });
     const [rival] = [...answers].find(([, isClaiming]) => isClaiming) ?? [];
     // Two that ask at once each name the other.
     if (rival !== undefined) await sleep(Math.random() * MAX_CONTEST_DELAY_MS);

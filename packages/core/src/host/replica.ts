@@ -30,6 +30,7 @@ import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
 import { LeaderClient } from "../replicas/leader-client.ts";
 import { LeaderElection } from "../replicas/leader-election.ts";
+import type { Question } from "../replicas/questions.ts";
 import { ReaderStates } from "../replicas/reader-states.ts";
 import {
   type Absence,
@@ -674,7 +675,7 @@ export class Replica {
         this.leaderClient.serve(question.slice("lead.".length), details, signal);
       return stamp === undefined ? serve() : this.#lateCalls.lead(stamp, this.#election.ledSince, serve);
     }
-    if (question === "cancel") return stamp && this.#lateCalls.cancel(stamp);
+    if (question === ("cancel" satisfies Question)) return stamp && this.#lateCalls.cancel(stamp);
     return answer(this, question, details);
   }
 }

@@ -16,7 +16,7 @@ export async function isUnused({ context }: Replica, queue: Queue): Promise<bool
   const { name } = queue;
   if (!usesReader(queue) || localQueues.find(name) !== undefined) return false;
   if (replicas.others.length > 0) {
-    const asking = replicas.callAll<number>("consumers", { queue: name }, ANSWER_TIMEOUT_MS);
+    const asking = replicas.callAll("consumers", { queue: name }, ANSWER_TIMEOUT_MS);
     const [{ answers, unresponsive }] = await Promise.all([asking, topology.sync()]);
     if (unresponsive.length > 0 || [...answers.values()].some((consumers) => consumers > 0)) return false;
   }

@@ -4,7 +4,6 @@ import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerSpec, type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
 import { isVolatile, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
-import type { QueuePosition } from "../replicas/rpc.ts";
 import { readCheckpoint } from "../storage/checkpoints.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
 import { changeQueue, type LeaderContext } from "./context.ts";
@@ -101,7 +100,7 @@ export class ConsumerRestorer {
       (replica) => exclusive === null || replicas.presentId(exclusive.replica) === replica,
     );
     const details = { queue: name };
-    const { answers } = await replicas.callAll<QueuePosition | null>("position", details, POSITION_TIMEOUT_MS, asked);
+    const { answers } = await replicas.callAll("position", details, POSITION_TIMEOUT_MS, asked);
     const all = [...answers, [replicas.self, localQueues.position(name)] as const];
     return new Map(all.flatMap(([replica, each]) => (each?.queueId === id ? [[replica, each.settledUpTo]] : [])));
   }

@@ -130,7 +130,7 @@ export class Queues {
     const { replicas, isConnected } = this.#context;
     const gateway = replicas.presentId(replica) ?? replica;
     if (gateway === replicas.self) return !isConnected(connection);
-    const { answers } = await replicas.callAll<boolean>("connected", { id: connection }, undefined, [gateway]);
+    const { answers } = await replicas.callAll("connected", { id: connection }, undefined, [gateway]);
     return answers.get(gateway) === false;
   }
 
@@ -315,7 +315,7 @@ export class Queues {
   async #isInUse(question: UseQuestion): Promise<boolean> {
     const { streamQueues, localQueues, replicas, topology } = this.#context;
     await topology.sync();
-    const elsewhere = await replicas.askAll<number>("consumers", question);
+    const elsewhere = await replicas.askAll("consumers", question);
     const here = [streamQueues.consumerCount(question.queue), localQueues.useCount(question)];
     return [...here, ...elsewhere].some((count) => count > 0);
   }

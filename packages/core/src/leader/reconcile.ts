@@ -133,7 +133,7 @@ async function learnUses({ context, subscriptions, owners }: ReconcileParts): Pr
     for (const claim of owned) owners.claim(replica, claim);
   };
   tell(context.replicas.self, context.localQueues.report());
-  const { answers } = await context.replicas.callAll<QueueUses>("uses", null);
+  const { answers } = await context.replicas.callAll("uses", null);
   for (const [replica, uses] of answers) tell(replica, uses);
 }
 

@@ -44,6 +44,7 @@ import type {
 import { NO_TRAFFIC } from "../ports/reports.ts";
 import type { ExchangeBindingSpec } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
+import type { Listing, ListingArgument, ListingItem, Page, Place } from "../replicas/questions.ts";
 import type { Routing } from "../routing/routing.ts";
 import { findConsumer } from "../storage/consumer-state.ts";
 import { NamespacedJetStream, ownConsumers } from "../storage/namespace.ts";
@@ -74,19 +75,9 @@ const MIN_LISTED_RATIO = 0.2;
 const MAX_SEARCHES_PER_QUEUE = 32;
 const MAX_LISTED_DELIVERIES = 10;
 
-/** The kinds of report that a gateway can be asked for. */
-type Kind = "gateway" | "queues" | "connections" | "channels" | "consumers" | `shared:${string}`;
-
-/** An item's position in its gateway's list, which stays the same when other items come or go. */
-type Place = readonly [string | number, number];
+type Placed<Item> = Iterable<readonly [Place, Item]>;
 
 type Head = Pick<QueueDetails, "oldestTimestamp"> & { readonly oldest: number };
-
-interface Page {
-  readonly items: readonly unknown[];
-  /** Undefined on the last page. */
-  readonly next?: Place;
-}
 
 interface QueueNumbers {
   readonly consumers: ReadonlyMap<string, ConsumerState>;
@@ -110,7 +101,7 @@ export class ReplicaInspector implements Inspector {
   readonly #clients: Clients;
   readonly #isGateway: boolean;
   readonly #startedAt: number = Date.now();
-  readonly #shared: Map<string, (queue?: string) => readonly object[]> = new Map();
+  readonly #shared: Map<string, () => readonly object[]> = new Map();
   readonly #refreshes: Map<string, () => Promise<void>> = new Map();
   #numbers: { readonly at: number; readonly read: Promise<QueueNumbers> } | undefined;
 
@@ -120,15 +111,7 @@ export class ReplicaInspector implements Inspector {
     this.#routing = routing;
     this.#clients = clients;
     this.queueSizes = new QueueSizes(context, scan, async () => (await this.held()).items);
-    // As topics, for which a gateway of an earlier release has no items instead of an error.
-    this.share("held", (queue) => context.localQueues.holders(queue, queue === undefined ? 1 : MAX_LISTED_DELIVERIES));
-    this.share("publishes", () => this.ownPublishes());
-    this.share(
-      "published-keys",
-      () => clients.keySample,
-      async () => clients.takeKeySample(),
-    );
-    this.share("discard-counts", (kind) => this.ownDiscardCounts(kind));
+    this.#refreshes.set("shared:published-keys" satisfies Listing, async () => clients.takeKeySample());
   }
 
   exchanges(): readonly ExchangeReport[] {
@@ -255,7 +238,7 @@ export class ReplicaInspector implements Inspector {
     if (declared.type === "stream") {
       const [state, uses] = await Promise.all([
         this.#context.streamQueues.streamOf(declared).state(),
-        this.#gather<QueueUse>("queues", word),
+        this.#list("queues", word),
       ]);
       const at = uses.missing.length === 0 ? Date.now() : undefined;
       return { ...toStreamReport(declared, state, sum(uses.items).get(word), at), oldest: state.oldest };
@@ -263,7 +246,7 @@ export class ReplicaInspector implements Inspector {
     const levels = this.#withLevels(declared);
     const [states, uses] = await Promise.all([
       Promise.all(levels.map((level) => this.#readState(level))),
-      this.#gather<QueueUse>("queues", word),
+      this.#list("queues", word),
     ]);
     const queue = topology.queue(word);
     if (queue?.state !== "ready") return undefined;
@@ -307,11 +290,11 @@ export class ReplicaInspector implements Inspector {
   }
 
   held(queue?: string): Promise<Gathered<HeldReport>> {
-    return this.#gather("shared:held", queue === undefined ? undefined : toWord("queue", queue));
+    return this.#list("shared:held", queue === undefined ? undefined : toWord("queue", queue));
   }
 
   publishes(): Promise<Gathered<ExchangeTraffic>> {
-    return this.shared("publishes");
+    return this.#list("shared:publishes", undefined);
   }
 
   ownPublishes(): readonly ExchangeTraffic[] {
@@ -324,11 +307,12 @@ export class ReplicaInspector implements Inspector {
   }
 
   takePublishedKeys(): Promise<Gathered<PublishedKey>> {
-    return this.shared("published-keys");
+    this.#clients.takeKeySample();
+    return this.#list("shared:published-keys", undefined);
   }
 
   discardCounts(kind?: DiscardPlace["kind"]): Promise<Gathered<DiscardCount>> {
-    return this.#gather("shared:discard-counts", kind);
+    return this.#list("shared:discard-counts", kind);
   }
 
   ownDiscardCounts(only?: string): readonly DiscardCount[] {
@@ -337,11 +321,11 @@ export class ReplicaInspector implements Inspector {
   }
 
   async clearDiscards(): Promise<void> {
-    await this.#gather("shared:clear-discards");
+    await this.#list("shared:clear-discards", undefined);
   }
 
   async discards(query: DiscardQuery): Promise<Gathered<DiscardReport>> {
-    const { items, missing } = await this.#gather<DiscardReport>("shared:discards", JSON.stringify(query));
+    const { items, missing } = await this.#list("shared:discards", query);
     return {
       items: items
         .toReversed()
@@ -352,7 +336,7 @@ export class ReplicaInspector implements Inspector {
   }
 
   connections(): Promise<Gathered<ConnectionReport>> {
-    return this.#gather("connections");
+    return this.#list("connections", undefined);
   }
 
   async closeConnection(id: string, reason: string): Promise<boolean> {
@@ -360,7 +344,7 @@ export class ReplicaInspector implements Inspector {
     const { replicas } = this.#context;
     const question = { id, reason };
     const ask = (replica: string): Promise<boolean | undefined> =>
-      replicas.ask<boolean>(replica, "close", question, GATEWAY_TIMEOUT_MS);
+      replicas.ask(replica, "close", question, GATEWAY_TIMEOUT_MS);
     return (await Promise.all(replicas.serving.map(ask))).includes(true);
   }
 
@@ -372,15 +356,15 @@ export class ReplicaInspector implements Inspector {
   }
 
   channels(): Promise<Gathered<ChannelReport>> {
-    return this.#gather("channels");
+    return this.#list("channels", undefined);
   }
 
   consumers(): Promise<Gathered<ConsumerReport>> {
-    return this.#gather("consumers");
+    return this.#list("consumers", undefined);
   }
 
   gateways(): Promise<Gathered<GatewayReport>> {
-    return this.#gather("gateway");
+    return this.#list("gateway", undefined);
   }
 
   blockedPublishers(): readonly BlockedPublisher[] {
@@ -404,7 +388,7 @@ export class ReplicaInspector implements Inspector {
     return this.#context.election.isLeader;
   }
 
-  share(topic: string, items: (queue?: string) => readonly object[], refresh?: () => Promise<void>): void {
+  share(topic: string, items: () => readonly object[], refresh?: () => Promise<void>): void {
     if (refresh !== undefined) this.#refreshes.set(`shared:${topic}`, refresh);
     this.#shared.set(`shared:${topic}`, items);
   }
@@ -426,20 +410,24 @@ export class ReplicaInspector implements Inspector {
   /** Answers another gateway. */
   async answer(kind: string, after: Place | undefined, queue: string | undefined): Promise<Page> {
     if (after === undefined) await this.#refreshes.get(kind)?.();
-    const items = this.#items(kind as Kind, queue);
+    const items = this.#items(kind, queue);
     if (items === undefined) throw new Error(`this version does not support listing ${kind}`);
     return toPage(items, after);
   }
 
-  /** From this gateway and all others. `queue` narrows the report; for discards it is their kind or their query. */
-  async #gather<T>(kind: Kind, queue?: string): Promise<Gathered<T>> {
+  #list<L extends Listing>(kind: L, argument: ListingArgument<L>): Promise<Gathered<ListingItem<L>>> {
+    return this.#gather(kind, typeof argument === "object" ? JSON.stringify(argument) : argument);
+  }
+
+  /** From this gateway and all others. See the question `inspect`. */
+  async #gather<T>(kind: Listing | `shared:${string}`, queue?: string): Promise<Gathered<T>> {
     const { replicas } = this.#context;
     const items = [...(this.#items(kind, queue) ?? [])].map(([, item]) => item as T);
     const missing: string[] = [];
     const ask = async (replica: string): Promise<void> => {
       let after: Place | undefined;
       for (;;) {
-        const page = await replicas.ask<Page>(replica, "inspect", { kind, after, queue }, GATEWAY_TIMEOUT_MS);
+        const page = await replicas.ask(replica, "inspect", { kind, after, queue }, GATEWAY_TIMEOUT_MS);
         if (page === undefined) {
           missing.push(replica);
           return;
@@ -454,55 +442,58 @@ export class ReplicaInspector implements Inspector {
   }
 
   /** In the order of their places; undefined for a kind that a later version asks for. */
-  #items(kind: Kind, queue: string | undefined): Iterable<readonly [Place, unknown]> | undefined {
-    switch (kind) {
-      case "gateway":
-        return this.#isGateway ? [[[0, 0], this.#gateway()]] : [];
-      case "queues":
-        return this.#uses(queue);
-      case "connections":
-        return this.#ofClients(this.#clients.connected(), (client) => {
-          const { id, openedAt, connection } = client;
-          const { traffic } = connection;
-          const flow = readFlow(flowOf(traffic));
-          const channels = connection.channels();
-          const unacked = channels.reduce((all, channel) => all + channel.unacked, 0);
-          const gateway = this.#context.replicas.self;
-          return [
-            { id, openedAt, traffic, flow, channels: channels.length, unacked, gateway, ...connection.describe() },
-          ] satisfies ConnectionReport[];
-        });
-      case "channels":
-        return this.#ofClients(this.#clients.connected(), ({ id, connection }) =>
-          connection.channels().map((channel) => ({ connection: id, ...channel }) satisfies ChannelReport),
-        );
-      case "consumers":
-        return this.#ofClients(
-          [...this.#clients.connected(), ...this.#clients.consuming()].sort((a, b) => a.serial - b.serial),
-          ({ id, connection, consumers }) => {
-            const own = [...consumers].map((describe) => ({ ...describe(), gateway: this.#context.replicas.self }));
-            return (connection?.consumers() ?? own).map(
-              (each) => ({ connection: id, ...each }) satisfies ConsumerReport,
-            );
-          },
-        );
-      case "shared:clear-discards":
-        this.#context.discards.clear();
-        return [];
-      case "shared:discards":
-        return this.#context.discards
-          .latest(JSON.parse(queue ?? "{}"))
-          .map(({ serial, report }) => [[0, serial], report] as const);
-      default:
-        if (!kind.startsWith("shared:")) return undefined;
-        return (this.#shared.get(kind)?.(queue) ?? []).map((item, place) => [[0, place + 1], item] as const);
-    }
+  #items(kind: string, argument: string | undefined): Placed<unknown> | undefined {
+    if (!Object.hasOwn(this.#listings, kind))
+      return kind.startsWith("shared:") ? inOrder(this.#shared.get(kind)?.() ?? []) : undefined;
+    const listing = kind as Listing;
+    // The caller's argument was checked against the same table.
+    return this.#listings[listing]((listing === "shared:discards" ? JSON.parse(argument ?? "{}") : argument) as never);
   }
 
-  *#ofClients<C extends OpenClient>(
+  readonly #listings: { readonly [L in Listing]: (argument: ListingArgument<L>) => Placed<ListingItem<L>> } = {
+    gateway: () => (this.#isGateway ? [[[0, 0], this.#gateway()]] : []),
+    queues: (queue) => this.#uses(queue),
+    connections: () =>
+      this.#ofClients(this.#clients.connected(), (client) => {
+        const { id, openedAt, connection } = client;
+        const { traffic } = connection;
+        const flow = readFlow(flowOf(traffic));
+        const channels = connection.channels();
+        const unacked = channels.reduce((all, channel) => all + channel.unacked, 0);
+        const gateway = this.#context.replicas.self;
+        return [
+          { id, openedAt, traffic, flow, channels: channels.length, unacked, gateway, ...connection.describe() },
+        ] satisfies ConnectionReport[];
+      }),
+    channels: () =>
+      this.#ofClients(this.#clients.connected(), ({ id, connection }) =>
+        connection.channels().map((channel) => ({ connection: id, ...channel }) satisfies ChannelReport),
+      ),
+    consumers: () =>
+      this.#ofClients(
+        [...this.#clients.connected(), ...this.#clients.consuming()].sort((a, b) => a.serial - b.serial),
+        ({ id, connection, consumers }) => {
+          const own = [...consumers].map((describe) => ({ ...describe(), gateway: this.#context.replicas.self }));
+          return (connection?.consumers() ?? own).map((each) => ({ connection: id, ...each }) satisfies ConsumerReport);
+        },
+      ),
+    "shared:held": (queue) =>
+      inOrder(this.#context.localQueues.holders(queue, queue === undefined ? 1 : MAX_LISTED_DELIVERIES)),
+    "shared:publishes": () => inOrder(this.ownPublishes()),
+    "shared:published-keys": () => inOrder(this.#clients.keySample),
+    "shared:discard-counts": (kind) => inOrder(this.ownDiscardCounts(kind)),
+    "shared:discards": (query) =>
+      this.#context.discards.latest(query).map(({ serial, report }) => [[0, serial], report]),
+    "shared:clear-discards": () => {
+      this.#context.discards.clear();
+      return [];
+    },
+  };
+
+  *#ofClients<C extends OpenClient, Item>(
     clients: readonly C[],
-    toItems: (client: C) => readonly object[],
-  ): Generator<readonly [Place, object]> {
+    toItems: (client: C) => readonly Item[],
+  ): Placed<Item> {
     for (const client of clients)
       for (const [place, item] of toItems(client).entries()) yield [[client.serial, place], item];
   }
@@ -571,7 +562,7 @@ export class ReplicaInspector implements Inspector {
     const [all, known, uses] = await Promise.all([
       this.#listConsumers(wanted(), only === undefined),
       knownReaderStates(this.#context, wanted()),
-      this.#gather<QueueUse>("queues"),
+      this.#list("queues", undefined),
     ]);
     const states = [...all.filter(({ queue }) => !usesReader(topology.queue(queue))), ...known];
     const consumers = new Map(states.map((state) => [state.queue, state]));
@@ -663,6 +654,10 @@ export class ReplicaInspector implements Inspector {
     }
     return undefined;
   }
+}
+
+function inOrder<Item>(items: readonly Item[]): Placed<Item> {
+  return items.map((item, index) => [[0, index + 1], item]);
 }
 
 function toPage(entries: Iterable<readonly [Place, unknown]>, after: Place | undefined): Page {

@@ -4,6 +4,7 @@
  */
 import { matches, toWord } from "@amqp/translator";
 import type { HeldReport, QueueLength, QueueSize, StorageUse } from "../ports/reports.ts";
+import type { SizeQuestion } from "../replicas/questions.ts";
 import { NamespacedJetStream } from "../storage/namespace.ts";
 import type { MonitoringContext } from "./context.ts";
 import type { Measured } from "./size-runs.ts";
@@ -15,9 +16,6 @@ const QUEUES_PER_CALL = 2_000;
 const MAX_RANKED = 10;
 const MAX_NAMED_SHARERS = 5;
 const EMPTY: QueueSize = { readyBytes: 0, unackedBytes: 0, storedBytes: 0 };
-
-/** A queue with the count and bytes of the deliveries that gateways have reported. */
-export type SizeQuestion = readonly [name: string, ready: number, unacked: number, held: number, heldBytes: number];
 
 type Keeper = Omit<StorageUse, "sharedWith" | "sharers"> & {
   readonly measured: Measured | undefined;
@@ -111,7 +109,7 @@ export class QueueSizes {
     const { topology, replicas } = this.#context;
     const leader = topology.leader() ?? replicas.self;
     if (leader === replicas.self) return await this.answer(questions);
-    const asking = replicas.ask<[string, QueueSize][]>(leader, "sizes", questions, LEADER_TIMEOUT_MS);
+    const asking = replicas.ask(leader, "sizes", questions, LEADER_TIMEOUT_MS);
     // A leader of an earlier release refuses the question.
     return (await asking.catch(() => this.answer(questions))) ?? [];
   }

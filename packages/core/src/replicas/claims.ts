@@ -6,11 +6,9 @@
  */
 import type { Topology } from "@amqp/topology";
 import type { Log } from "../logger.ts";
+import { CONTEST_TIMEOUT_MS } from "../ports/lease-times.ts";
 import { uniqueId } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
-
-/** Longer than a dead replica keeps its lease. */
-const CONTEST_TIMEOUT_MS = 6_000;
 
 interface Claim {
   readonly ticket: string;
@@ -45,7 +43,7 @@ export class Claims {
       // The holder may be on a replica that has only just started.
       await topology.sync();
       const details = { name, id: claim.ticket };
-      const { answers, unresponsive } = await replicas.callAll<boolean>(
+      const { answers, unresponsive } = await replicas.callAll(
         "contest",
         details,
         CONTEST_TIMEOUT_MS,

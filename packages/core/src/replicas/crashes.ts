@@ -9,7 +9,8 @@ import type { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { StreamReader } from "../ports/jetstream.ts";
 import { storesCheckpoints } from "../ports/queue-storage.ts";
-import type { Replicas, Uncertainty } from "./replicas.ts";
+import type { CrashReport } from "./questions.ts";
+import type { Replicas } from "./replicas.ts";
 
 const RETRY_DELAY_MS = 1_000;
 const ASK_TIMEOUT_MS = 500;
@@ -20,12 +21,6 @@ interface CrashContext {
   readonly replicas: Replicas;
   readonly log: Log;
   readonly lifetime: Lifetime;
-}
-
-/** What a replica that has just started cannot have seen. */
-interface CrashReport extends Uncertainty {
-  /** The expired leases that `Fleet.suspect` may not cover yet. */
-  readonly unrecorded: readonly string[];
 }
 
 export class Crashes {
@@ -64,7 +59,7 @@ export class Crashes {
   async inherit(): Promise<void> {
     const { replicas } = this.#context;
     const asking = replicas.serving.map(async (peer) => {
-      const report = await replicas.ask<CrashReport>(peer, "crashes", null, ASK_TIMEOUT_MS);
+      const report = await replicas.ask(peer, "crashes", null, ASK_TIMEOUT_MS);
       if (report === undefined) return;
       replicas.inherit(report);
       for (const id of report.unrecorded) void this.expired(id);

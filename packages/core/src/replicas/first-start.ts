@@ -2,10 +2,10 @@
 
 import { BucketSilent, type Queue, type Topology } from "@amqp/topology";
 import { atMostUntil } from "@amqp/util";
-import { isVisitor, type Leases, LONGEST_LEASE_TTL_MS } from "./replica-lease.ts";
+import { FIRST_START_TIMEOUT_MS } from "../ports/lease-times.ts";
+import { isVisitor, type Leases } from "./replica-lease.ts";
 import { haveAllStopped, type WatchedLeases } from "./verdicts.ts";
 
-const TIMEOUT_MS: number = LONGEST_LEASE_TTL_MS + 2_500;
 const SYNC_INTERVAL_MS = 250;
 
 /** Waits until each lease in the bucket is renewed or has run out, and resolves to whether no other gateway is alive. */
@@ -21,7 +21,7 @@ export async function startsAlone(topology: Topology, { renewalOf }: Leases, wat
   const isDecided = (): boolean =>
     seen.every(isKnown) && (hasPeer() || !mayDelete || haveAllStopped(watched, topology.fleet()));
 
-  const end = performance.now() + TIMEOUT_MS;
+  const end = performance.now() + FIRST_START_TIMEOUT_MS;
   while (!isDecided()) {
     if (performance.now() > end) {
       if (hasPeer()) break;

@@ -3,16 +3,11 @@
 import type { Topology } from "@amqp/topology";
 import type { Gateways } from "../ports/gateways.ts";
 import type { UseVerdicts } from "../ports/verdict.ts";
+import type { Details } from "./questions.ts";
 import type { ReplicaLease } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 
 const CALL_TIMEOUT_MS = 1_000;
-
-/** The details of the call `cache`. */
-interface CacheCall {
-  readonly cache: string;
-  readonly change?: { readonly key?: string };
-}
 
 type Apply = Parameters<Gateways["follow"]>[1];
 
@@ -58,7 +53,7 @@ export class ReplicaGateways implements Gateways {
   }
 
   follows(gateway: string, cache: string): Promise<boolean | undefined> {
-    return this.#replicas.ask<boolean>(gateway, "cache", { cache }, CALL_TIMEOUT_MS).catch(() => undefined);
+    return this.#replicas.ask(gateway, "cache", { cache }, CALL_TIMEOUT_MS).catch(() => undefined);
   }
 
   async barrier(cache: string, key: string | undefined): Promise<boolean> {
@@ -71,8 +66,7 @@ export class ReplicaGateways implements Gateways {
   }
 
   /** Answers another replica's call: whether this one follows the cache. */
-  async answer(details: unknown): Promise<boolean> {
-    const { cache, change } = details as CacheCall;
+  async answer({ cache, change }: Details<"cache">): Promise<boolean> {
     const apply = this.#caches.get(cache);
     if (change !== undefined) await apply?.(change.key);
     return apply !== undefined;

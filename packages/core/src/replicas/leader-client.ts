@@ -11,6 +11,7 @@ import { Deadline, Lifetime } from "@amqp/util";
 import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
 import type { CallAttempts } from "./late-calls.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
+import type { Details } from "./questions.ts";
 import type { Replicas } from "./replicas.ts";
 import { type LeaderOperations, NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "./rpc.ts";
 
@@ -130,7 +131,9 @@ export class LeaderClient {
     const { topology, replicas, rpc } = this.#parts;
     const leader = topology.leader();
     if (leader !== undefined && leader !== replicas.self)
-      void rpc.call(leader, "cancel", null, MAX_SEARCH_MS, attempts.stamp()).catch(() => undefined);
+      void rpc
+        .call(leader, "cancel", null satisfies Details<"cancel">, MAX_SEARCH_MS, attempts.stamp())
+        .catch(() => undefined);
   }
 
   /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */

@@ -6,16 +6,14 @@
 
 import { type Bucket, decodeRecord, type Entry, type RawRecord } from "@amqp/topology";
 import type { Log } from "../logger.ts";
-import { formerIds, LEASE_TTL_MS } from "./replica-lease.ts";
+import { DEPARTURE_RETENTION_MS, EXPIRY_DELAY_MS, LEASE_TTL_MS } from "../ports/lease-times.ts";
+import type { Silence } from "./questions.ts";
+import { formerIds } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 import { ServingTime } from "./serving-time.ts";
 
 /** A tenant's prefix, and then the id of a replica or the leader's key. */
 const LEASE_KEY = /^(o\.[^.]+\.)?(?:r\.([^.]+)|leader)$/;
-/** NATS itself expires a key up to this long after its time to live. */
-const EXPIRY_DELAY_MS = 1_000;
-/** How long a replica is remembered after its last renewal. */
-const RETENTION_MS = 60_000;
 const ASK_TIMEOUT_MS = 500;
 
 /** The latest write of a lease that this process knows. */
@@ -34,12 +32,6 @@ export interface WatchedReplica {
   readonly state: "stored" | "expired" | "gone";
   /** The lease's value, if this process has seen it. */
   readonly value?: RawRecord | undefined;
-}
-
-/** A replica without a lease, as one gateway reports it to another. Part of the RPC format. */
-export interface Silence extends Omit<Renewal, "seenAt"> {
-  readonly prefix: string;
-  readonly id: string;
 }
 
 const NO_REPLICAS: ReadonlyMap<string, WatchedReplica> = new Map();
@@ -90,7 +82,7 @@ export class LeaseWatch {
       if (this.silentMs(renewal) > renewal.ttlMs + EXPIRY_DELAY_MS) this.#expire(key, renewal);
     for (const [prefix, replicas] of this.#replicas) {
       for (const [id, { state, renewal }] of replicas)
-        if (state !== "stored" && this.silentMs(renewal) > RETENTION_MS) replicas.delete(id);
+        if (state !== "stored" && this.silentMs(renewal) > DEPARTURE_RETENTION_MS) replicas.delete(id);
       if (replicas.size === 0) this.#replicas.delete(prefix);
     }
   }
@@ -141,7 +133,7 @@ export class LeaseWatch {
     if (!this.isHeldHere(replicas.self)) return;
     this.confirm();
     const asking = replicas.serving.map(async (id) => {
-      this.#inherit((await replicas.ask<readonly Silence[]>(id, "silences", null, ASK_TIMEOUT_MS)) ?? []);
+      this.#inherit((await replicas.ask(id, "silences", null, ASK_TIMEOUT_MS)) ?? []);
     });
     await Promise.allSettled(asking);
   }

@@ -11,6 +11,7 @@ import { storageOf } from "../ports/queue-storage.ts";
 import type { Sorter } from "../reader/sorter.ts";
 import { checkpointSubject, readCheckpoint } from "../storage/checkpoints.ts";
 import type { QueueBindings } from "../storage/stream-search.ts";
+import type { Details } from "./questions.ts";
 import type { Replicas } from "./replicas.ts";
 
 const CALL_TIMEOUT_MS = 1_500;
@@ -19,12 +20,6 @@ const READ_CONCURRENCY = 16;
 export interface RecordedQueue {
   readonly queue: Queue;
   readonly namespace: QueueBindings;
-}
-
-interface Question {
-  readonly end: number;
-  readonly root?: string | undefined;
-  readonly queue?: string | undefined;
 }
 
 type Position = Omit<ReaderPosition, "root" | "queue" | "queueId" | "isCounted">;
@@ -66,8 +61,7 @@ export class ReaderStates {
   }
 
   /** Answers another replica's call. */
-  answer(details: unknown): Promise<ReaderPosition[]> {
-    const { end, root, queue } = details as Question;
+  answer({ end, root, queue }: Details<"positions">): Promise<ReaderPosition[]> {
     return this.#sorter.positions(end, root, queue);
   }
 
@@ -76,9 +70,9 @@ export class ReaderStates {
     const [first] = queues;
     if (first === undefined) return [];
     const root = queues.every(({ namespace }) => namespace === first.namespace) ? first.namespace.root : undefined;
-    const question: Question = { end, root, queue: queues.length === 1 ? first.queue.name : undefined };
+    const question: Details<"positions"> = { end, root, queue: queues.length === 1 ? first.queue.name : undefined };
     const calls = this.#replicas.serving.map((replica) =>
-      this.#replicas.ask<ReaderPosition[]>(replica, "positions", question, CALL_TIMEOUT_MS),
+      this.#replicas.ask(replica, "positions", question, CALL_TIMEOUT_MS),
     );
     const answers = (await Promise.all([this.answer(question), ...calls])).flatMap((answer) => answer ?? []);
     const found = new Map(answers.map((each) => [`${each.root} ${each.queue} ${each.queueId}`, each]));

@@ -11,23 +11,23 @@ import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type To
 import type { NameRule } from "@amqp/translator";
 import { Lifetime, settledOr } from "@amqp/util";
 import type { Log } from "../logger.ts";
+import {
+  EXTENDED_LEASE_TTL_MS,
+  LEASE_TTL_MS,
+  LONGEST_LEASE_TTL_MS,
+  MAX_RETAKE_DELAY_MS,
+} from "../ports/lease-times.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
 import { countsAsReplicated } from "../ports/queue-storage.ts";
 import { PauseWatch } from "../util/pause-watch.ts";
 
-/** How long a lease lasts without a refresh, and so how long after a crash other replicas may take over. */
-export const LEASE_TTL_MS = 3000;
-/** While renewals are slow, as under overload, leases are extended up to this. */
-const MAX_LEASE_TTL_MS = 15_000;
 /** Beside tens of thousands of queues, garbage collections stop the process for seconds, and a lapse costs it minutes. */
-const LARGE_GATEWAY = { minQueues: 10_000, ttlPerQueueMs: 0.5, maxTtlMs: 30_000 } as const;
-export const LONGEST_LEASE_TTL_MS: number = LARGE_GATEWAY.maxTtlMs;
+const LARGE_GATEWAY = { minQueues: 10_000, ttlPerQueueMs: 0.5 } as const;
 /**
- * The first and the longest delay between two attempts to take a lease again. If all replicas lost their leases, the others
+ * The first delay between two attempts to take a lease again. If all replicas lost their leases, the others
  * wait for this one.
  */
 const FIRST_RETRY_DELAY_MS = 100;
-const MAX_RETRY_DELAY_MS = 500;
 /**
  * The format of the stream that this version expects, written into each lease: 2 is a stream that the leader trims.
  * Versions before that wrote none, and nothing is trimmed while one of them is alive.
@@ -109,15 +109,19 @@ export interface Leases {
 /** The lease that the queues of all virtual hosts need, in milliseconds. */
 export function leaseFor(topology: Topology, isClustered: boolean): number {
   const tenants = [...topology.tenants().values()];
-  const { minQueues, ttlPerQueueMs, maxTtlMs } = LARGE_GATEWAY;
+  const { minQueues, ttlPerQueueMs } = LARGE_GATEWAY;
   const beyond = tenants.reduce((sum, tenant) => sum + [...tenant.queues()].length, topology.size.queues - minQueues);
-  if (beyond >= 0) return Math.min(maxTtlMs, (isClustered ? MAX_LEASE_TTL_MS : LEASE_TTL_MS) + beyond * ttlPerQueueMs);
+  if (beyond >= 0)
+    return Math.min(
+      LONGEST_LEASE_TTL_MS,
+      (isClustered ? EXTENDED_LEASE_TTL_MS : LEASE_TTL_MS) + beyond * ttlPerQueueMs,
+    );
   if (!isClustered) return 0;
   let needed = 0;
   for (const namespace of [topology, ...tenants])
     for (const queue of namespace.queues())
       needed += LEASE_PER_QUEUE_MS[countsAsReplicated(queue) ? "replicated" : "other"];
-  return Math.min(MAX_LEASE_TTL_MS, needed);
+  return Math.min(EXTENDED_LEASE_TTL_MS, needed);
 }
 
 /** Leases that are renewed one by one. */
@@ -129,7 +133,7 @@ export function renewedLeases(bucket: Bucket, neededTtl: () => number = () => 0)
       Lease.take(bucket, key, value, {
         ttl: LEASE_TTL_MS,
         get maxTtl(): number {
-          return Math.max(MAX_LEASE_TTL_MS, neededMs);
+          return Math.max(EXTENDED_LEASE_TTL_MS, neededMs);
         },
         neededTtl: () => {
           neededMs = neededTtl();
@@ -279,7 +283,7 @@ export class ReplicaLease {
       log: this.#log,
       signal: this.#lifetime.signal,
     };
-    await untilDone({ ...task, delayMs: FIRST_RETRY_DELAY_MS, maxDelayMs: MAX_RETRY_DELAY_MS }, async () => {
+    await untilDone({ ...task, delayMs: FIRST_RETRY_DELAY_MS, maxDelayMs: MAX_RETAKE_DELAY_MS }, async () => {
       do {
         if (!this.held()) {
           // An unanswered attempt may have taken the lease. Retrying under the same id leaves no lease without a holder.

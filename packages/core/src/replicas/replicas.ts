@@ -5,8 +5,10 @@
 import type { Owner, Queue, ReplicaRecord, Topology } from "@amqp/topology";
 import { settledOr, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
+import { DEPARTURE_RETENTION_MS, RETURN_TIMEOUT_MS, UNCERTAIN_DELIVERIES_MS } from "../ports/lease-times.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { CallStamps } from "./late-calls.ts";
+import type { Answer, Details, Question, Uncertainty } from "./questions.ts";
 import { formerIds, isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
 import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTION } from "./rpc.ts";
 
@@ -14,17 +16,10 @@ import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTI
 const FIRST_ATTEMPT_MS = 1000;
 const MAX_ATTEMPT_MS = 4_000;
 const RETRY_DELAY_MS = 25;
-/** How long a replica that lost its lease together with all others may take to return. */
-const RETURN_TIMEOUT_MS = 4_000;
-/** How long an expired lease is remembered. */
-const EXPIRED_LEASE_RETENTION_MS = 60_000;
 /** Only the latest absences are remembered. */
 const MAX_ABSENCES = 64;
 /** How long a count waits for a replica before the count is taken as a lower bound. */
 const COUNT_TIMEOUT_MS = 2000;
-
-/** How long after a replica's end the last deliveries to its clients are uncertain. */
-const UNCERTAIN_DELIVERIES_MS = 30_000;
 
 function isUnanswered(error: unknown): boolean {
   return error instanceof NoSuchReplica || error instanceof RpcTimeout || error instanceof RemoteError;
@@ -32,12 +27,6 @@ function isUnanswered(error: unknown): boolean {
 
 function isUnknownQuestion(error: unknown): boolean {
   return error instanceof RemoteError && error.message.startsWith(UNKNOWN_QUESTION);
-}
-
-/** For how many more milliseconds a restart of JetStream, and the end of a replica about then, make deliveries uncertain. */
-export interface Uncertainty {
-  readonly restartMs: number;
-  readonly lostCountsMs: number;
 }
 
 export class Replicas {
@@ -130,7 +119,7 @@ export class Replicas {
 
   /** The replicas whose leases expired or were released recently. */
   get ended(): readonly string[] {
-    const since = performance.now() - EXPIRED_LEASE_RETENTION_MS;
+    const since = performance.now() - DEPARTURE_RETENTION_MS;
     return [...this.#ended].flatMap(([id, at]) => (at > since ? id : []));
   }
 
@@ -174,7 +163,7 @@ export class Replicas {
     this.#lostAt = performance.now();
     this.#ended.set(id, this.#lostAt);
     for (const [other, at] of this.#ended) {
-      if (this.#lostAt - at <= EXPIRED_LEASE_RETENTION_MS) continue;
+      if (this.#lostAt - at <= DEPARTURE_RETENTION_MS) continue;
       this.#ended.delete(other);
       this.#visitors.delete(other);
     }
@@ -249,13 +238,13 @@ export class Replicas {
    * Calls other live replicas, by default all, each until it answers or its lease expires, and for at most `timeoutMs` if
    * given. Resolves to the answers by replica, and to the live replicas that gave none.
    */
-  async callAll<T>(
-    question: string,
-    details: unknown,
+  async callAll<Q extends Question>(
+    question: Q,
+    details: Details<Q>,
     timeoutMs: number = Number.POSITIVE_INFINITY,
     others: readonly string[] = this.others,
-  ): Promise<{ readonly answers: ReadonlyMap<string, T>; readonly unresponsive: readonly string[] }> {
-    const answers = new Map<string, T>();
+  ): Promise<{ readonly answers: ReadonlyMap<string, Answer<Q>>; readonly unresponsive: readonly string[] }> {
+    const answers = new Map<string, Answer<Q>>();
     const unresponsive: string[] = [];
     const end = performance.now() + timeoutMs;
     await Promise.all(
@@ -272,7 +261,7 @@ export class Replicas {
           try {
             const answer = this.#rpc.call(replica, question, details, Math.min(timeout, left), attempts.stamp());
             if (timeout > FIRST_ATTEMPT_MS && !(await settlesBefore(answer, isGone))) return;
-            answers.set(replica, (await answer) as T);
+            answers.set(replica, (await answer) as Answer<Q>);
             return;
           } catch (error) {
             if (isUnknownQuestion(error)) {
@@ -291,23 +280,28 @@ export class Replicas {
   }
 
   /** Resolves to the answers of all other replicas with a lease, also of those that take one meanwhile. Every release must know the question. */
-  async askAll<T>(question: string, details: unknown): Promise<readonly T[]> {
+  async askAll<Q extends Question>(question: Q, details: Details<Q>): Promise<readonly Answer<Q>[]> {
     const asked = new Set<string>();
-    const all: T[] = [];
+    const all: Answer<Q>[] = [];
     for (;;) {
       await this.untilReturned();
       const unasked = this.others.filter((id) => !asked.has(id));
       if (unasked.length === 0) return all;
       for (const id of unasked) asked.add(id);
-      const { answers } = await this.callAll<T>(question, details, undefined, unasked);
+      const { answers } = await this.callAll(question, details, undefined, unasked);
       all.push(...answers.values());
     }
   }
 
   /** Asks one replica, once. Undefined: it did not answer, or its version does not know the question. */
-  async ask<T>(replica: string, question: string, details: unknown, timeoutMs: number): Promise<T | undefined> {
+  async ask<Q extends Question>(
+    replica: string,
+    question: Q,
+    details: Details<Q>,
+    timeoutMs: number,
+  ): Promise<Answer<Q> | undefined> {
     try {
-      return (await this.#rpc.call(replica, question, details, timeoutMs)) as T;
+      return (await this.#rpc.call(replica, question, details, timeoutMs)) as Answer<Q>;
     } catch (error) {
       if (!isUnanswered(error)) throw error;
       return undefined;
@@ -331,7 +325,7 @@ export class Replicas {
 
   /** Consumers of a stream queue on the other replicas; a lower bound, which is logged, if one does not answer. */
   async subscriptionsElsewhere(queue: string): Promise<number> {
-    const { answers, unresponsive } = await this.callAll<number>("consumers", { queue }, COUNT_TIMEOUT_MS);
+    const { answers, unresponsive } = await this.callAll("consumers", { queue }, COUNT_TIMEOUT_MS);
     if (unresponsive.length > 0)
       this.#log.warn(
         { queue: shownName(queue), unresponsive },

@@ -1,5 +1,5 @@
 /**
- * RPC between replicas: the port, and the types of all calls.
+ * RPC between replicas: the port, and the calls to the leader. `questions.ts` has the other calls.
  *
  * The operations of the leader, their names and fields are a format between versions: parameters and results are JSON.
  * Implemented by nats/peers/rpc.ts and nats/peers/replies.ts.

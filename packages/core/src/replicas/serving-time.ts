@@ -2,9 +2,8 @@
  * Measures the time in which this process was in touch with the bucket, by the monotonic clock. The time stops by itself unless it is
  * confirmed again and again, so an outage, an election or a pause of the process does not count even if nothing reports it.
  */
+import { CONFIRMED_FOR_MS } from "../ports/lease-times.ts";
 
-/** How long the time runs after a confirmation. A lease is renewed every second, and is held for longer than this. */
-const CONFIRMED_FOR_MS = 2_000;
 const MAX_SPANS = 64;
 
 interface Span {

@@ -2,19 +2,17 @@
 
 import type { Topology } from "@amqp/topology";
 import { sleep } from "@amqp/util";
+import { SILENT_PEER_TIMEOUT_MS } from "../ports/lease-times.ts";
 import type { Replicas } from "./replicas.ts";
-
-/** Longer than the interval between two renewals of a lease. */
-const ANSWER_TIMEOUT_MS = 1_500;
 
 /** Whether another gateway leaves a call unanswered, and renews its lease meanwhile. A dead gateway's lease only waits to expire. */
 export async function hasSilentPeer(topology: Topology, replicas: Replicas): Promise<boolean> {
   const revisionOf = (id: string): number => topology.replicas().get(id)?.revision ?? 0;
   const isSilent = async (id: string): Promise<boolean> => {
     const before = revisionOf(id);
-    const end = performance.now() + ANSWER_TIMEOUT_MS;
+    const end = performance.now() + SILENT_PEER_TIMEOUT_MS;
     // Every release answers this question from memory.
-    if ((await replicas.ask(id, "consuming", null, ANSWER_TIMEOUT_MS)) !== undefined) return false;
+    if ((await replicas.ask(id, "consuming", null, SILENT_PEER_TIMEOUT_MS)) !== undefined) return false;
     // Once NATS has closed the route, the call fails at once.
     await sleep(Math.max(0, end - performance.now()));
     return revisionOf(id) > before;

@@ -10,12 +10,10 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
 import { atMostUntil, Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
+import { PARENT_TIMEOUT_MS, TENANT_LEASE_TTL_MS } from "../ports/lease-times.ts";
 import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
 
-const TTL_MS = 300_000;
 const SWEEP_INTERVAL_MS = 1_000;
-/** How long taking a lease waits for a new parent. */
-const PARENT_TIMEOUT_MS = 2_000;
 
 export interface TenantLeasesOptions {
   /** The whole bucket, with its topology and this gateway's lease in it. */
@@ -90,7 +88,7 @@ export class TenantLeases {
       topology.revision < (own.lease?.revision ?? Number.POSITIVE_INFINITY) ||
       topology.tenantLeases().get(key)?.value.replica === value.replica;
     const options = {
-      ttl: TTL_MS,
+      ttl: TENANT_LEASE_TTL_MS,
       requires: () => parent.id === id && parent.held() && isStored(),
       lapsed: () => {
         forget();

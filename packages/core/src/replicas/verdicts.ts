@@ -7,12 +7,11 @@
  * A gateway in doubt loses its queues and deliveries to others, but may still return with its clients.
  */
 import type { Lifetime } from "@amqp/util";
+import { DEAD_AFTER_MS } from "../ports/lease-times.ts";
 import type { UseVerdicts, Verdict } from "../ports/verdict.ts";
 import type { LeaseWatch, Renewal } from "./lease-watch.ts";
 import type { Replicas } from "./replicas.ts";
 
-/** Leaves five of the guaranteed 15 seconds for the proof of the silence, and the deletion itself. */
-const DEAD_AFTER_MS = 10_000;
 const POLL_INTERVAL_MS = 100;
 
 /** Permits a deletion that depends on neither time nor absence: a client has asked for it, or has ended the object that it belongs to. */

@@ -2,11 +2,12 @@
 import process from "node:process";
 import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
+import { LEASE_TTL_MS } from "../ports/lease-times.ts";
 
 const CHECK_INTERVAL_MS = 250;
 const MIN_LOGGED_MS = 1_000;
 /** A pause of this length outlasts the usual lease. */
-const MIN_HARMFUL_MS = 3_000;
+const MIN_HARMFUL_MS: number = LEASE_TTL_MS;
 /** The takeovers after a lapse can make commands time out for this long. */
 const AFTERMATH_MS = 60_000;
 

@@ -5,6 +5,7 @@
 // grace period: a pause of a few seconds ends a lease, but not the locks and links of that gateway's clients.
 import { randomBytes } from "node:crypto";
 import type { Gateways, Log } from "@amqp/core/ports";
+import { DEPARTURE_RETENTION_MS, FAILOVER_TIMEOUT_MS } from "@amqp/core/ports";
 import { atMost } from "@amqp/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
 
@@ -119,9 +120,9 @@ const PROBE_AFTER_MS = 50;
 const MAX_GRACE_MS = 305_000;
 const LOSS_PRECISION_MS = 1_000;
 /** For so long after the end of its lease, a gateway is expected to return with its links. */
-export const RETURN_GRACE_MS = 60_000;
+export const RETURN_GRACE_MS: number = DEPARTURE_RETENTION_MS;
 /** For a client that fails over from a crashed gateway: waits until each gateway has answered or lost its lease. */
-export const UNTIL_LEASE_ENDS: Required<QuestionTerms> = { graceMs: 0, timeoutMs: 20_000 };
+export const UNTIL_LEASE_ENDS: Required<QuestionTerms> = { graceMs: 0, timeoutMs: FAILOVER_TIMEOUT_MS };
 
 export class Announcements {
   readonly #connection: NatsConnection;

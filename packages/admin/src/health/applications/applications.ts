@@ -1,6 +1,7 @@
 /** Judges the applications in the virtual hosts that this gateway leads. */
 import type { RunningBroker } from "@amqp/broker";
 import type { Inspector } from "@amqp/core/ports";
+import { SharedTopic } from "@amqp/core/ports";
 import { readMutes } from "../mutes.ts";
 import type { Finding, Periods } from "./finding.ts";
 import { type Consumed, Judge } from "./judge.ts";
@@ -8,7 +9,7 @@ import { Muting } from "./muting.ts";
 import { readSnapshot, type Snapshot } from "./snapshot.ts";
 import { toVerdicts, type Verdicts } from "./verdicts.ts";
 
-const CONSUMED_TOPIC = "consumed-queues";
+const CONSUMED_TOPIC: SharedTopic<Consumed> = new SharedTopic("consumed-queues");
 
 type Broker = Pick<RunningBroker, "inspectors" | "entities" | "serviceBus" | "deferredIn" | "manage">;
 type Opened = ReturnType<Broker["inspectors"]>[number];
@@ -52,7 +53,7 @@ export class Applications {
       const followed = this.#followed.get(vhost) ?? { consumed: [], findings: [] };
       this.#followed.set(vhost, followed);
       closed.delete(vhost);
-      inspector.share?.(CONSUMED_TOPIC, () => followed.judge?.consumed ?? []);
+      CONSUMED_TOPIC.share(inspector, () => followed.judge?.consumed ?? []);
       await (inspector.leads === true ? this.#lead(broker, opened, followed) : this.#follow(inspector, followed)).catch(
         () => undefined,
       );
@@ -82,7 +83,7 @@ export class Applications {
 
   async #follow(inspector: Inspector, followed: Followed): Promise<void> {
     this.#resign(followed);
-    const { items = [] } = (await inspector.shared?.<Consumed>(CONSUMED_TOPIC)) ?? {};
+    const { items = [] } = (await CONSUMED_TOPIC.read(inspector)) ?? {};
     if (items.length > 0) followed.consumed = items;
   }
 

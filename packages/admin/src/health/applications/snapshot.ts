@@ -12,9 +12,10 @@ import type {
   Inspector,
   PublishedKey,
 } from "@amqp/core/ports";
+import { SharedTopic } from "@amqp/core/ports";
 import { forEachConcurrently } from "@amqp/util";
 
-export const ENTITY_USES_TOPIC = "entity-uses";
+export const ENTITY_USES_TOPIC: SharedTopic<EntityUse> = new SharedTopic("entity-uses");
 const COUNT_CONCURRENCY = 8;
 
 export interface Entity extends EntityStatus {
@@ -92,7 +93,7 @@ export async function readSnapshot(
 async function readEntities(broker: Broker, inspector: Inspector): Promise<readonly Entity[]> {
   const entities = await broker.entities();
   if (entities.length === 0) return [];
-  const { items = [], missing = [] } = (await inspector.shared?.<EntityUse>(ENTITY_USES_TOPIC)) ?? {};
+  const { items = [], missing = [] } = (await ENTITY_USES_TOPIC.read(inspector)) ?? {};
   const uses = Map.groupBy(items, ({ path }) => path);
   const deferred = new Map<string, number>();
   await forEachConcurrently(entities, COUNT_CONCURRENCY, async ({ path, active }) => {

@@ -2,10 +2,10 @@
 
 import { uniqueId } from "@amqp/core";
 import type { Inspector } from "@amqp/core/ports";
-import { type ConnectionLimits, type Refusal, refuse, type TrafficCounts } from "@amqp/core/ports";
+import { type ConnectionLimits, type Refusal, refuse, SharedTopic, type TrafficCounts } from "@amqp/core/ports";
 import type { User } from "./user.ts";
 
-const TOPIC = "user-usage";
+const TOPIC: SharedTopic<SharedUse> = new SharedTopic("user-usage");
 /** Opening a channel cannot wait for the other gateways. It starts a new count if the latest is older than this. */
 const MAX_COUNT_AGE_MS = 1_000;
 
@@ -31,7 +31,7 @@ export class Usage {
   /** `inspector` is that of `/`, which every gateway has open. */
   constructor(inspector: Inspector) {
     this.#inspector = inspector;
-    inspector.share?.(TOPIC, () =>
+    TOPIC.share(inspector, () =>
       [...this.#open.keys()].map((user) => ({ source: this.#source, user, ...this.#here(user) })),
     );
   }
@@ -81,7 +81,7 @@ export class Usage {
 
   async #count(): Promise<void> {
     this.#countedAt = performance.now();
-    const all = await this.#inspector.shared?.<SharedUse>(TOPIC);
+    const all = await TOPIC.read(this.#inspector);
     this.#elsewhere = all?.items.filter(({ source }) => source !== this.#source) ?? [];
   }
 }
