@@ -92,6 +92,13 @@ groups:
           summary: "The stream {{ $labels.stream }} does not answer"
           description: "Most of its NATS servers are down, or cannot reach each other."
 
+      - alert: AmqpStreamUnwritable
+        expr: max by (job, namespace, stream) (amqp_trouble{kind="stream-unwritable"})
+        labels: { severity: critical }
+        annotations:
+          summary: "The stream {{ $labels.stream }} stores nothing since a write error"
+          description: "Remove the cause that amqp-gateway status names, and restart the stream's NATS server."
+
       - alert: AmqpNatsLinkBroken
         expr: max by (job, namespace, server) (amqp_trouble{kind="nats-link-broken"})
         labels: { severity: critical }

@@ -15,6 +15,7 @@ export { DISCARD_REASONS, discardToJson } from "./health/discard-json.ts";
 export { freeBytesIn, ofDisk } from "./health/disk.ts";
 export { MAX_PERIOD_SECONDS } from "./health/mutable.ts";
 export { clearMute, MuteError, type MuteTarget, muteToJson, readMutes, setMute } from "./health/mutes.ts";
+export { findWriteErrors } from "./health/write-errors.ts";
 export { entityToJson, sessionToJson, toRestMessage } from "./http/servicebus/json.ts";
 export { withExactTables } from "./input/exact-tables.ts";
 export { only, parse, text } from "./input/fields.ts";

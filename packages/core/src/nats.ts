@@ -32,5 +32,6 @@ export {
 } from "./nats/provision/specs.ts";
 export { readStorage, type StoredStream, type StreamReplica } from "./nats/provision/storage-report.ts";
 export { moveStreamLeaders } from "./nats/provision/stream-leaders.ts";
+export { readWriteErrors } from "./nats/provision/write-errors.ts";
 export { queueOfSubject } from "./nats/side/specs.ts";
 export { WatchedStream } from "./nats/watched-stream.ts";

@@ -9,6 +9,7 @@ export { onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,
   isBatchTemporary,
+  isGone,
   isJetStreamFailure,
   isRejection,
   isUnanswered,

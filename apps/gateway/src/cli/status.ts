@@ -1,10 +1,10 @@
 /** `amqp-gateway status`: what is wrong with a running broker now, and what to do about it. */
 import { type Health, ofServers, readHealth, type Trouble, unready } from "@amqp/admin";
-import { freeBytesIn, ofDisk } from "@amqp/admin/commands";
-import { size } from "@amqp/util";
+import { findWriteErrors, freeBytesIn, ofDisk } from "@amqp/admin/commands";
+import { size, within } from "@amqp/util";
 import { probeServers } from "../nats/reachability.ts";
 import { escapeLine, print, printJson } from "./output.ts";
-import { Interrupted, type Place, placesOf, visit } from "./visit.ts";
+import { Interrupted, type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** The exit codes are those of a Nagios plugin. */
 const STATES = ["ok", "warning", "critical"] as const;
@@ -37,12 +37,19 @@ async function read(place: Place): Promise<Health> {
   const down = servers === undefined ? [] : ofServers(servers);
   if (servers?.isLost === true)
     return failed([...down, ...unready(["too few NATS servers can be reached to serve clients"])]);
+  // The troubles say what the warnings about NATS would repeat.
+  const quiet: Place = { ...place, logLevel: place.logLevel === "warn" ? "error" : place.logLevel };
   try {
-    // The troubles say what the warnings about NATS would repeat.
-    return await visit({ ...place, logLevel: place.logLevel === "warn" ? "error" : place.logLevel }, readHealth);
+    return await visit(quiet, readHealth);
   } catch (error) {
     if (error instanceof Interrupted || !(error instanceof Error)) throw error;
-    return failed([...down, ...ofDisk(await freeBytesIn(place.dataDir)), ...unready([error.message])]);
+    const finding = withNats(quiet, (connections) => findWriteErrors(connections, place, place.nats.domain));
+    const unwritable =
+      (await within(
+        PROBE_TIMEOUT_MS,
+        finding.catch(() => undefined),
+      )) ?? [];
+    return failed([...down, ...unwritable, ...ofDisk(await freeBytesIn(place.dataDir)), ...unready([error.message])]);
   }
 }
 

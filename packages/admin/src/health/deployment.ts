@@ -7,6 +7,7 @@ import { SHOVEL_TOPIC, type ShovelStatus } from "../shovels/store.ts";
 import { readLargest } from "./largest.ts";
 import { isOfStorage, withStorageCauses } from "./storage-causes.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
+import { ofWriteErrors } from "./write-errors.ts";
 
 export const HEALTH_TOPIC: SharedTopic<ProcessHealth> = new SharedTopic("health");
 /** The number of replicated queues that a small cluster carries. */
@@ -45,7 +46,7 @@ export interface Health {
   readonly troubles: readonly Trouble[];
 }
 
-type Broker = Pick<RunningBroker, "inspectors" | "storage" | "problems">;
+type Broker = Pick<RunningBroker, "inspectors" | "storage" | "problems" | "writeErrors">;
 
 /** The troubles of the deployment and of all its processes. */
 export async function readHealth(broker: Broker): Promise<Health> {
@@ -83,6 +84,7 @@ export async function readDeployment(
     ...(streams === undefined
       ? unready(["JetStream does not list its streams"])
       : [...ofCopies(streams), ...ofStorage(streams.map((stream) => processes.reduce(withLimitsOf, stream)))]),
+    ...ofWriteErrors(streams ?? [], await broker.writeErrors?.(account, streams ?? [])),
     ...ofSingleCopies(streams ?? [], processes),
     ...ofGateways(gateways, processes),
     ...(shovels?.items ?? []).flatMap(ofShovel),

@@ -31,6 +31,11 @@ const KINDS = {
     "Stream unavailable",
     "start the NATS servers that are down, or repair the network between them",
   ],
+  "stream-unwritable": [
+    "critical",
+    "Stream stores nothing",
+    "remove the cause of the error, and restart that NATS server; the gateway restarts an embedded server by itself",
+  ],
   "storage-full": ["critical", "Storage full", STORAGE_REMEDY],
   "disk-sync-failing": ["critical", "Disk sync failing", "repair the disk, mount it again, and restart the gateway"],
   "queue-stalled": [

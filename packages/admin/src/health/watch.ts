@@ -39,6 +39,7 @@ const OUTAGE_POLL_MS = 200;
 /** The other findings of a reading during an outage are only its consequences. */
 const KINDS_IN_OUTAGE: readonly Trouble["kind"][] = [
   "stream-unavailable",
+  "stream-unwritable",
   "copies-missing",
   "storage-full",
   "storage-low",

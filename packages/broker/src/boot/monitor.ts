@@ -3,7 +3,7 @@
  */
 
 import { discardTotals, type LocalVirtualHost, queueChurn } from "@amqp/core";
-import { queueOfSubject, type StoredStream } from "@amqp/core/nats";
+import { queueOfSubject, readWriteErrors, type StoredStream } from "@amqp/core/nats";
 import {
   type Alarm,
   type DiscardTotal,
@@ -254,6 +254,12 @@ export class Monitor {
         return { ...stream, ...(isLower && { maxBytes, limitedBy: "stream" as const }), account, heldBy };
       }),
     );
+  }
+
+  /** See `RunningBroker.writeErrors`. */
+  async writeErrors(account: string, streams: readonly StreamStorage[]): Promise<ReadonlyMap<string, string>> {
+    const deployment = this.#monitored.deployments.get(account);
+    return deployment === undefined ? new Map() : await readWriteErrors(deployment.requests, streams);
   }
 
   /** See `RunningBroker.entities`. */

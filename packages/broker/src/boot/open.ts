@@ -97,6 +97,8 @@ export interface RunningBroker extends BrokerManagement {
   streams(): Promise<readonly StreamStatus[]>;
   /** Every stream of the deployment with its replicas. `account` is `/`, or one of the NATS accounts that it serves. */
   storage(account: string): Promise<readonly StreamStorage[]>;
+  /** Finds the streams of {@link storage} that store nothing since a write error. Resolves to NATS's error for each, by name. */
+  writeErrors?(account: string, streams: readonly StreamStorage[]): Promise<ReadonlyMap<string, string>>;
   /**
    * The Azure Service Bus entities with their message counts, if this gateway leads the virtual host `/`: all gateways together
    * report each entity once. Rejects as {@link streams}.
@@ -378,6 +380,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
     },
     streams: () => monitor.streams(),
     storage: (account) => monitor.storage(account),
+    writeErrors: (account, streams) => monitor.writeErrors(account, streams),
     entities: () => monitor.entities(),
     entityUses: () => serviceBus?.streams.flatMap((stream) => stream.uses()) ?? [],
     deferredIn: async (path) =>

@@ -19,6 +19,7 @@ import { type Claim, claimFolder, serverNameOf } from "./claim.ts";
 import { authorization, connectEmbedded } from "./logins.ts";
 import { NeverReady, type Serving, serveNats } from "./process.ts";
 import { stopServer } from "./stop.ts";
+import { acceptsWrites, DISK_FULL, restartDelayMs } from "./write-errors.ts";
 
 /**
  * When the store is synced to disk. `confirm`: by the gateway, before it confirms a persistent message. `always`: by nats-server, at
@@ -60,8 +61,6 @@ const DURABILITY: Readonly<Record<SyncMode, string>> = {
 };
 /** A run of this length resets the restart backoff. */
 const STABLE_RUN_MS = 30_000;
-/** After a full disk, the server is restarted once it has room to rewrite a block of its store. */
-const RESTART_FREE_BYTES = 8 * 1024 * 1024;
 const DISK_POLL_MS = 250;
 /** The server's own limit is this multiple of the disk, which may compress or be enlarged while it runs. */
 const DISK_GROWTH_FACTOR = 100;
@@ -73,6 +72,7 @@ export class EmbeddedServer {
   readonly #store: SyncedStore;
   readonly #stopping = new AbortController();
   #serving: Serving;
+  #writeErrorDelayMs: number = 0;
   #stopped: Promise<void> | undefined;
   readonly #supervising: Promise<void>;
 
@@ -171,7 +171,7 @@ export class EmbeddedServer {
     let delay = 0;
     let since = performance.now();
     for (;;) {
-      void this.#restartAfterFullDisk(this.#serving);
+      void this.#restartAfterWriteError(this.#serving);
       const { how } = await this.#serving.ended;
       if (signal.aborted) return;
       delay = performance.now() - since > STABLE_RUN_MS || delay === 0 ? first : Math.min(delay * 2, first * 50);
@@ -188,20 +188,23 @@ export class EmbeddedServer {
     }
   }
 
-  /** Ends that run once its full disk has room again, so that it can still write its state. */
-  async #restartAfterFullDisk(serving: Serving): Promise<void> {
+  /** Ends that run after a write error, once the backoff is over and the disk accepts writes. */
+  async #restartAfterWriteError(serving: Serving): Promise<void> {
     const { log, dataDir } = this.#options;
-    await serving.diskFull;
-    log.error(`the disk of ${dataDir} is full: the embedded nats-server is restarted as soon as there is room`);
-    let free = 0;
-    while (free < RESTART_FREE_BYTES) {
-      await sleep(DISK_POLL_MS, undefined, { ref: false });
-      if (this.#stopping.signal.aborted || this.#serving !== serving) return;
-      free = await diskSpace(dataDir).then(
-        ({ freeBytes }) => freeBytes,
-        () => 0,
-      );
-    }
+    const startedAt = performance.now();
+    const cause = await serving.writeError;
+    const delay = restartDelayMs(this.#writeErrorDelayMs, performance.now() - startedAt);
+    this.#writeErrorDelayMs = delay;
+    log.error(
+      { delay, cause },
+      DISK_FULL.test(cause)
+        ? `the disk of ${dataDir} is full: the embedded nats-server is restarted as soon as there is room`
+        : `a stream stores nothing after a write error: the embedded nats-server is restarted once ${dataDir} accepts writes`,
+    );
+    const isCurrent = (): boolean => !this.#stopping.signal.aborted && this.#serving === serving;
+    await sleep(delay, undefined, { ref: false });
+    while (isCurrent() && !(await acceptsWrites(dataDir))) await sleep(DISK_POLL_MS, undefined, { ref: false });
+    if (!isCurrent()) return;
     await stopServer(serving.signal, serving.ended, dataDir, log);
   }
 

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { memoryLimit } from "@amqp/util";
 import type { Logger } from "pino";
 import { signalServer } from "./stop.ts";
+import { DISK_FULL, isWriteError } from "./write-errors.ts";
 
 /** How a run ended. */
 export interface Ended {
@@ -25,8 +26,8 @@ export interface Serving {
   readonly pid: number;
   readonly port: number;
   readonly ended: Promise<Ended>;
-  /** Resolves when a write found the disk full. The server then refuses writes to that stream until it is restarted. */
-  readonly diskFull: Promise<void>;
+  /** Resolves to the first line of its log that reports a failed write. */
+  readonly writeError: Promise<string>;
   signal(name: NodeJS.Signals): void;
 }
 
@@ -47,7 +48,6 @@ export class NeverReady extends Error {
   }
 }
 
-const DISK_FULL = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
 /** A warning about the gateway's own setting, on which users cannot act. */
 const LARGE_PAYLOAD = /^Maximum payloads over /;
 /** Windows can only terminate the server, which therefore rebuilds its indexes at every start. */
@@ -96,9 +96,15 @@ export async function serveNats(
     stdio: ["ignore", "ignore", "pipe", claim?.serverLock ?? "ignore"],
   });
   const complaints: string[] = [];
-  const { promise: diskFull, resolve: onDiskFull } = Promise.withResolvers<void>();
+  const { promise: writeError, resolve } = Promise.withResolvers<string>();
+  let isStarting = true;
+  const onWriteError = (text: string): void => {
+    resolve(text);
+    // A start on a full disk can skip streams, or never write the ports file.
+    if (isStarting && DISK_FULL.test(text)) signal("SIGKILL");
+  };
   let deadline = Number.POSITIVE_INFINITY;
-  listen(child, log, complaints, () => (deadline = performance.now() + PORTS_FILE_TIMEOUT_MS), onDiskFull);
+  listen(child, log, complaints, () => (deadline = performance.now() + PORTS_FILE_TIMEOUT_MS), onWriteError);
   let isOver = false;
   const ended = endOf(child, complaints).finally(() => (isOver = true));
   if (child.pid === undefined) throw new NeverReady(await ended);
@@ -106,9 +112,6 @@ export async function serveNats(
   const signal = (name: NodeJS.Signals): void => {
     if (!isOver) signalServer(pid, name);
   };
-  // A start on a full disk can skip streams, or never write the ports file.
-  let isStarting = true;
-  void diskFull.then(() => isStarting && signal("SIGKILL"));
   try {
     claim?.remember(pid);
     let port = portServedFrom(portsFolder);
@@ -128,7 +131,7 @@ export async function serveNats(
       claim?.remember(pid);
     }
     isStarting = false;
-    return { pid, port, ended, diskFull, signal };
+    return { pid, port, ended, writeError, signal };
   } catch (error) {
     signal("SIGKILL");
     throw error;
@@ -140,7 +143,7 @@ function listen(
   log: Logger,
   complaints: string[],
   isReady: () => void,
-  onDiskFull: () => void,
+  onWriteError: (text: string) => void,
 ): void {
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
@@ -152,7 +155,7 @@ function listen(
       return;
     }
     log.warn({ from: "nats-server" }, text);
-    if (DISK_FULL.test(text)) onDiskFull();
+    if (isWriteError(text)) onWriteError(text);
     complaints.push(text);
     if (complaints.length > MAX_ERROR_LINES) complaints.shift();
   });
