@@ -5,11 +5,10 @@
 
 export { BootError } from "@amqp/util";
 export { bootRequests, retryUnanswered, toBootError } from "./api/boot.ts";
-export { onElection, untilCreated } from "./api/cluster.ts";
+export { moveLeaderOff, onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,
   isBatchTemporary,
-  isGone,
   isJetStreamFailure,
   isRejection,
   isUnanswered,
@@ -61,4 +60,5 @@ export { type ArchivedMessage, type MessageRun, Snapshots, type StreamDescriptio
 export { fullSpaces, RECORD_BYTES, StreamSpace } from "./stream/space.ts";
 export { Stream, type StreamOptions } from "./stream/stream.ts";
 export { SUBJECT_LIMIT, SubjectBudget } from "./stream/subjects.ts";
+export { readWriteError } from "./stream/write-error.ts";
 export { StreamWriter } from "./stream/writer.ts";

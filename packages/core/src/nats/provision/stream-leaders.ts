@@ -3,7 +3,7 @@
  * and deposes it every few seconds, until a third server happens to win the election.
  */
 
-import type { Deployment, Requests, StreamInfo } from "@amqp/jetstream/internal";
+import { type Deployment, moveLeaderOff, type Requests, type StreamInfo } from "@amqp/jetstream/internal";
 import { deploymentStreams } from "./deployment-streams.ts";
 import { serviceBusStream } from "./specs.ts";
 
@@ -13,13 +13,7 @@ export async function moveStreamLeaders(
   deployment: Deployment,
   ends: readonly string[],
 ): Promise<void> {
-  const move = async (stream: string, listed?: StreamInfo): Promise<void> => {
-    const { cluster } = listed ?? (await requests.read<StreamInfo>(`STREAM.INFO.${stream}`));
-    if (!ends.includes(cluster?.leader ?? "")) return;
-    const heard = (cluster?.replicas ?? []).filter(({ active }) => active > 0).sort((a, b) => a.active - b.active);
-    const preferred = heard.find(({ name = "" }) => !ends.includes(name))?.name;
-    if (preferred !== undefined) await requests.write(`STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred } });
-  };
+  const move = (stream: string, listed?: StreamInfo): Promise<void> => moveLeaderOff(requests, stream, ends, listed);
   // The shared streams do not wait for the list, which NATS may be unable to give.
   const shared = [deployment.stream, `KV_${deployment.bucket}`, serviceBusStream(deployment.stream)];
   const others = deploymentStreams(requests, deployment).then((listed) =>
