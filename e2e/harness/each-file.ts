@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeEach } from "vitest";
 import { keepErrorListener } from "../../packages/jetstream/src/connection/late-errors.ts";
 import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
+import { checkFakes } from "./fake.ts";
 import { takeLastError } from "./gateway.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
@@ -37,6 +38,7 @@ afterEach(async ({ task }) => {
     console.log(`FAILURE in ${task.file.name} followed this error of a gateway:\n${logged}`);
   await endTest();
   checkAssertions();
+  checkFakes();
 });
 // biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern for the fixtures
 afterAll(async ({}, file) => {
@@ -50,5 +52,6 @@ afterAll(async ({}, file) => {
   Object.assign(process.env, environment);
   const imbalance = (await closeBooks()) ?? leftBehind;
   checkAssertions();
+  checkFakes();
   if (imbalance !== undefined) throw new Error(imbalance);
 });
