@@ -1,7 +1,9 @@
 // What the log has and a cursor has not heard of: what is waited for, how long, and how it is looked for.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { ConsumerLag } from "../src/storage/consumer-lag.ts";
 import { anyWithin, type Segment } from "../src/storage/stream-search.ts";
@@ -9,7 +11,7 @@ import { anyWithin, type Segment } from "../src/storage/stream-search.ts";
 /** A log that ends at `last`, and whose every look is written down. */
 function log(last: number): { readonly js: JetStream; readonly looks: (number | undefined)[] } {
   return {
-    js: { lastSequence: async () => last, outageTimeoutMs: 30_000 } as Partial<JetStream> as JetStream,
+    js: fake<JetStream>({ lastSequence: async () => last, outageTimeoutMs: 30_000 }),
     looks: [],
   };
 }
@@ -85,13 +87,13 @@ describe("a look into the log", () => {
   function lookedInto(subjects: ReadonlyMap<number, string>): { readonly js: JetStream; asked: number } {
     const log = {
       asked: 0,
-      js: {
+      js: fake<JetStream>({
         lastSequence: async () => Math.max(0, ...subjects.keys()),
         nextAbove: async (filter: string, above: number) => {
           log.asked++;
           return [...subjects].find(([sequence, subject]) => sequence > above && subject === filter)?.[0];
         },
-      } as Partial<JetStream> as JetStream,
+      }),
     };
     return log;
   }

@@ -1,9 +1,10 @@
 /** When the doors are closed, and when they are opened again. */
+
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { quietLog } from "../../../e2e/harness/fake.ts";
 import { Health } from "../src/host/health.ts";
 
 const TIMEOUT = 50;
-const quiet = (): void => undefined;
 const pass = (milliseconds: number): Promise<unknown> => vi.advanceTimersByTimeAsync(milliseconds);
 let told: string[];
 let health: Health;
@@ -11,7 +12,7 @@ let health: Health;
 beforeEach(() => {
   vi.useFakeTimers();
   told = [];
-  health = new Health({ debug: quiet, info: quiet, warn: quiet, error: quiet }, TIMEOUT);
+  health = new Health(quietLog, TIMEOUT);
   health.join({
     blocked: (reason) => told.push(reason === undefined ? "unblocked" : `blocked: ${reason}`),
     writable: () => told.push("room"),

@@ -231,7 +231,8 @@ describe("bindings are intervals", () => {
     expect(await unbind("never")).toBeUndefined();
     const list = ["a", "#.a", "b"].map((key) => ({ queue: "q", exchange: "x", key, arguments: "" }));
     expect(await broker.bind(session, list)).toMatchObject({ done: 1, refusal: { code: 540 } });
-    expect(broker.routable(broker.route("x", "b") as never)).toBe(false);
+    const route = broker.route("x", "b");
+    expect(route.kind === "route" ? broker.routable(route) : route).toBe(false);
   });
 });
 

@@ -1,7 +1,9 @@
 /** An attempt to open a broker that fails leaves nothing to the next one on the same ground. */
+
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { quietLog } from "../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
@@ -11,7 +13,7 @@ import { NatsRpc } from "../src/nats/peers/rpc.ts";
 import { silentCodec } from "./codec.ts";
 
 const quiet = (): void => undefined;
-const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+const log = quietLog;
 let server: NatsServer;
 
 beforeAll(async () => {

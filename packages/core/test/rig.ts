@@ -1,6 +1,8 @@
 /** A real NATS server and a broker on it, for tests of the verbs; several brokers in turn on one NATS server. */
+
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { checkLogged } from "../../../e2e/harness/fake.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import type { Log } from "../src/logger.ts";
@@ -17,6 +19,7 @@ import type { Keep } from "../src/retention/trim-pace.ts";
 import { silentCodec } from "./codec.ts";
 
 const line = (level: string) => (fields: object, text: string) => {
+  checkLogged(fields, text);
   if (process.env.AMQP_TEST_LOG !== undefined) console.log(level, text, fields);
 };
 const silent: Log = { debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") };

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { fake, real } from "../../../e2e/harness/fake.ts";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { countByConsumers } from "../src/storage/stream-count.ts";
 
@@ -9,11 +10,11 @@ const FILTERS = [[], ["a"], ["a", "b"]];
 function streamOf(subjects: readonly string[]) {
   const calls = { counts: 0, listed: 0, listedByFilters: 0 };
   const stream = {
-    count: async (filters: string[], above: number) => {
+    count: async (filters: readonly string[], above: number | Date) => {
       calls.counts++;
-      return subjects.filter((subject, sequence) => sequence > above && filters.includes(subject)).length;
+      return subjects.filter((subject, sequence) => sequence > Number(above) && filters.includes(subject)).length;
     },
-    list: async (filters: string[], above: number, count: number) => {
+    list: async (filters: readonly string[], above: number, count: number) => {
       const isAll = filters.includes(">");
       const listed = subjects
         .map((subject, sequence) => ({ subject, sequence }))
@@ -29,7 +30,7 @@ function streamOf(subjects: readonly string[]) {
       return subjects[sequence] === undefined ? undefined : sequence;
     },
   };
-  return { calls, stream: stream as unknown as JetStream };
+  return { calls, stream: fake<JetStream>(real(stream)) };
 }
 
 const segmentsOf = (filters: readonly string[][]) =>

@@ -1,6 +1,8 @@
 // The leader deletes a queue or a consumer only on proof, and flags the messages that a restored consumer repeats.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Cleanup } from "../../src/leader/cleanup.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
@@ -11,12 +13,12 @@ import { Queues } from "../../src/leader/queues.ts";
 import { Repair } from "../../src/leader/repair.ts";
 import { createStream, deleteOrphanStreams } from "../../src/leader/stream-queues.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
-import { type Leader, leader, PROOF, QUEUE } from "./context.ts";
+import { extend, type Leader, leader, PROOF, QUEUE } from "./context.ts";
 
 function queuesOf(context: Leader): Queues {
-  const lifecycle = Reflect.construct(QueueLifecycle, [context, { forget: vi.fn() }]);
+  const lifecycle = new QueueLifecycle(fake(context), fake({ forget: vi.fn() }), fake({}), fake({}));
   const subscriptions = { has: vi.fn(), remove: vi.fn(), removeQueue: vi.fn() };
-  return Reflect.construct(Queues, [context, lifecycle, {}, subscriptions]);
+  return new Queues(fake(context), lifecycle, fake({}), fake(subscriptions), fake({}));
 }
 
 describe("a client's deletion of a queue", () => {
@@ -57,7 +59,7 @@ describe("a client's deletion of a queue", () => {
     const [context, client] = [leader(), new AbortController()];
     arrange(context, client);
     const answer = await queuesOf(context)
-      .delete({} as never, "q", options as never, client.signal)
+      .delete(fake({ connection: "" }), "q", { ifEmpty: false, ifUnused: false, ...options }, client.signal)
       .then((result) => ("name" in result ? result.name : "deleted"), String);
     expect(answer).toMatch(expected);
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(answer === "deleted");
@@ -65,21 +67,16 @@ describe("a client's deletion of a queue", () => {
 });
 
 describe("the broker's deletion of a queue", () => {
-  const owned = { exclusive: { connection: "owner" } };
+  const owned = { exclusive: { connection: "owner", replica: "" } };
   const consumed = { autoDelete: true, consumed: true };
 
   it.for<[string, boolean, object, (queues: Queues) => Promise<void>]>([
     ["its owner has left", true, owned, (queues) => queues.deleteOwned("owner", ["q"])],
     ["a former owner of its name has left", false, owned, (queues) => queues.deleteOwned("former", ["q"])],
-    ["it has expired", true, {}, (queues) => queues.expire(QUEUE as never, () => PROOF as never)],
-    ["its predecessor has expired", false, { id: 2 }, (queues) => queues.expire(QUEUE as never, () => PROOF as never)],
-    ["it was used during its expiry", false, {}, (queues) => queues.expire(QUEUE as never, () => undefined)],
-    [
-      "the verdict has lapsed",
-      false,
-      {},
-      (queues) => queues.expire(QUEUE as never, () => ({ holds: () => false }) as never),
-    ],
+    ["it has expired", true, {}, (queues) => queues.expire(fake(QUEUE), () => PROOF)],
+    ["its predecessor has expired", false, { id: 2 }, (queues) => queues.expire(fake(QUEUE), () => PROOF)],
+    ["it was used during its expiry", false, {}, (queues) => queues.expire(fake(QUEUE), () => undefined)],
+    ["the verdict has lapsed", false, {}, (queues) => queues.expire(fake(QUEUE), () => fake({ holds: () => false }))],
     ["its last consumer has left", true, consumed, (queues) => queues.unsubscribe("gateway", "q", 1)],
     [
       "its predecessor's consumer has left",
@@ -107,8 +104,15 @@ it.for([
     const context = leader();
     context.topology.queue.mockReturnValue(undefined);
     context.topology.wasDeleted.mockResolvedValue(wasDeleted);
-    context.jetstream.consumerState.mockResolvedValue({ queueId: 1, ackPending: 1, ...state });
-    Reflect.construct(Cleanup, [context]).schedule("q");
+    context.jetstream.consumerState.mockResolvedValue({
+      queueId: 1,
+      ackPending: 1,
+      isInMemory: undefined,
+      pending: 0,
+      isDurable: undefined,
+      ...state,
+    });
+    new Cleanup(fake(context), fake({}), fake({}), fake({}), fake({}), vi.fn()).schedule("q");
     context.lifetime.after.mock.lastCall?.[1]();
     await nextTurn();
     expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(Number(isDeleted));
@@ -121,11 +125,11 @@ describe("a restored consumer", () => {
     let start = {};
     const create = async (_: object, made: object) => {
       start = { ...made, ...context.queue };
-      return { made };
+      return { made, server: undefined };
     };
     const filters = { announceExtension: vi.fn(), forget: vi.fn(), create };
-    await new ConsumerRestorer(context as never, filters as never, { takes: vi.fn() } as never).restore(
-      context.queue as never,
+    await new ConsumerRestorer(fake(context), fake(filters), fake({ takes: vi.fn() })).restore(
+      fake(context.queue),
       damage,
     );
     return start;
@@ -164,7 +168,7 @@ it.for([false, true])(
     const context = leader();
     context.replicas.owns.mockReturnValueOnce(false).mockReturnValue(hasReturned);
     const queues = { flagRedelivered: vi.fn(), deleteAbandoned: vi.fn() };
-    await new DeadReplicas(context as never, queues as never).expired("gateway", /* isReleased */ false);
+    await new DeadReplicas(fake(context), fake(queues)).expired("gateway", /* isReleased */ false);
     expect(queues.flagRedelivered.mock.calls).toEqual(hasReturned ? [] : [[QUEUE, 20]]);
     expect(queues.deleteAbandoned).toHaveBeenCalledTimes(hasReturned ? 0 : 1);
   },
@@ -187,7 +191,7 @@ it.for([
       return wasUsed;
     },
   };
-  await deleteOrphanStreams({ ...context, jetstream: { sideStreams } } as never, new Set(declaring));
+  await deleteOrphanStreams(fake({ ...context, jetstream: { sideStreams } }), new Set(declaring));
   expect(sideStreams.delete).toHaveBeenCalledTimes(Number(isDeleted));
 });
 
@@ -201,8 +205,8 @@ it.for([
     const context = leader();
     context.jetstream.consumerState.mockResolvedValue({ queueId });
     context.topology.wasDeleted.mockResolvedValue(wasDeleted);
-    Object.assign(context.jetstream, { sideStreams: { ofQueue: () => ({ provision: vi.fn() }) } });
-    await createStream(context as never, QUEUE);
+    extend(context, "jetstream", { sideStreams: { ofQueue: () => ({ provision: vi.fn() }) } });
+    await createStream(fake(context), fake(QUEUE));
     expect(context.jetstream.deleteConsumer).toHaveBeenCalledTimes(Number(isDeleted));
   },
 );
@@ -211,7 +215,7 @@ it.for<[string, boolean, (expiry: Expiry) => void]>([
   ["nothing happens", true, () => undefined],
   ["it is used", false, (expiry) => expiry.used("q")],
   ["a gateway ends", false, (expiry) => expiry.gatewayEnded()],
-  ["its x-expires is removed", false, (expiry) => expiry.queueChanged("q", QUEUE as never)],
+  ["its x-expires is removed", false, (expiry) => expiry.queueChanged("q", fake(QUEUE))],
 ])("a queue whose expiry has begun is deleted if %s: %s", ([, isDeleted, interfere]) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -221,7 +225,7 @@ it.for<[string, boolean, (expiry: Expiry) => void]>([
     verdicts: { idle: () => PROOF },
   };
   const remove = vi.fn().mockResolvedValue(undefined);
-  const expiry = new Expiry(context as never, new Set() as never, {} as never, remove);
+  const expiry = new Expiry(fake(context), fake({ has: () => false }), fake({}), remove);
   expiry.begin();
   vi.advanceTimersByTime(2);
   context.lifetime.every.mock.lastCall?.[1]();
@@ -236,24 +240,24 @@ describe("the repair", () => {
     const restore = vi.fn();
     return {
       restore,
-      repair: new Repair(context as never, { forget: vi.fn() } as never, { restore } as never, {} as never),
+      repair: new Repair(fake(context), fake({ forget: vi.fn() }), fake({ restore }), fake({})),
     };
   }
 
   it.for([
     [MISSING, undefined],
-    ["belonged to an earlier queue", { queueId: 2 }],
-    ["was ahead of the stream", { queueId: 1, delivered: 21 }],
+    ["belonged to an earlier queue", { queueId: 2, delivered: 0, deliveredSequence: 0, startsAbove: undefined }],
+    ["was ahead of the stream", { queueId: 1, delivered: 21, deliveredSequence: 0, startsAbove: undefined }],
   ] as const)("restores a consumer that %s", async ([damage, state]) => {
     const { repair, restore } = repairOf(leader());
-    await repair.consumerLocked(QUEUE as never, state as never);
+    await repair.consumerLocked(fake(QUEUE), fake(state));
     expect(restore).toHaveBeenCalledWith(QUEUE, damage);
   });
 
   it.for([{}, { reader: "" }])("leaves a NATS application's consumer alone for a queue with %j", async (fields) => {
     const context = leader(fields);
     const { repair, restore } = repairOf(context);
-    await Promise.allSettled([repair.consumerLocked(context.queue as never, { queueId: 0 } as never)]);
+    await Promise.allSettled([repair.consumerLocked(fake(context.queue), fake({ queueId: 0 }))]);
     for (const change of [restore, context.jetstream.deleteConsumer]) expect(change).not.toHaveBeenCalled();
   });
 
@@ -274,9 +278,10 @@ describe("the repair", () => {
   ] as const)("rewinds %j to the stream's end, so that it covers no new message", async ([fields, rewound]) => {
     const context = leader(fields);
     const handovers = [{ levels: [["q", 1, 30]], deaths: [[20], [21]] }];
-    const { writeFleet } = Object.assign(context.topology, {
-      fleet: () => ({ suspect: 30, handovers }),
-      writeFleet: vi.fn(),
+    const writeFleet = vi.fn();
+    extend(context, "topology", {
+      fleet: () => ({ suspect: 30, handovers, unbounded: undefined, revision: 0 }),
+      writeFleet,
     });
     await repairOf(context).repair.records();
     expect(context.queue).toMatchObject({ ...rewound, suspect: 20 });
@@ -298,10 +303,10 @@ it.for([
       ...leader({ epoch: "own" }),
       localQueues: { checkpoint: async () => ({ seenUpTo: 9, isCaughtUp }) },
     };
-    Object.assign(context.replicas, { wantReader: () => false });
+    extend(context, "replicas", { wantReader: () => false });
     const memoryConsumers = { takes: () => false, wantsCheckpoints: () => false };
     const repair = { stateOf: vi.fn(), restoreFilters: async () => isRepaired };
-    new Conversion(context as never, memoryConsumers as never, {} as never, repair as never).start();
+    new Conversion(fake(context), fake(memoryConsumers), fake({}), fake(repair)).start();
     await context.lifetime.every.mock.lastCall?.[1]();
     expect(context.queue).toMatchObject({ ...record, isConverting: record.epoch && true });
   },

@@ -1,7 +1,9 @@
 // A conversion deletes a consumer only after a checkpoint has its state.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
-import { leader } from "./context.ts";
+import { extend, leader } from "./context.ts";
 
 const reader = { epoch: "e", reader: "e" };
 
@@ -35,26 +37,29 @@ it.for<[object, string, boolean]>([
   const step = (name: string) => async () => {
     if (steps.push(name) === scene.fails) throw new Error("away");
   };
-  const context = { ...leader(scene.queue), localQueues: { checkpoint: step("checkpoint") } };
+  const context = {
+    ...leader(scene.queue),
+    localQueues: { checkpoint: () => step("checkpoint")().then(() => ({ seenUpTo: 0, isCaughtUp: true })) },
+  };
   context.election.isLeader = scene.isLeader;
-  Object.assign(context.replicas, {
+  extend(context, "replicas", {
     wantReader: () => scene.wantsReader,
     isVisiting: scene.isVisiting,
     barrier: step("barrier"),
   });
   const yes = vi.fn(() => true);
   const repair = {
-    stateOf: async () => scene,
+    stateOf: async () => ({ queueId: scene.queueId, isInMemory: undefined }),
     restoreFilters: async () => scene.isDamaged,
     consumerLocked: step("delete"),
   };
-  Reflect.construct(Conversion, [
-    context,
-    { takes: yes, wantsCheckpoints: yes, mayWatch: yes },
-    { rebuild: step("rebuild") },
-    repair,
-  ]).start();
+  new Conversion(
+    fake(context),
+    fake({ takes: yes, wantsCheckpoints: yes, mayWatch: async () => true }),
+    fake({ rebuild: step("rebuild") }),
+    fake(repair),
+  ).start();
   await context.lifetime.every.mock.lastCall?.[1]();
   expect(steps.join(" ")).toBe(expected);
-  expect(Reflect.get(context.queue, "reader") !== undefined).toBe(usesReader);
+  expect(context.queue.reader !== undefined).toBe(usesReader);
 });

@@ -1,26 +1,49 @@
 // Which consumers count as damaged, and where their replacements start.
-import { describe, expect, it, vi } from "vitest";
+
+import type { Queue } from "@amqp/topology";
+import { assert, describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { ConsumerRestorer, flagRedelivered, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
 import { MAX_PLACEMENTS } from "../../src/leader/memory-consumers.ts";
 import { Repair } from "../../src/leader/repair.ts";
+import type { ConsumerState } from "../../src/ports/jetstream.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
-import { leaderWith } from "./context.ts";
+import { extend, leaderWith } from "./context.ts";
 
 const SOUND = { queue: "q", queueId: 1, delivered: 5, deliveredSequence: 1, filters: ["amqp._.q"] };
+const FLEET = { revision: 1, suspect: undefined, unbounded: undefined, handovers: undefined };
 const server = { name: "a", id: "run" };
 
 describe("the repair", () => {
   function stage(fields: object, change: object | null, stored: readonly number[] = []) {
     const context = leaderWith(stored, fields);
-    const state = change === null ? undefined : { ...SOUND, ...change };
+    const state =
+      change === null
+        ? undefined
+        : {
+            ackWaitMs: undefined,
+            startsAbove: undefined,
+            isLeaderless: undefined,
+            server: undefined,
+            ...SOUND,
+            ...change,
+          };
     context.jetstream.consumerState.mockResolvedValue(state);
-    Object.assign(context.jetstream, { queueConsumers: async () => (state === undefined ? [] : [state]) });
+    extend(context, "jetstream", { queueConsumers: async () => (state === undefined ? [] : [state]) });
     const damages: string[] = [];
-    const restorer = { restore: (_: object, damage: string) => damages.push(damage) };
+    const restorer = { restore: async (_: object, damage: string) => damages.push(damage) };
     const filters = { forget: vi.fn(), note: vi.fn(), write: vi.fn() };
     const servers = { hasEnded: vi.fn(), hasRestarted: vi.fn() };
-    const repair: Repair = Reflect.construct(Repair, [context, filters, restorer, servers]);
-    return { context, repair, damages, filters, servers, queue: context.queue as never, state: state as never };
+    const repair = new Repair(fake(context), fake(filters), fake(restorer), fake(servers));
+    return {
+      context,
+      repair,
+      damages,
+      filters,
+      servers,
+      queue: fake<Queue>(context.queue),
+      state: state && fake<ConsumerState>(state),
+    };
   }
 
   it.for<[object, object | null, number[], string[]]>([
@@ -78,6 +101,7 @@ describe("the repair", () => {
     const stored: number[] = [...before];
     const { repair, queue, state, damages, filters } = stage({}, { filters: ["other"] }, stored);
     filters.write.mockImplementation(() => stored.splice(0, 1, ...after));
+    assert(state);
     expect(await repair.restoreFilters(queue, state)).toBe(true);
     expect(damages).toEqual([LOST_FILTER]);
   });
@@ -94,6 +118,7 @@ describe("the repair", () => {
     async ([fields, change, stored, isRebuilt]) => {
       const { repair, state, damages, context } = stage({}, { filters: ["other"], ...change }, stored);
       context.topology.queue.mockReturnValueOnce(context.queue).mockReturnValue({ ...context.queue, ...fields });
+      assert(state);
       await repair.afterUpdate(state);
       expect(damages).toEqual(isRebuilt ? [LOST_FILTER] : []);
     },
@@ -119,48 +144,49 @@ describe("the repair", () => {
     [{ from: 20 }, undefined],
     [{ from: 21 }, [{ from: 20 }]],
     [{ from: 3, until: 21 }, [{ from: 3, until: 20 }]],
-  ])("rewinds the binding %j to %j", async ([interval, written]) => {
+  ] as const)("rewinds the binding %j to %j", async ([interval, written]) => {
     const { repair, context } = stage({}, {});
-    const binding = { intervals: [interval] };
+    const binding = { intervals: [{ until: undefined, ...interval }], exchange: "", key: "", arguments: "" };
     const writeBinding = vi.fn();
-    Object.assign(context.topology, {
-      fleet: () => ({}),
+    extend(context, "topology", {
+      fleet: () => FLEET,
       bindingsOf: () => [binding],
       binding: () => binding,
       writeBinding,
     });
     await repair.records();
     expect(writeBinding.mock.lastCall?.[1]).toEqual(written);
-    expect("suspect" in context.queue).toBe(written !== undefined);
+    expect(context.queue.suspect !== undefined).toBe(written !== undefined);
   });
 
   it.for([
     [{ suspect: 20 }, undefined],
     [{ suspect: 21 }, { suspect: 20 }],
     [{ unbounded: 21 }, { unbounded: 20 }],
-    [{ handovers: [{ levels: [["q", 1, 21]] }] }, { handovers: [{ levels: [["q", 1, 20]] }] }],
-  ])("rewinds the fleet %j to %j, and leaves sound queues alone", async ([fleet, written]) => {
+    [{ handovers: [{ levels: [["q", 1, 21]], deaths: undefined }] }, { handovers: [{ levels: [["q", 1, 20]] }] }],
+  ] as const)("rewinds the fleet %j to %j, and leaves sound queues alone", async ([fleet, written]) => {
     const { repair, context } = stage({ from: 20 }, {});
-    const { writeFleet } = Object.assign(context.topology, { fleet: () => fleet, writeFleet: vi.fn() });
+    const writeFleet = vi.fn();
+    extend(context, "topology", { fleet: () => ({ ...FLEET, ...fleet }), writeFleet });
     await repair.records();
     expect(writeFleet.mock.lastCall?.[0]).toEqual(written && { suspect: 0, unbounded: 0, handovers: [], ...written });
-    expect(context.queue).not.toHaveProperty("suspect");
+    expect(context.queue.suspect).toBeUndefined();
   });
 });
 
 describe("the restorer", () => {
   function stage(fields: object, replicas: object = {}) {
     const context = leaderWith([], { epoch: "e", suspect: 0, ...fields });
-    Object.assign(context.replicas, { wantCheckpoints: true, ...replicas });
-    const create = vi.fn(async (_: object, made: object) => ({ made }));
+    extend(context, "replicas", { wantCheckpoints: true, ...replicas });
+    const create = vi.fn(async (_: object, made: object) => ({ made, server: undefined }));
     const filters = { announceExtension: vi.fn(), forget: vi.fn(), create };
     const takes = vi.fn(() => true);
-    const restorer: ConsumerRestorer = Reflect.construct(ConsumerRestorer, [context, filters, { takes }]);
+    const restorer = new ConsumerRestorer(fake(context), fake(filters), fake({ takes }));
     return {
       context,
       takes,
       ...filters,
-      restore: (damage = MISSING) => restorer.restore({ ...context.queue } as never, damage),
+      restore: (damage = MISSING) => restorer.restore(fake({ ...context.queue }), damage),
     };
   }
 
@@ -182,7 +208,7 @@ describe("the restorer", () => {
     [21, 21],
   ])("never lowers the flag (%i)", async ([before, suspect]) => {
     const { context } = stage({ suspect: before });
-    await flagRedelivered(context as never, context.queue as never, 20);
+    await flagRedelivered(fake(context), fake(context.queue), 20);
     expect(context.queue).toMatchObject({ suspect });
   });
 

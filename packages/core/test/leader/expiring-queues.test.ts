@@ -1,4 +1,5 @@
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { ExpiringQueues } from "../../src/leader/expiring-queues.ts";
 import { leader } from "./context.ts";
 
@@ -15,7 +16,7 @@ it.for([
     const request = vi.fn().mockRejectedValue(new Error("away"));
     for (const answer of answers) request.mockResolvedValueOnce(answer);
     const context = { ...leader(), localQueues: { of: () => ({ owner: { request } }) } };
-    await new ExpiringQueues(context as never, () => false).mark("q");
+    await new ExpiringQueues(fake(context), () => false).mark("q");
     await context.lifetime.every.mock.lastCall?.[1]();
     expect(context.queue).toMatchObject({ hasExpiring });
     expect(context.replicas.barrier).toHaveBeenCalledOnce();

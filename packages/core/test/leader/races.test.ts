@@ -1,10 +1,12 @@
 // The leader's work spares what has replaced its subject, and survives a failure.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { changeQueue } from "../../src/leader/context.ts";
 import { Rebuilds } from "../../src/leader/rebuilds.ts";
 import { removeRouted } from "../../src/leader/routed-bindings.ts";
 import { SubscriptionRegistry } from "../../src/leader/subscriptions.ts";
-import { leader, QUEUE } from "./context.ts";
+import { extend, leader, QUEUE } from "./context.ts";
 
 it.for<[object, number]>([
   [{}, 9],
@@ -12,7 +14,7 @@ it.for<[object, number]>([
   [{ state: "deleting" }, 0],
 ])("a change of a queue that now has %j leaves its start at %i", async ([fields, from]) => {
   const context = leader(fields);
-  await changeQueue(context as never, QUEUE as never, () => ({ from: 9, durable: true }));
+  await changeQueue(fake(context), fake(QUEUE), () => ({ from: 9, durable: true }));
   expect(context.queue.from).toBe(from);
 });
 
@@ -23,18 +25,18 @@ it.for<[object, number, string[]]>([
   [{ state: "deleting" }, 2, []],
 ])("an unbind that finds %j writes %i times, and may delete %j", async ([fields, writes, sources]) => {
   const context = leader();
-  const find = () => ({ id: 1, state: "ready", autoDelete: true, ...fields });
+  const find = () => ({ id: 1, state: "ready" as const, autoDelete: true, ...fields });
   const remove = vi.fn().mockResolvedValueOnce("conflict");
-  Object.assign(context.topology, { routed: { find }, exchange: find, removeRouted: remove });
-  expect(await removeRouted(context as never, [{ id: 1, source: "x", sourceId: 1 } as never])).toEqual(sources);
+  extend(context, "topology", { routed: { find }, exchange: find, removeRouted: remove });
+  expect(await removeRouted(fake(context), [fake({ id: 1, source: "x", sourceId: 1 })])).toEqual(sources);
   expect(remove).toHaveBeenCalledTimes(writes);
 });
 
 it.for([true, false])("a failed rebuild is repeated while this gateway leads: %s", async (mayWrite) => {
   const context = leader();
   const check = vi.fn().mockRejectedValue(new Error("away"));
-  const rebuilds = new Rebuilds(context as never, check, () => false);
-  rebuilds.add([QUEUE, QUEUE] as never);
+  const rebuilds = new Rebuilds(fake(context), check, () => false);
+  rebuilds.add(fake([QUEUE, QUEUE]));
   await expect(rebuilds.request("q")).rejects.toThrow("away");
   context.election.mayWrite = mayWrite;
   context.lifetime.after.mock.lastCall?.[1]();

@@ -1,15 +1,18 @@
 // What a new leader deletes, repairs and leaves alone.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Queue } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
+import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { reconcile } from "../../src/leader/reconcile.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
-import { leaderWith, PROOF } from "./context.ts";
+import { extend, leaderWith, PROOF } from "./context.ts";
 
-const STATE = { queue: "q", queueId: 1, pending: 0, ackPending: 0 };
-const LAPSED = { holds: () => false };
+const STATE = { queue: "q", queueId: 1, pending: 0, ackPending: 0, server: undefined, isLeaderless: undefined };
+const LAPSED = fake<typeof PROOF>({ holds: () => false });
 
 interface Scene {
-  readonly queue?: object;
+  readonly queue?: Parts<Queue>;
   /** Null if the queue has no consumer. */
   readonly state?: object | null;
   readonly stored?: readonly number[];
@@ -22,21 +25,22 @@ function stage({ queue, state = {}, stored = [], restart, exchange, intervals }:
   const context = leaderWith(stored, queue);
   const listed = state === null ? [] : [{ ...STATE, ...state }];
   const bindings = () => (intervals === undefined ? [] : [{ queue: "q", intervals }]);
-  Object.assign(context.jetstream, { queueConsumers: async () => listed });
-  Object.assign(context.topology, {
+  extend(context, "jetstream", { queueConsumers: async () => listed });
+  extend(context, "topology", {
     routed: { all: () => [] },
-    exchanges: () => (exchange === undefined ? [] : [{ name: "x", state: "ready", durable: true, ...exchange }]),
+    exchanges: () =>
+      exchange === undefined ? [] : [{ name: "x", state: "ready" as const, durable: true, ...exchange }],
     bindingsFrom: bindings,
     bindingsOf: bindings,
   });
-  const uses = (name: string) => ({ subscribed: [{ queue: name, exclusive: true }], owned: [name] });
-  Object.assign(context.localQueues, { report: () => uses("here") });
-  Object.assign(context.replicas, {
+  const uses = (name: string) => ({ subscribed: [{ queue: name, exclusive: true }], owned: [{ queue: name }] });
+  extend(context, "localQueues", { report: () => uses("here") });
+  extend(context, "replicas", {
     self: "a",
     isAlive: ({ replica }: { replica: string }) => replica === "alive",
-    callAll: async () => ({ answers: [["b", uses("there")]] }),
+    callAll: async () => ({ answers: new Map([["b", uses("there")]]), unresponsive: [] }),
   });
-  Object.assign(context.verdicts, { dead: (replica: string) => (replica === "dead" ? PROOF : undefined) });
+  extend(context, "verdicts", { dead: (replica: string) => (replica === "dead" ? PROOF : undefined) });
   const parts = {
     context,
     filters: { forgetAll: vi.fn() },
@@ -52,7 +56,7 @@ function stage({ queue, state = {}, stored = [], restart, exchange, intervals }:
     cleanup: { schedule: vi.fn() },
     exchanges: { finishDeletion: vi.fn(), delete: vi.fn(), bindingsRemoved: vi.fn() },
   };
-  return { ...parts, run: () => reconcile(parts as never, restart as never) };
+  return { ...parts, run: () => reconcile(fake(parts), restart) };
 }
 
 const level = { queue: "parent", queueId: 9 };
@@ -63,7 +67,7 @@ it.for<[string, boolean, Scene]>([
   ["a transient queue after a restart", true, { queue: { durable: false }, restart: PROOF }],
   ["a transient queue after a lapsed verdict", false, { queue: { durable: false }, restart: LAPSED }],
   ["a half-deleted queue", true, { queue: { state: "deleting" } }],
-  ["a half-created queue", true, { queue: { state: "creating" } }],
+  ["a half-created queue", true, { queue: { state: "making" } }],
   ["a half-deleted stream queue", true, { queue: { type: "stream", state: "deleting" } }],
   ["a dead gateway's queue", true, { queue: { exclusive: { replica: "dead" } } }],
   [
@@ -110,7 +114,7 @@ it.for<[Scene, string[]]>([
   [{ exchange: { durable: false }, restart: PROOF }, ["delete"]],
   [{ exchange: { state: "deleting" } }, ["finishDeletion"]],
   [{ exchange: {}, queue: { state: "deleting" } }, ["bindingsRemoved"]],
-  [{ exchange: {}, intervals: [{ queueId: 1 }] }, []],
+  [{ exchange: {}, intervals: [{ queueId: 1, until: undefined }] }, []],
   [{ exchange: {}, intervals: [{ queueId: 1, until: 3 }] }, ["bindingsRemoved"]],
 ])("treats the exchange of %j with %j", async ([scene, expected]) => {
   const { run, exchanges } = stage(scene);
@@ -139,8 +143,8 @@ it("repairs the records, learns every gateway's uses, and resumes the cleanup", 
     ["there", "b", true],
   ]);
   expect(owners.claim.mock.calls).toEqual([
-    ["a", "here"],
-    ["b", "there"],
+    ["a", { queue: "here" }],
+    ["b", { queue: "there" }],
   ]);
 });
 

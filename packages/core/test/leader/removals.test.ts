@@ -1,18 +1,20 @@
 // The writes to records that remove messages from a queue: skips, exclusions and shortened bindings.
+
 import { natsNow } from "@amqp/jetstream/util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { canExclude, exclude, recordSettled } from "../../src/leader/exclusion.ts";
 import { Rebinds } from "../../src/leader/rebinds.ts";
 import { BacklogSkip } from "../../src/leader/skip.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
-import { leaderWith } from "./context.ts";
+import { extend, leaderWith } from "./context.ts";
 
 /** Returns a leader whose queue has so many bindings that its messages are counted by a scan. */
 function scanning(stored: readonly number[], fields: object = {}) {
   const context = leaderWith(stored, fields);
-  Object.assign(context.topology, { bindingsOf: () => ({ length: 1e6 }), filters: () => ["own"], holds: () => true });
+  extend(context, "topology", { bindingsOf: () => new Array<object>(1e6), filters: () => ["own"], holds: () => true });
   const list = vi.fn(async (_: unknown, above: number) =>
-    stored.filter((each) => each > above).map((sequence) => ({ sequence })),
+    stored.filter((each) => each > above).map((sequence) => ({ sequence, subject: "" })),
   );
   return { ...context, jetstream: { ...context.jetstream, list } };
 }
@@ -23,18 +25,33 @@ describe("the skip of a backlog", () => {
     onTestFinished(() => clock.mockRestore());
     const context = scanning(stored, fields);
     context.replicas.areCurrent = areCurrent;
-    Object.assign(context.jetstream, { openPull: () => ({ request: vi.fn(), drain: vi.fn() }) });
+    extend(context, "jetstream", { openPull: () => ({ request: vi.fn(), drain: vi.fn() }) });
     const filters = { write: vi.fn().mockResolvedValue(true), read: vi.fn() };
-    const repair = { stateOf: async () => ({ delivered: 5, ackFloor: 2, ackPending: 1 }), restoreFilters: vi.fn() };
+    const repair = {
+      stateOf: async () => ({
+        delivered: 5,
+        ackFloor: 2,
+        ackPending: 1,
+        filters: [],
+        queue: "q",
+        isInMemory: undefined,
+      }),
+      restoreFilters: vi.fn(),
+    };
     let checks = 0;
-    const skip: BacklogSkip = Reflect.construct(BacklogSkip, [
-      context,
-      filters,
-      repair,
-      () => (checks++ < ownedChecks ? "a" : "b"),
-    ]);
-    const call = { queue: "q", replica: "a", above: 5, upTo: 10, at: natsNow() + 3_600_000, ...request };
-    return { context, filters, repair, run: () => skip.skip(call as never) };
+    const skip = new BacklogSkip(fake(context), fake(filters), fake(repair), () =>
+      checks++ < ownedChecks ? "a" : "b",
+    );
+    const call = {
+      queue: "q",
+      replica: "a",
+      above: 5,
+      upTo: 10,
+      at: natsNow() + 3_600_000,
+      settled: undefined,
+      ...request,
+    };
+    return { context, filters, repair, run: () => skip.skip(fake(call)) };
   }
 
   it("purges the undelivered messages once, also if the call is repeated", async () => {
@@ -101,7 +118,7 @@ it("an exclusion removes one message, and drops only the exclusions that the con
     },
   });
   context.jetstream.consumerState.mockResolvedValue({ ackFloor: 5 });
-  await exclude(context as never, { queue: "q", sequence: 9 });
+  await exclude(fake(context), { queue: "q", sequence: 9 });
   expect(context.queue).toMatchObject({
     purged: {
       gaps: [
@@ -132,15 +149,22 @@ it.for([
       ],
       seenUpTo: 7,
     };
-    expect(await canExclude(context as never, "q")).toBe(isTaken);
-    expect(await recordSettled(context as never, { ...checkpoint, epoch: "earlier" } as never)).toBe(false);
-    expect(await recordSettled(context as never, checkpoint as never)).toBe(isTaken);
+    expect(await canExclude(fake(context), "q")).toBe(isTaken);
+    expect(await recordSettled(fake(context), fake({ ...checkpoint, epoch: "earlier" }))).toBe(false);
+    expect(await recordSettled(fake(context), fake(checkpoint))).toBe(isTaken);
     expect(context.queue).toMatchObject(isTaken ? { from: 2, suspect: 7 } : { from: 0, suspect: 1 });
   },
 );
 
 describe("a binding that was open above 0 to 2, above 3 to 5, and so on", () => {
-  const interval = (from: number, until?: number) => ({ from, until, queueId: 1, exchangeId: 1, kind: "direct" });
+  const interval = (from: number, until?: number) => ({
+    from,
+    until,
+    queueId: 1,
+    exchangeId: 1,
+    kind: "direct" as const,
+    closing: undefined,
+  });
   const closed = Array.from({ length: 16 }, (_, index) => interval(3 * index, 3 * index + 2));
   const usual = {
     stored: [5],
@@ -170,20 +194,21 @@ describe("a binding that was open above 0 to 2, above 3 to 5, and so on", () => 
       exchange: "x",
       key: "k",
       intervals: [...closed.slice(0, -1), { ...closed.at(-1), ...last }, interval(48)],
+      arguments: "",
     };
     const writeBinding = vi.fn();
-    Object.assign(context.topology, {
+    extend(context, "topology", {
       bindingsOf: () => [binding],
       binding: () => ({ ...binding, ...change }),
       writeBinding,
     });
-    Object.assign(context.localQueues, { held: async () => held });
-    Object.assign(context.jetstream, {
+    extend(context, "localQueues", { held: async () => held });
+    extend(context, "jetstream", {
       isClustered: true,
       streamState: async () => ({ mayHaveDeposedLeader: isDeposed }),
       list: async (_: unknown, above: number) => [{ sequence: above + shift, subject: between }],
     });
-    await new Rebinds(context as never).shorten("q");
+    await new Rebinds(fake(context)).shorten("q");
     expect(writeBinding.mock.lastCall?.[1]).toEqual(kept && [...kept.map((range) => interval(...range)), interval(48)]);
   });
 });

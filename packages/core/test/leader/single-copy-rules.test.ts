@@ -1,8 +1,10 @@
 // Which consumers get a consumer in memory, and when that copy counts as lost.
+
 import { afterEach, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { MemoryConsumers } from "../../src/leader/memory-consumers.ts";
 import { Servers } from "../../src/leader/servers.ts";
-import { leader, QUEUE } from "./context.ts";
+import { extend, leader, QUEUE } from "./context.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -11,16 +13,17 @@ const server = { name: "n1", id: "first" };
 function stage({ queue = {}, replicas = {}, jetstream = {}, election = {}, topology = {} }) {
   const context = leader({ server, ...queue });
   const other = { ...QUEUE, name: "replicated" };
-  Object.assign(context.replicas, { wantCheckpoints: true }, replicas);
-  Object.assign(
-    context.jetstream,
+  extend(context, "replicas", { wantCheckpoints: true }, replicas);
+  extend(
+    context,
+    "jetstream",
     { allowsMemoryConsumers: true, askServers: vi.fn(), isUnserved: async () => false },
     jetstream,
   );
-  Object.assign(context.election, election);
-  Object.assign(context.topology, { queues: () => [context.queue, other] }, topology);
+  extend(context, "election", election);
+  extend(context, "topology", { queues: () => [context.queue, other] }, topology);
   const lost = vi.fn();
-  return { context, lost, copies: new MemoryConsumers(context as never, lost) };
+  return { context, lost, copies: new MemoryConsumers(fake(context), lost) };
 }
 
 it.for<[object, boolean | undefined, boolean]>([
@@ -30,12 +33,12 @@ it.for<[object, boolean | undefined, boolean]>([
   [{ replicas: { wantCheckpoints: false } }, false, false],
   [{ replicas: { wantCheckpoints: false }, queue: { durable: false } }, true, true],
   [{ replicas: { wantCheckpoints: undefined } }, undefined, false],
-  [{ replicas: { wantCheckpoints: undefined }, queue: { epoch: 1 } }, undefined, true],
+  [{ replicas: { wantCheckpoints: undefined }, queue: { epoch: "e" } }, undefined, true],
   [{ replicas: { areCurrent: false }, queue: { durable: false } }, undefined, false],
   [{ jetstream: { allowsMemoryConsumers: false }, queue: { durable: false } }, false, false],
 ])("with %j: checkpoints %s, consumer in memory %s", ([scene, ...expected]) => {
   const { copies, context } = stage(scene);
-  expect([copies.wantsCheckpoints(context.queue as never), copies.takes(context.queue as never)]).toEqual(expected);
+  expect([copies.wantsCheckpoints(fake(context.queue)), copies.takes(fake(context.queue))]).toEqual(expected);
 });
 
 it.for([
@@ -48,7 +51,7 @@ it.for([
   vi.spyOn(Servers.prototype, "hasAnswered").mockReturnValue(hasAnswered);
   const { copies } = stage({});
   expect(await copies.run("n1")).toBe(run);
-  expect(copies.takes(QUEUE as never)).toBe(hasAnswered);
+  expect(copies.takes(fake(QUEUE))).toBe(hasAnswered);
   expect(await copies.hasRestarted(server)).toBe(hasRestarted);
   expect(await copies.offline()).toEqual(offline);
   expect(await copies.mayWatch()).toBe(run !== undefined);

@@ -88,7 +88,7 @@ describe("an undoing that was left in the middle", () => {
       await expect(broker.unbind(session, ON_K)).rejects.toThrow("NATS refuses");
       isBlocked = false;
       isBroken = false;
-      await broker[verb](session, verb === "bind" ? ([ON_K] as never) : (ON_K as never));
+      await (verb === "bind" ? broker.bind(session, [ON_K]) : broker.unbind(session, ON_K));
       await publish(broker, "x", "k", `after ${verb}`);
     }
     expect(await drain(broker, session, "q")).toEqual(["after bind"]);

@@ -1,5 +1,7 @@
 import { Code } from "@amqp/jetstream";
+import type { Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { Delivery } from "../../src/ports/message.ts";
 import { commit } from "../../src/storage/transaction.ts";
@@ -30,8 +32,15 @@ it.for([
 
 it("a transaction that accepts one delivery twice is committed", async () => {
   const { js } = await start();
-  const delivery = { queue: "q", sequence: 1, isPending: true, settle: () => undefined } as unknown as Delivery;
-  const topology = { root: "amqp", queue: () => undefined } as never;
+  const delivery = fake<Delivery>({
+    queue: "q",
+    sequence: 1,
+    isPending: true,
+    settle: () => undefined,
+    isRetained: undefined,
+    redelivered: false,
+  });
+  const topology = fake<Topology>({ root: "amqp", queue: () => undefined });
   const accepted = { delivery, outcome: "complete" } as const;
   expect(await commit({ jetstream: js, topology, holdsLease: () => true }, [], [accepted, accepted])).toBe("stored");
 });

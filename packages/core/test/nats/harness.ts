@@ -1,4 +1,5 @@
 import type { NatsConnection } from "@nats-io/nats-core";
+import { checkLogged } from "../../../../e2e/harness/fake.ts";
 import type { NatsServer } from "../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
 import type { Log } from "../../src/logger.ts";
@@ -35,10 +36,15 @@ export class Told implements JetStreamListener {
 
 export class Lines implements Log {
   readonly lines: string[] = [];
-  debug = (_: object, line: string): void => void this.lines.push(`debug ${line}`);
-  info = (_: object, line: string): void => void this.lines.push(`info ${line}`);
-  warn = (_: object, line: string): void => void this.lines.push(`warn ${line}`);
-  error = (_: object, line: string): void => void this.lines.push(`error ${line}`);
+  debug = (fields: object, line: string): void => this.#add(fields, `debug ${line}`);
+  info = (fields: object, line: string): void => this.#add(fields, `info ${line}`);
+  warn = (fields: object, line: string): void => this.#add(fields, `warn ${line}`);
+  error = (fields: object, line: string): void => this.#add(fields, `error ${line}`);
+
+  #add(fields: object, line: string): void {
+    checkLogged(fields, line);
+    this.lines.push(line);
+  }
 }
 
 export interface Opened {

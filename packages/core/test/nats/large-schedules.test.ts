@@ -1,4 +1,5 @@
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { LargeSchedules } from "../../src/nats/side/large-schedules.ts";
 import type { PublishSink } from "../../src/ports/jetstream.ts";
 
@@ -15,7 +16,7 @@ it.for([
   async ([bytes, used, answers, outcome]) => {
     const state = async () =>
       used === undefined ? Promise.reject(new Error("away")) : { bytes: used, lastSequence: 7 };
-    const schedules = new LargeSchedules({ state, space: { readAt: 1, quotaBytes: 1_600, refused: vi.fn() } } as never);
+    const schedules = new LargeSchedules(fake({ state, space: { readAt: 1, quotaBytes: 1_600, refused: vi.fn() } }));
     const headers: string[] = [];
     const publish = (lines: string, sink: PublishSink) =>
       sink.published(0, answers[headers.push(lines) - 1] ?? "stored");

@@ -2,12 +2,12 @@ import { Requests, RollbackGuard, readSequence, StreamRequests, unguarded } from
 import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../src/host/health.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
 
-const ignore = () => undefined;
-const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+const log = quietLog;
 const message = { subject: "amqp.x", properties: new Uint8Array(2), body: [] };
 
 async function open() {

@@ -1,20 +1,25 @@
 // An owner grants the last place of a queue to one gateway at a time.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Limits } from "../../src/queue/owner/limits.ts";
+
+type Gateway = Parameters<Limits["reserve"]>[0];
+const GATEWAYS = { a: fake<Gateway>({}), b: fake<Gateway>({}) };
 
 function stage(maxLength: number) {
   const parts = {
-    state: { policy: { maxLength } },
+    state: { policy: { maxLength, maxBytes: undefined } },
     clock: { soon: queueMicrotask },
-    jetstream: {},
+    jetstream: { outageTimeoutMs: 30_000 },
     changed: vi.fn(),
     hasEnded: () => false,
     conditions: { until: async (holds: () => boolean) => holds() },
   };
-  const limits = new Limits(parts as never, { count: async () => 10 } as never);
-  const reserve = (gateway: string, terms: object = {}) =>
+  const limits = new Limits(fake(parts), fake({ count: async () => 10 }));
+  const reserve = (gateway: keyof typeof GATEWAYS, terms: object = {}) =>
     limits.reserve(
-      gateway as never,
+      GATEWAYS[gateway],
       { messages: 1, bytes: 1 },
       { id: 1, reclaim: vi.fn(), isWanted: () => true, ...terms },
     );
@@ -29,7 +34,7 @@ it.for([
   "if the holder of reservation 1 releases %i, and still wanted it (%s), the next request is %s",
   async ([id, isWanted, status]) => {
     const { limits, reserve } = stage(11);
-    const first = reserve("a", { reclaim: () => limits.release("a" as never, id), isWanted: () => isWanted });
+    const first = reserve("a", { reclaim: () => limits.release(GATEWAYS.a, id), isWanted: () => isWanted });
     expect(await Promise.allSettled([first, reserve("b")])).toMatchObject([
       { value: { room: { messages: 1 }, isAll: true } },
       { status },

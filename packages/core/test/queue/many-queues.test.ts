@@ -1,6 +1,8 @@
 // What a gateway does each second for thousands of queues.
+
 import type { Queue } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Credit } from "../../src/ports/credit.ts";
 import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
 import { LocalQueue } from "../../src/queue/client/local-queue.ts";
@@ -18,8 +20,10 @@ it.for([1, 512, 1_300])("each of %i queues has one tick a second, and at most 51
   };
   const tick = vi.spyOn(LocalQueue.prototype, "tick").mockReturnValue();
   onTestFinished(() => tick.mockRestore());
-  const queues = new LocalQueues({ clock: { after } } as unknown as QueueContext);
-  const all = Array.from({ length: count }, (_, id) => queues.of({ name: `q${id}`, id, exclusive: null } as Queue));
+  const queues = new LocalQueues(fake<QueueContext>({ clock: { after } }));
+  const all = Array.from({ length: count }, (_, id) =>
+    queues.of(fake<Queue>({ name: `q${id}`, id, exclusive: null, type: "classic" as const })),
+  );
   for (let second = 0; second < 2; second++) {
     tick.mockClear();
     expect(timers).toMatchObject([{ delayMs: 1_000 }]);
@@ -41,11 +45,11 @@ it.for([
   "a tick reports a subscription's credit only if that matters: %s",
   ([, change, isReported]) => {
     const [window, prefetch] = [new Credit(20, true), new Credit(1_000)];
-    const options = { credits: [window, prefetch] } as unknown as SubscribeOptions;
+    const options = fake<SubscribeOptions>({ credits: [window, prefetch] });
     const subscription = new LocalSubscription(
-      { id: 1 } as ConsumerSpec,
+      fake<ConsumerSpec>({ id: 1, since: 0 }),
       SYSTEM_CLOCK,
-      {} as Subscriber,
+      fake<Subscriber>({}),
       options,
       vi.fn(),
     );

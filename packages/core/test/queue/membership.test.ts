@@ -1,6 +1,8 @@
 // An owner drops a message only on proof that it is not in the queue.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { loadSome } from "../../src/queue/owner/evicted.ts";
 import { Membership } from "../../src/queue/owner/membership.ts";
 import { StreamFacts } from "../../src/reader/stream-facts.ts";
@@ -10,7 +12,7 @@ it.for([
   [false, true, false, false],
   [false, false, false, undefined],
   [false, true, true, undefined],
-])(
+] as const)(
   "a message that is bound (%s), after a sync (%s), during an unbind (%s), is inside: %s",
   async ([holds, isSynced, isUndecided, isInside]) => {
     const sync = async () => (isSynced ? undefined : Promise.reject(new Error("away")));
@@ -20,8 +22,9 @@ it.for([
       state: { decided },
       changed: vi.fn(),
       hasEnded: () => true,
+      conditions: {},
     };
-    new Membership(parts as never, { name: "q" } as never).decide({ sequence: 1 } as never, "subject");
+    new Membership(fake(parts), fake({ name: "q" })).decide(fake({ sequence: 1 }), "subject");
     await nextTurn();
     expect(decided.mock.lastCall?.[1].isInside).toBe(isInside);
   },
@@ -44,7 +47,7 @@ it.for([
     const [loaded, unreadable] = [vi.fn(), vi.fn()];
     const parts = { state: { ledger: { has }, loaded }, jetstream: { readMessage }, hasEnded: () => false };
     const [{ status }] = await Promise.allSettled([
-      loadSome(parts as never, { unreadable } as never, [{ sequence: 1 }] as never, () => true),
+      loadSome(fake(parts), fake({ unreadable }), fake([{ sequence: 1, message: undefined }]), () => true),
     ]);
     expect(status).toBe(fate === "unanswered" ? "rejected" : "fulfilled");
     expect([loaded.mock.calls.length, unreadable.mock.calls.length]).toEqual([loads, reports]);
@@ -60,12 +63,21 @@ it.for<[number, object, number | undefined]>([
   [9, { count: 1 }, undefined],
   [10, {}, undefined],
 ])("in a stream from 5 to 9, the missing message %i with %j is deleted up to %s", async ([sequence, change, upTo]) => {
-  const scene = { firstSequence: 5, lastSequence: 9, next: undefined, count: 0, ...change };
-  const facts = new StreamFacts({
-    streamState: async () => scene,
-    nextAbove: async () => scene.next,
-    count: async () => scene.count,
-  } as never);
+  const scene = {
+    firstSequence: 5,
+    lastSequence: 9,
+    next: undefined,
+    count: 0,
+    mayHaveDeposedLeader: undefined,
+    ...change,
+  };
+  const facts = new StreamFacts(
+    fake({
+      streamState: async () => scene,
+      nextAbove: async () => scene.next,
+      count: async () => scene.count,
+    }),
+  );
   if (upTo === undefined) await expect(facts.deletedUpTo(sequence)).rejects.toThrow("does not return");
   else expect(await facts.deletedUpTo(sequence)).toBe(upTo);
 });

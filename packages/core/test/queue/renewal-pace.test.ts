@@ -1,5 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import type { StreamState, WholeMessage } from "../../src/ports/jetstream.ts";
 import { RenewalPace } from "../../src/queue/renewal-pace.ts";
 
@@ -8,10 +9,10 @@ const KIB = 1024;
 
 function startStream({ subjects = 50_000, messageBytes = KIB } = {}) {
   let [now, lastSequence] = [0, 0];
-  const streamState = vi.fn(
-    async () => ({ lastSequence, subjects, messages: 9, bytes: 9 * messageBytes }) as StreamState,
+  const streamState = vi.fn(async () =>
+    fake<StreamState>({ lastSequence, subjects, messages: 9, bytes: 9 * messageBytes }),
   );
-  const messageAbove = async () => ({ subject: `amqp.x.order.${lastSequence}.created` }) as WholeMessage;
+  const messageAbove = async () => fake<WholeMessage>({ subject: `amqp.x.order.${lastSequence}.created` });
   const pace = new RenewalPace({ streamState, messageAbove }, { elapsed: () => now });
   /** So many messages pass in each second. Resolves to the answer for these filters afterwards. */
   const pass = async (seconds: number, messages: number, filters = WILDCARD) => {

@@ -1,5 +1,7 @@
 // What an owner concludes from a consumer in memory. Its checkpoint has settled up to 5, and seen up to 8.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Replay } from "../../src/queue/owner/consumer/replay.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
 
@@ -11,6 +13,11 @@ function stage(change: object = {}) {
     delivered: 5,
     deliveredSequence: 1,
     isRepaired: false,
+    from: 0,
+    isConverting: undefined,
+    reader: undefined,
+    durable: false,
+    exclusive: null,
     ...change,
   };
   const progress = {
@@ -21,21 +28,25 @@ function stage(change: object = {}) {
     learnSettled: vi.fn(),
     forget: vi.fn(),
   };
-  const level = { name: "q", progress, flagUpTo: vi.fn(), suspect: vi.fn(), replays: vi.fn() };
+  const level = { name: "q", progress, flagUpTo: vi.fn(), suspect: vi.fn(), replays: vi.fn(), isSynced: false };
   const parts = {
     jetstream: { lastOn: vi.fn() },
     state: { checkpoint: vi.fn() },
     peers: { suspectUpTo: async () => 20 },
-    topology: { sync: vi.fn(), fleet: () => scene, queue: () => scene },
-    sorter: { facts: { committed: { read: async () => [7] } } },
+    topology: { sync: vi.fn(), fleet: () => scene, queue: () => scene, root: "amqp" },
+    sorter: { facts: { committed: { read: async () => new Set([7]) } } },
   };
   const flagged = vi.fn();
-  const replay = new Replay(parts as never, level as never, { flagged } as never);
+  const replay = new Replay(fake(parts), fake(level), fake({ flagged }));
   return {
     ...level,
     flagged,
     replay,
-    begin: (fields = {}) => replay.begin(scene.isRepaired, vi.fn())({ ...scene, ...fields } as never),
+    begin: (fields = {}) =>
+      replay.begin(
+        scene.isRepaired,
+        vi.fn(),
+      )(fake({ deliversAll: undefined, created: undefined, ...scene, ...fields })),
   };
 }
 
@@ -89,5 +100,5 @@ it.for([
   [6, 1, false],
   [5, 2, false],
 ] as const)("message %i in attempt %i is deferred: %s", ([sequence, attempts, expected]) => {
-  expect(stage().replay.defers({ sequence, attempts } as never)).toBe(expected);
+  expect(stage().replay.defers(fake({ sequence, attempts }))).toBe(expected);
 });

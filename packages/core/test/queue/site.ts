@@ -7,6 +7,7 @@ import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
 import { Slices } from "@amqp/util";
 import { expect } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { until } from "../../../../e2e/harness/patience.ts";
 import { OwnerRegistry } from "../../src/leader/owners.ts";
@@ -26,7 +27,7 @@ import { silentCodec } from "../codec.ts";
 
 export { until };
 
-const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const QUIET = quietLog;
 
 export class Site {
   readonly #server: NatsServer;

@@ -1,6 +1,8 @@
 // A queue's owner claims only the settlements that are stored, and its successor trusts only valid records.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
+import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { NO_CHECKPOINT, type Range } from "../../src/ports/checkpoint.ts";
 import { UnstoredSettlements } from "../../src/queue/client/unstored.ts";
 import { CheckpointWriter } from "../../src/queue/owner/checkpoint-writer.ts";
@@ -8,6 +10,7 @@ import { DyingEntries } from "../../src/queue/owner/dying-entries.ts";
 import { inherit, toHandover } from "../../src/queue/owner/handover.ts";
 import { toOperations } from "../../src/queue/owner/operations.ts";
 import { Allowance } from "../../src/queue/owner/reader/allowance.ts";
+import type { Entry } from "../../src/queue/state/entities.ts";
 import { Crashes } from "../../src/replicas/crashes.ts";
 import { encodeCheckpoint, readCheckpoint } from "../../src/storage/checkpoints.ts";
 
@@ -32,7 +35,7 @@ describe("a successor's checkpoint", () => {
       lastOn: async () => last,
       messageAbove: async (_: string, above: number) => all.find(({ sequence }) => sequence > above),
     };
-    expect(await readCheckpoint(stream as never, "amqp", { name: "q", epoch: "own" })).toMatchObject({
+    expect(await readCheckpoint(fake(stream), "amqp", { name: "q", epoch: "own" })).toMatchObject({
       settled: [[0, settledUpTo]],
       seenUpTo,
     });
@@ -52,7 +55,7 @@ describe("an owner's settlements", () => {
     };
     const [record, announced] = [vi.fn().mockResolvedValue(answer), vi.fn()];
     const parts = {
-      jetstream: { isConnected, maxPayload, record },
+      jetstream: { isConnected, maxPayload, record, outageTimeoutMs: 30_000 },
       peers: { holdsLease, recordSettled: async () => isRecorded },
       topology: { root: "amqp" },
       state: { verify: () => true, checkpoint: vi.fn() },
@@ -61,7 +64,7 @@ describe("an owner's settlements", () => {
       log: { debug: vi.fn(), warn: vi.fn(), error: vi.fn() },
       isActive: () => true,
     };
-    const writer = new CheckpointWriter(parts as never, { name: "q", progress } as never, () => ({
+    const writer = new CheckpointWriter(fake(parts), fake({ name: "q", progress }), () => ({
       ahead: 1,
       stored: announced,
     }));
@@ -124,10 +127,12 @@ it.for([
   async ([ping, hasUnstoredAcks, kept]) => {
     const settlements = new UnstoredSettlements();
     for (let sequence = 1; sequence <= 5_000; sequence++) settlements.add(sequence);
-    settlements.tick({
-      sessionId: 1,
-      request: async (verb: string) => (verb === "ping" ? ping : { hasUnstoredAcks }),
-    } as never);
+    settlements.tick(
+      fake({
+        sessionId: 1,
+        request: async (verb: string) => (verb === "ping" ? ping : { hasUnstoredAcks }),
+      }),
+    );
     settlements.add(5_001);
     await nextTurn();
     expect(settlements.report().acknowledged).toHaveLength(kept);
@@ -143,10 +148,31 @@ describe("a handover", () => {
     [{ failures: 3 }, true, { marks: [[5, 1, 3]] }],
     [{ death: "rejected" }, true, { deaths: [[5, 1, "q", "rejected"]] }],
   ] as const)("of the message %j (exact: %s) has %j", ([entry, isExact, expected]) => {
-    const level = { name: "q", flaggedUpTo: 2, highestDelivered: 9, progress: {} };
-    const entries = [{ level, sequence: 5, time: 1, failures: 0, isReady: true, ...entry }];
-    const state = { marks: [], deaths: [], levels: [level], ledger: { entries } };
-    expect(toHandover({ name: "q", id: 1 }, state as never, new Map(), { isExact })).toMatchObject(expected);
+    const level = {
+      name: "q",
+      flaggedUpTo: 2,
+      highestDelivered: 9,
+      progress: { isVolatile: false },
+      consumer: { created: undefined },
+    };
+    const entries = new Map([
+      [
+        5,
+        fake<Entry>({
+          level,
+          sequence: 5,
+          time: 1,
+          failures: 0,
+          isReady: true,
+          properties: undefined,
+          isSeen: false,
+          death: undefined,
+          ...entry,
+        }),
+      ],
+    ]);
+    const state = { marks: new Map(), deaths: [], levels: [level], ledger: { entries } };
+    expect(toHandover({ name: "q", id: 1 }, fake(state), new Map(), { isExact })).toMatchObject(expected);
   });
 
   it.for([
@@ -155,11 +181,11 @@ describe("a handover", () => {
     ["belongs to another consumer", ["q", 7, 2, "other"], 9, false],
     ["belongs to another priority", ["high", 7, 2, "first"], 9, false],
   ] as const)("limits the redelivered flags only if it is current: it %s", ([, position, flaggedUpTo, knowsCounts]) => {
-    const level = { name: "q", progress: {}, inherited: vi.fn() };
+    const level = { name: "q", progress: { isVolatile: false }, inherited: vi.fn() };
     inherit(
-      level as never,
-      { deliveredSequence: 7, delivered: 9, created: "first" } as never,
-      [{ levels: [position] }] as never,
+      fake(level),
+      fake({ deliveredSequence: 7, delivered: 9, created: "first" }),
+      fake([{ levels: [position] }]),
     );
     expect(level.inherited).toHaveBeenCalledWith(flaggedUpTo, { knowsCounts });
   });
@@ -174,7 +200,7 @@ it.for([
   "a message is settled only if its dead letter is stored (stored: %s, still held: %s)",
   async ([isStored, isHeld, calls]) => {
     const [deadLettered, add, has] = [vi.fn(), vi.fn(), vi.fn().mockReturnValue(true)];
-    const state = { policy: { deadLetter: {} }, ledger: { has }, deadLettered };
+    const state = { policy: { deadLetter: {} }, ledger: { has }, deadLettered, isCongested: false };
     const parts = {
       state,
       topology: { root: "amqp" },
@@ -182,8 +208,24 @@ it.for([
       acks: { add },
       hasEnded: vi.fn(),
       changed: vi.fn(),
+      codec: {},
     };
-    new DyingEntries(parts as never, "classic").send({ message: { subject: "amqp._.q" }, level: {} } as never);
+    new DyingEntries(fake(parts), "classic").send(
+      fake({
+        message: {
+          subject: "amqp._.q",
+          routed: undefined,
+          format: "amqp-0-9-1" as const,
+          body: Buffer.of(),
+          properties: Buffer.of(0, 0),
+        },
+        level: { name: "" },
+        death: undefined,
+        properties: undefined,
+        failures: 0,
+        sequence: 0,
+      }),
+    );
     has.mockReturnValue(isHeld);
     await nextTurn();
     expect([deadLettered.mock.calls.length, add.mock.calls.length]).toEqual(calls);
@@ -206,15 +248,17 @@ describe("an owner", () => {
       settled: vi.fn(),
       resync: vi.fn(),
       report: vi.fn(),
-      skip: () => 0,
+      skip: async () => 0,
+      followedEnd: undefined,
     };
     const state = {
       levels: [],
-      consumers: {},
+      consumers: { size: 0 },
       ledger: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
       sessions: { remove: () => true },
       purge: () => 0,
       endPurge: vi.fn(),
+      isInterrupted: false,
     };
     const parts = {
       state,
@@ -224,9 +268,12 @@ describe("an owner", () => {
       clock: { now: () => 0, elapsed: () => 0 },
       reads: { readAll: vi.fn(), count: vi.fn() },
       limits: { enforce: vi.fn() },
-      letters: { sent: vi.fn() },
+      letters: { sent: vi.fn(), areRefused: false },
+      name: "",
+      log: quietLog,
+      discards: undefined,
     };
-    return Reflect.apply(toOperations, undefined, [parts]);
+    return toOperations(fake(parts), fake({}), fake({}));
   }
 
   it.for([
@@ -236,7 +283,9 @@ describe("an owner", () => {
     ["checkpoint", { isSynced: false }, "are not known"],
     ["held", { undeliverable: 1 }, "are not known"],
   ] as const)("fails the request '%s' with %j", async ([verb, faults, reason]) => {
-    await expect(operationsWith(faults)[verb]({ level: "q", upTo: 1, held: [] })).rejects.toThrow(reason);
+    await expect(
+      operationsWith(faults)[verb]({ level: "q", upTo: 1, held: [], sequence: 1, isDiscard: false }),
+    ).rejects.toThrow(reason);
   });
 
   it("reports settlements that it cannot store", async () => {
@@ -256,9 +305,9 @@ it.for([
   ([stored, unbounded, flagged]) => {
     const level = { position: 0, suspect: vi.fn() };
     const allowance = new Allowance(
-      { state: {}, topology: { fleet: () => ({ unbounded }) } } as never,
-      level as never,
-      {} as never,
+      fake({ state: { policy: undefined }, topology: { fleet: () => ({ unbounded }) } }),
+      fake(level),
+      fake({ hasWritten: false }),
     );
     allowance.inherit(stored && { ...NO_CHECKPOINT, ...stored }, 9);
     for (let sequence = 1; sequence <= 12; sequence++) allowance.take(sequence, /* isInside */ true);
@@ -272,13 +321,20 @@ it("a crash flags all messages, also before its record is written, and after a c
     .fn()
     .mockImplementationOnce(() => nextTurn("conflict"))
     .mockImplementation((change) => Object.assign(fleet, change));
-  const topology = { queues: () => [{ epoch: "own" }], fleet: () => fleet, writeFleet };
-  const crashes = new Crashes({
-    topology,
-    jetstream: { lastSequence: async () => 9 },
-    replicas: { untilReturned: vi.fn(), owns: vi.fn() },
-    lifetime: {},
-  } as never);
+  const topology = {
+    queues: () => [{ epoch: "own", server: undefined, isConverting: undefined, reader: undefined }],
+    fleet: () => fleet,
+    writeFleet,
+  };
+  const crashes = new Crashes(
+    fake({
+      topology,
+      jetstream: { lastSequence: async () => 9 },
+      replicas: { untilReturned: vi.fn(), owns: vi.fn() },
+      lifetime: { signal: new AbortController().signal },
+      log: quietLog,
+    }),
+  );
   const recording = crashes.expired("gateway");
   expect(await crashes.suspectUpTo()).toBe(9);
   await recording;

@@ -1,18 +1,33 @@
 // What a queue's new owner recovers, and what it treats as settled.
+
 import { describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { NO_CHECKPOINT } from "../../src/ports/checkpoint.ts";
+import type { PullSink } from "../../src/ports/jetstream.ts";
 import { sendDeferred, Takeover } from "../../src/queue/owner/consumer/takeover.ts";
 import { takeOver } from "../../src/queue/owner/reader/takeover.ts";
+import type { Entry } from "../../src/queue/state/entities.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
 
-const clock = { after: (_: number, task: () => void) => setImmediate(task) };
+const clock = {
+  after(_: number, task: () => void) {
+    const timer = setImmediate(task);
+    return () => clearImmediate(timer);
+  },
+};
 
 describe("the takeover of a consumer that has delivered 3 to 5", () => {
-  function stage({ acks = [] as number[], known = [] as number[], fields = {}, reason = "empty", last = 5 } = {}) {
+  function stage({
+    acks = [] as number[],
+    known = [] as number[],
+    fields = {},
+    reason = "empty" as Parameters<PullSink["ended"]>[1],
+    last = 5,
+  } = {}) {
     const unacked = new Set(Array.from({ length: last - 2 }, (_, index) => index + 3));
     const requeued: number[] = [];
     const state = { ackFloor: 2, delivered: last, deliveredSequence: last, filters: ["own"] };
-    const entries = new Map(known.map((sequence) => [sequence, { sequence, ackSubject: "ack" }]));
+    const entries = new Map(known.map((sequence) => [sequence, fake<Entry>({ sequence, ackSubject: "ack" })]));
     const jetstream = {
       consumerState: vi.fn(async (): Promise<object | undefined> => ({ ...state, ackPending: unacked.size })),
       ackOrphan: vi.fn((_: string, sequence: number) => unacked.delete(sequence)),
@@ -20,7 +35,7 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
       settled: vi.fn(async () => true),
       subjectsOn: async () => ["record.4"],
       nextAbove: async (_: string, above: number) => above + 1,
-      openPull: (_: string, sink: Record<"message" | "ended", (...args: unknown[]) => void>) => ({
+      openPull: (_: string, sink: PullSink) => ({
         drain: vi.fn(),
         request(count: number) {
           const sent = requeued.splice(0, count);
@@ -28,32 +43,38 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
             state.deliveredSequence++;
             state.delivered = Math.max(state.delivered, sequence);
             unacked.add(sequence);
-            sink.message({ sequence, ackSubject: "ack" });
+            sink.message(fake({ sequence, ackSubject: "ack" }));
           }
           if (sent.length < count) sink.ended(count - sent.length, reason);
         },
       }),
     };
     const ledger = { entries, entriesOf: () => [...entries.values()] };
-    const parts = { clock, jetstream, acks: { all: acks }, topology: { queue: vi.fn() }, state: { ledger } };
+    const parts = {
+      clock,
+      jetstream,
+      acks: { all: acks },
+      topology: { queue: vi.fn(), root: "amqp" },
+      state: { ledger },
+    };
     const level = {
       name: "q",
       position: 0,
       highestDelivered: 0,
-      progress: { checkpoint: NO_CHECKPOINT },
+      progress: { checkpoint: NO_CHECKPOINT, isVolatile: false },
       ready: [],
       deferred: [],
       takeDeferred: () => [],
       ...fields,
     };
-    const arrived = (entry: { sequence: number; ackSubject: string }) => entries.set(entry.sequence, entry);
+    const arrived = (entry: { sequence: number; ackSubject: string }) => entries.set(entry.sequence, fake(entry));
     const steps = { check: vi.fn(), began: vi.fn(), mayRequeue: vi.fn(), arrived, findRepeats: async () => [] };
     return {
       jetstream,
       steps,
       entries,
       requeued,
-      run: () => new Takeover(parts as never, level as never, steps as never).run(),
+      run: () => new Takeover(fake(parts), fake(level), fake(steps)).run(),
     };
   }
 
@@ -86,7 +107,7 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
 
   it("sends 30,000 deferred settlements and their repeats in batches", async () => {
     const acks = Array.from({ length: 30_000 }, (_, index) => index + 3);
-    const deferred = acks.map((sequence) => ({ entry: { sequence }, how: "ack" }));
+    const deferred = acks.map((sequence) => ({ entry: { sequence, ackSubject: undefined }, how: "ack" as const }));
     const fields = { deferred, takeDeferred: (most = deferred.length) => deferred.splice(0, most) };
     const { jetstream, run } = stage({ last: 30_002, acks, fields });
     const batches: number[] = [];
@@ -107,20 +128,21 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
     expect([...entries.keys()]).toEqual([4, 5]);
   });
 
-  it.for([{ position: 6 }, { highestDelivered: 6 }, { progress: { checkpoint: { settled: [[5, 6]] } } }])(
-    "pulls a delivery again that the server has forgotten, by %j",
-    async (fields) => {
-      const { requeued, run } = stage({ known: [3, 4, 5], fields });
-      requeued.push(6, 7);
-      expect(await run()).toMatchObject({ delivered: 6 });
-    },
-  );
+  it.for([
+    { position: 6 },
+    { highestDelivered: 6 },
+    { progress: { checkpoint: { settled: [[5, 6]] }, isVolatile: false } },
+  ])("pulls a delivery again that the server has forgotten, by %j", async (fields) => {
+    const { requeued, run } = stage({ known: [3, 4, 5], fields });
+    requeued.push(6, 7);
+    expect(await run()).toMatchObject({ delivered: 6 });
+  });
 
   it("reads the transactions for one ready message", async () => {
     expect((await stage({ fields: { ready: [4] } }).run()).committed).toEqual(new Set([4]));
   });
 
-  it.for(["empty", "lost", "gone"])("writes messages off only after empty pulls (%s)", async (reason) => {
+  it.for(["empty", "lost", "gone"] as const)("writes messages off only after empty pulls (%s)", async (reason) => {
     const { jetstream, run } = stage({ reason });
     jetstream.nakOrphan.mockReturnValue(false);
     if (reason === "empty") expect(await run()).toMatchObject({ undeliverable: 3 });
@@ -142,8 +164,11 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
 
   it("sends deferred settlements with and without a delivery", () => {
     const jetstream = { ackOrphan: vi.fn(), settle: vi.fn() };
-    const takeDeferred = () => [{ entry: { sequence: 3 } }, { entry: { ackSubject: "four" }, how: "term" }];
-    sendDeferred({ jetstream } as never, { name: "q", takeDeferred } as never);
+    const takeDeferred = () => [
+      { entry: { sequence: 3, ackSubject: undefined }, how: "ack" as const },
+      { entry: { ackSubject: "four" }, how: "term" as const },
+    ];
+    sendDeferred(fake({ jetstream }), fake({ name: "q", takeDeferred }));
     expect(jetstream.ackOrphan.mock.calls).toEqual([["q", 3, 1]]);
     expect(jetstream.settle.mock.calls).toEqual([["four", "term"]]);
   });
@@ -160,7 +185,8 @@ describe("the takeover of a queue of the reader", () => {
     hasInherited = false,
   } = {}) {
     const settled = new Set<number>();
-    const learnSettled = (sequences: number[]) => sequences.map((sequence) => settled.add(sequence)).length > 0;
+    const learnSettled = (sequences: readonly number[]) =>
+      sequences.map((sequence) => settled.add(sequence)).length > 0;
     const level = {
       name: "q",
       isSynced: false,
@@ -170,10 +196,10 @@ describe("the takeover of a queue of the reader", () => {
       passed: vi.fn(),
       inherited: vi.fn(),
       takeDeferred: vi.fn(),
-      progress: { checkpoint: NO_CHECKPOINT, learnSettled, ...progress },
+      progress: { checkpoint: NO_CHECKPOINT, learnSettled, epoch: undefined, ...progress },
       ...fields,
     };
-    const feed = { takenUpTo: 0, sequences: { first: 1, length: 9 }, moveTo: vi.fn() };
+    const feed = { takenUpTo: 0, sequences: { first: 1, length: 9 }, moveTo: vi.fn(), position: 0 };
     const storage = {
       level,
       feed,
@@ -201,15 +227,15 @@ describe("the takeover of a queue of the reader", () => {
       changed: vi.fn(),
       acks: { all: [7] },
       log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
-      recoveries: { runReader: (work: () => unknown) => work() },
+      recoveries: { runReader: async (work: () => unknown) => work() },
       jetstream: { lastOn: vi.fn(), readMessage: vi.fn() },
       topology: { root: "amqp", sync: vi.fn(), queue: () => ({ from }) },
       peers: { suspectUpTo: async () => 12 },
       sorter: { facts, add: vi.fn(), reach: vi.fn() },
-      conditions: { until: (condition: () => boolean) => condition() },
+      conditions: { until: async (condition: () => boolean) => condition() },
       state: { deaths, takeoverCompleted, ledger: { entriesOf: () => reported.map((sequence) => ({ sequence })) } },
     };
-    return { parts, storage, facts, settled, takeoverCompleted, run: () => takeOver(parts as never, storage as never) };
+    return { parts, storage, facts, settled, takeoverCompleted, run: () => takeOver(fake(parts), fake(storage)) };
   }
 
   it.for<[object, number]>([
@@ -224,6 +250,7 @@ describe("the takeover of a queue of the reader", () => {
               [0, 2],
               [3, 9],
             ],
+            seenUpTo: 0,
           },
         },
       },

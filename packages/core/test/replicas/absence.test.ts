@@ -1,9 +1,10 @@
 import { openBucket, Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { type Absence, ReplicaLease, renewedLeases, wasRequeued } from "../../src/replicas/replica-lease.ts";
 
-const QUIET = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const QUIET = quietLog;
 
 it("a recovery between the last renewal and the lapse does not void a replica's deliveries", async () => {
   const server = await startNats();

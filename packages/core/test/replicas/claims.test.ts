@@ -1,15 +1,20 @@
 // A client id has one holder among all gateways.
+
 import { expect, it, vi } from "vitest";
+import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { Claims } from "../../src/replicas/claims.ts";
 
 function gateways() {
   const sync = vi.fn();
   const open = (other: () => Claims): Claims => {
-    const callAll = async (_: string, { name, id }: { name: string; id: string }) => ({
-      answers: new Map([["other", other().contest(name, id)]]),
-      unresponsive: [],
-    });
-    return new Claims({ topology: { sync }, replicas: { callAll } } as never);
+    const callAll = async (_: string, details: unknown) => {
+      const { name, id } = details as { name: string; id: string };
+      return {
+        answers: new Map([["other", other().contest(name, id)]]),
+        unresponsive: [],
+      };
+    };
+    return new Claims(fake({ topology: { sync }, replicas: { callAll, serving: [] }, log: quietLog }));
   };
   const here: Claims = open(() => there);
   const there: Claims = open(() => here);

@@ -1,10 +1,12 @@
 // A gateway that starts alone deletes what ends with the broker, so it needs proof that no other one runs.
+import type { ReplicaRecord } from "@amqp/topology";
 import { BucketSilent } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { startsAlone } from "../../src/replicas/first-start.ts";
 import { QUEUE } from "../leader/context.ts";
 
-const peer = (renewal?: number, visits = false) => ({ renewal, value: { visits } });
+const peer = (revision: number, visits = false) => ({ revision, value: { visits } });
 const transient = { queue: { durable: false } };
 
 // The first sync replaces the lease `before` by `after`.
@@ -45,8 +47,8 @@ it.for<[string, boolean | "unknown", object]>([
     time: { unbrokenMs: 0 },
     beforeStart: { ttlMs: 3_000 },
   };
-  const leases = { renewalOf: ({ renewal }: { renewal: number }) => renewal };
-  const starting = startsAlone(topology as never, leases as never, { watch, prefix: "" } as never);
+  const leases = { renewalOf: ({ revision }: ReplicaRecord) => revision };
+  const starting = startsAlone(fake(topology), fake(leases), fake({ watch, prefix: "" }));
   if (verdict === "unknown") await expect(starting).rejects.toThrow(BucketSilent);
   else expect(await starting).toBe(verdict);
 });

@@ -85,7 +85,7 @@ test("an exclusive queue is deleted if its record is stored after its connection
     bucket: (bucket) =>
       before(bucket, "create", async ([key, value]) => {
         if (key !== "q.own") return;
-        storeLate = () => bucket.create(key, value as never);
+        storeLate = () => bucket.create(key, value as Uint8Array);
         throw new Error("the write is delayed");
       }),
   });

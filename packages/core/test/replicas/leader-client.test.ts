@@ -1,13 +1,15 @@
 // How long a command waits for the topology leader, on a simulated clock.
+
 import { performance as loop } from "node:perf_hooks";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 import { CallStamps } from "../../src/replicas/late-calls.ts";
 import { LeaderClient } from "../../src/replicas/leader-client.ts";
 import { RpcTimeout } from "../../src/replicas/rpc.ts";
 
 const busyFor = (ratio: number) =>
-  vi.spyOn(loop, "eventLoopUtilization").mockImplementation(() => ({ active: Date.now() * ratio }) as never);
+  vi.spyOn(loop, "eventLoopUtilization").mockImplementation(() => fake({ active: Date.now() * ratio }));
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -28,16 +30,16 @@ async function call(leader: string, ledFrom: number, answersFrom: number): Promi
     return { value: true, revision: 1 };
   };
   const client = new LeaderClient({
-    topology: { leader: () => (isLed() ? leader : undefined), applied: async () => undefined } as never,
-    election: {
+    topology: fake({ leader: () => (isLed() ? leader : undefined), applied: async () => undefined, revision: 0 }),
+    election: fake({
       campaign: async () => undefined,
       get isLeader() {
         return isLed() && leader === "self";
       },
-    } as never,
-    replicas: { self: "self", reconnects: 0, stamps: new CallStamps(() => 0), ask: async () => null } as never,
-    rpc: { call: (...[, , , timeoutMs]: number[]) => attempt(timeoutMs as number, new RpcTimeout()) } as never,
-    operations: { ready: () => attempt(2_500, new JetStreamUnavailable("silent")) } as never,
+    }),
+    replicas: fake({ self: "self", reconnects: 0, stamps: new CallStamps(() => 0), ask: async () => null }),
+    rpc: fake({ call: (...[, , , timeoutMs]) => attempt(timeoutMs, new RpcTimeout()) }),
+    operations: fake({ ready: () => attempt(2_500, new JetStreamUnavailable("silent")).then(() => true as const) }),
     timeoutMs: 30_000,
 
     isRolledBack: () => false,

@@ -1,16 +1,33 @@
-import type { Bucket, Topology } from "@amqp/topology";
+import type { Bucket, NamespaceRecords, Topology } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { leaseFor, renewedLeases } from "../../src/replicas/replica-lease.ts";
 
 function withQueues(own: number, ofTenant: number, record: object): Topology {
-  const queues = (length: number) => () => Array.from({ length }, () => record);
-  const tenants = () => new Map([["shop", { queues: queues(ofTenant) }]]);
-  return { size: { queues: own }, queues: queues(own), tenants } as unknown as Topology;
+  const queues = (length: number) => () => real(Array.from({ length }, () => record));
+  const tenants = () => new Map([["shop", fake<NamespaceRecords>({ queues: queues(ofTenant) })]]);
+  return fake<Topology>({ size: { queues: own }, queues: queues(own), tenants });
 }
 
 const RECORDS = {
-  classic: { type: "classic", durable: true, exclusive: null, epoch: "e", reader: "e" },
-  quorum: { type: "quorum", durable: true, exclusive: null },
+  classic: {
+    type: "classic",
+    durable: true,
+    exclusive: null,
+    epoch: "e",
+    reader: "e",
+    isConverting: undefined,
+    server: undefined,
+  },
+  quorum: {
+    type: "quorum",
+    durable: true,
+    exclusive: null,
+    epoch: undefined,
+    isConverting: undefined,
+    server: undefined,
+    reader: undefined,
+  },
 };
 
 async function firstTtl(topology: Topology, isClustered: boolean) {
@@ -18,7 +35,7 @@ async function firstTtl(topology: Topology, isClustered: boolean) {
   const bucket = {
     refresh: async (_key: string, _value: Uint8Array, _revision: number, ttl: number) => ttls.push(ttl),
   };
-  const leases = renewedLeases(bucket as unknown as Bucket, () => leaseFor(topology, isClustered));
+  const leases = renewedLeases(fake<Bucket>(bucket), () => leaseFor(topology, isClustered));
   const lease = await leases.take("r.one", { replica: "one" }, () => undefined);
   if (lease !== "conflict") lease.abandon();
   return ttls[0];

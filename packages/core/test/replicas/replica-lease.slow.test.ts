@@ -1,12 +1,14 @@
 /** A lapsed presence is taken anew under another id, once, however often that fails; no lease of it is left behind. */
+
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { ReplicaLease, type ReplicaLeaseListener, renewedLeases } from "../../src/replicas/replica-lease.ts";
 
 const quiet = (): void => undefined;
-const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+const log = quietLog;
 let server: NatsServer;
 let connection: NatsConnection;
 let topology: Topology;

@@ -1,5 +1,6 @@
 import { type Bucket, openBucket, Topology } from "@amqp/topology";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { withSyncedWrites } from "../../src/nats/persistence.ts";
 import { type HeldLease, ReplicaLease, renewedLeases } from "../../src/replicas/replica-lease.ts";
@@ -7,7 +8,7 @@ import { TenantLeases } from "../../src/replicas/tenant-leases.ts";
 import { withSharedWatch } from "../../src/storage/shared-watch.ts";
 import { deriveBucket } from "../../src/util/derive-bucket.ts";
 
-const log = { debug() {}, info() {}, warn() {}, error() {} };
+const log = quietLog;
 const server = await startNats();
 afterAll(() => server.stop());
 

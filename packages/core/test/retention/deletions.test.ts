@@ -1,9 +1,12 @@
 // Single messages are deleted only on proof that nobody needs them.
+
 import { Lifetime } from "@amqp/util";
 import { expect, it, vi } from "vitest";
-import type { ConsumerState, Held } from "../../src/ports/jetstream.ts";
+import { fake } from "../../../../e2e/harness/fake.ts";
+import type { ConsumerState, Held, TrimmedStream } from "../../src/ports/jetstream.ts";
 import { SettledMessages } from "../../src/retention/settled.ts";
 import { removeSuperseded } from "../../src/retention/superseded.ts";
+import type { RetentionView } from "../../src/retention/view.ts";
 
 const QUEUE = { queue: "q", queueId: 1, filters: ["amqp.x"], ackFloor: 0, ackPending: 1, settledAbove: 5_000 };
 const OTHER = { ...QUEUE, queue: "other", ackFloor: 3, ackPending: 0 };
@@ -21,12 +24,13 @@ function stage(subject: string, consumers: readonly object[], held?: Held, late:
   const view = {
     stream: state,
     consumers,
-    wantedBy: ({ filters, ackFloor }: ConsumerState) => filters.map((filter) => ({ filter, above: ackFloor })),
+    wantedBy: ({ filters, ackFloor }: ConsumerState) =>
+      filters.map((filter) => ({ filter, above: ackFloor, until: undefined })),
     checkpointSubject: (queue: string) => `amqp.$pos.${queue}`,
     supersedes: async (_: unknown, sequence: number) => !late.includes(sequence),
-    remove: async (sequences: number[]) => removed.push(...sequences),
+    remove: async (sequences: readonly number[]) => removed.push(...sequences),
   };
-  return { stream: stream as never, view: view as never, removed };
+  return { stream: fake<TrimmedStream>(stream), view: fake<RetentionView>(view), removed };
 }
 
 it.each([
@@ -38,7 +42,7 @@ it.each([
   ["all of a NATS application's consumer", [{ ...QUEUE, queueId: 0 }], { upTo: 5, sequences: [2] }, []],
 ])("the removal of settled messages spares %s", async (_, consumers, held, expected) => {
   const { stream, view, removed } = stage("amqp.x", consumers, held);
-  const settled = new SettledMessages({ log: { debug: vi.fn() }, lifetime: new Lifetime() } as never, stream);
+  const settled = new SettledMessages(fake({ log: { debug: vi.fn() }, lifetime: new Lifetime() }), stream);
   settled.run(view);
   await settled.idle();
   expect(removed).toEqual(expected);

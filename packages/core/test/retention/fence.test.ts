@@ -1,11 +1,16 @@
 // A purge is sent only while nothing can have started to need its messages.
+
+import type { Bucket, Topology } from "@amqp/topology";
 import { describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
+import type { TrimmedStream } from "../../src/ports/jetstream.ts";
+import type { RetentionContext } from "../../src/retention/context.ts";
 import { PurgeFence } from "../../src/retention/purge-fence.ts";
 import { RetentionView } from "../../src/retention/view.ts";
 
 describe("the fence", () => {
   const PLAN = { consumers: ["q"], purges: [{ filter: "amqp.x", below: 9 }], newest: 100 };
-  const conflict = async () => "conflict";
+  const conflict = async () => "conflict" as const;
   const fail = () => Promise.reject(new Error("away"));
 
   it.for([
@@ -18,7 +23,7 @@ describe("the fence", () => {
   ] as const)("decides on a purge when %s", async ([, faults, isBinding, isPurged]) => {
     const bucket = { create: async () => 1, update: async () => 2, remove: vi.fn(), ...faults };
     const purge = vi.fn(async () => true);
-    const fence = new PurgeFence(bucket as never, { applied: vi.fn() } as never, undefined);
+    const fence = new PurgeFence(fake(bucket), fake({ applied: vi.fn() }), undefined);
     expect(await fence.around(PLAN, () => isBinding, purge)).toBe(isPurged);
     expect(purge).toHaveBeenCalledTimes(Number(isPurged));
   });
@@ -32,9 +37,15 @@ describe("the fence", () => {
     "repeats a purge in a stream of %i messages, newer from %s on, below %j",
     async ([lastSequence, newer, ends]) => {
       const stream = { streamState: async () => ({ lastSequence }), firstSince: async () => newer, purge: vi.fn() };
-      const value = { ...PLAN, purges: [...PLAN.purges, { filter: "amqp.y", below: 0 }, { below: 5 }, null] };
-      const parts = [{ remove: vi.fn() } as never, { purge: () => ({ value }) } as never] as const;
-      expect(await new PurgeFence(...parts, stream as never).lift()).toBe(true);
+      const value = {
+        ...PLAN,
+        purges: [...PLAN.purges, { filter: "amqp.y", below: 0 }, { below: 5, filter: undefined }, null],
+      };
+      const parts = [
+        fake<Bucket>({ remove: vi.fn() }),
+        fake<Topology>({ purge: () => ({ value, revision: 0 }) }),
+      ] as const;
+      expect(await new PurgeFence(...parts, fake(stream)).lift()).toBe(true);
       expect(stream.purge.mock.calls.map(([, below]) => below)).toEqual(ends);
       await expect(new PurgeFence(...parts, undefined).lift()).rejects.toThrow("has not been answered");
     },
@@ -57,10 +68,11 @@ describe.each([
     const stream = { created: "earlier", lastSequence: 10 };
     const send = vi.fn();
     const jetstream = { streamState: async () => ({ ...stream, ...change }), [name]: send };
+    // Cast: the constructor is private, and only it accepts a guard.
     const view = Reflect.construct(RetentionView, [
-      { election: {} },
-      jetstream,
-      { stream, guard: { allows: () => isAllowed } },
+      fake<RetentionContext>({ election: { leaseCheck: vi.fn() } }),
+      fake<TrimmedStream>(jetstream),
+      fake<RetentionView>({ stream, guard: { allows: () => isAllowed }, consumers: [], missing: [] }),
     ]);
     await Promise.allSettled([act(view, last)]);
     expect(send).toHaveBeenCalledTimes(Number(isSent));

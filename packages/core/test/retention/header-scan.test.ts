@@ -1,12 +1,13 @@
 import { matches } from "@amqp/translator";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { randomOf } from "../../../../e2e/random/torture/random.ts";
 import type { StoredMessage, StreamState } from "../../src/ports/jetstream.ts";
 import { HeaderScan } from "../../src/storage/header-scan.ts";
 
 function setUp(subjects = 1_000_000) {
   const messages: StoredMessage[] = [];
-  const state = () => ({ subjects, created: "", firstSequence: 1, lastSequence: messages.length }) as StreamState;
+  const state = () => fake<StreamState>({ subjects, created: "", firstSequence: 1, lastSequence: messages.length });
   const first = (filter: string, above: number) =>
     messages.slice(above).find(({ subject }) => matches(filter, subject))?.sequence;
   const site = {

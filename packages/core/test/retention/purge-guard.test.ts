@@ -1,5 +1,6 @@
 import { backgroundFailures, isLiteralSubject } from "@amqp/jetstream/util";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { PurgeGuard } from "../../src/retention/purge-guard.ts";
 import { cheapestPurges } from "../../src/retention/purges.ts";
 import { removableLike } from "../../src/retention/removable.ts";
@@ -20,7 +21,7 @@ it.for([
   const error = vi.fn();
   const refusals = () => backgroundFailures()["purge-guard"] ?? 0;
   const before = refusals();
-  const guard = new PurgeGuard(WANTED, { error } as never);
+  const guard = new PurgeGuard(WANTED, fake({ error }));
   expect(guard.allows({ filter, below: 2 })).toBe(true);
   expect(guard.allows({ filter, below })).toBe(isAllowed);
   expect([error.mock.calls.length, refusals() - before]).toEqual(isAllowed ? [0, 0] : [1, 1]);

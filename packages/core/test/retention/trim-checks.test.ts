@@ -1,5 +1,7 @@
 // When the trim runs, and how far it goes.
+import type { ReplicaRecord } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { ConsumerStates } from "../../src/retention/consumer-states.ts";
 import { Trim } from "../../src/retention/trim.ts";
 
@@ -26,7 +28,7 @@ const USUAL = {
   subjects: [],
   before: (_: Trim): unknown => undefined,
 };
-const older = [["old", { value: {} }]];
+const older = [["old", { value: { format: undefined } }]];
 
 /** Runs the trim, and returns its deletions. */
 async function check(scene: object) {
@@ -39,21 +41,21 @@ async function check(scene: object) {
   const removed = [0];
   const purges: string[] = [];
   const stream = {
-    streamState: async () => ({ ...STREAM, ...state }),
+    streamState: async () => ({ mayHaveDeposedLeader: undefined, ...STREAM, ...state }),
     allConsumers: async () => consumers,
-    subjects: async () => new Map(subjects.map((subject) => [subject, 1])),
+    subjects: async () => new Map<string, number>(subjects.map((subject) => [subject, 1])),
     nextAbove: async () => marker,
-    purge: (filter: string, below: number) => purges.push(`${filter} ${below}`),
+    purge: async (filter: string, below: number) => purges.push(`${filter} ${below}`),
     announceMissing: vi.fn(),
-    trim: (sequence: number) => removed.push(sequence),
-    remove: (sequences: number[]) => removed.push(...sequences),
+    trim: async (sequence: number) => removed.push(sequence),
+    remove: async (sequences: readonly number[]) => removed.push(...sequences),
   };
   const every = vi.fn();
   const context = {
     log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
-    lifetime: { every, sleep: vi.fn(), signal: new AbortController().signal },
-    election: { isLeader },
-    purgeFence: { lift: async () => undefined },
+    lifetime: { every, sleep: vi.fn(), signal: new AbortController().signal, hasEnded: false },
+    election: { isLeader, leaseCheck: vi.fn() },
+    purgeFence: { lift: async () => false },
     readerStates: { read: async () => [] },
     topology: {
       root: "amqp",
@@ -61,11 +63,13 @@ async function check(scene: object) {
       queue: vi.fn(),
       queues: () => [],
       tenants: () => new Map(),
-      replicas: () => replicas,
-      tenantReplicas: () => tenants,
+      replicas: () => new Map<string, ReplicaRecord>(replicas),
+      tenantReplicas: () => new Map<string, ReplicaRecord>(tenants),
     },
+    jetstream: { subjectsOn: async () => [] },
+    headerScan: {},
   };
-  const trim: Trim = Reflect.construct(Trim, [context, { stream, keep }, { isRedelivering }]);
+  const trim = new Trim(fake(context), fake({ stream, keep, lateCommitMs: undefined }), fake({ isRedelivering }));
   before(trim);
   // The second check finds the stream quiet.
   for (let checks = 0; checks < 2; checks++) await every.mock.lastCall?.[1]();
@@ -86,7 +90,24 @@ it.for<[string, number, object]>([
   ["a repair is due", 0, { before: (trim: Trim) => trim.awaitRepair() }],
   ["history is kept", 0, { keep: { milliseconds: 1 } }],
   ["a consumer has no leader", 0, { consumers: [{ ...IDLE, queue: "q", filters: ["a"], isLeaderless: true }] }],
-  ["a commit may still arrive", 8, { consumers: [{ ...IDLE, queue: "q", filters: ["a"] }], marker: 9 }],
+  [
+    "a commit may still arrive",
+    8,
+    {
+      consumers: [
+        {
+          isLeaderless: undefined,
+          isReader: undefined,
+          canPurge: undefined,
+          settledAbove: undefined,
+          ...IDLE,
+          queue: "q",
+          filters: ["a"],
+        },
+      ],
+      marker: 9,
+    },
+  ],
 ])("when %s, the trim removes up to %i", async ([, upTo, scene]) => {
   const { removed } = await check(scene);
   expect(Math.max(...removed)).toBe(upTo);
@@ -94,6 +115,9 @@ it.for<[string, number, object]>([
 
 const crowd = (first: object = {}) =>
   Array.from({ length: 100 }, (_, index) => ({
+    isLeaderless: undefined,
+    isReader: undefined,
+    canPurge: undefined,
     ...IDLE,
     queue: `q${index}`,
     filters: [`amqp.q.${index}`],
@@ -134,6 +158,8 @@ it("among many consumers, only an idle and unchanged one without messages is not
     { server: "other" },
   ];
   const all = Array.from({ length: 110 }, (_, index) => ({
+    isLeaderless: undefined,
+    server: undefined,
     ...IDLE,
     queue: `q${index}`,
     filters: ["quiet"],
@@ -143,14 +169,25 @@ it("among many consumers, only an idle and unchanged one without messages is not
     allConsumers: async () => all,
     consumerNames: async () => [...all.map(({ queue }) => queue), "new"],
     subjects: async () => new Map([["amqp.x.k", 1]]),
-    durableConsumer: vi.fn(async (queue: string) => ({ queue })),
+    durableConsumer: vi.fn(async (queue: string) => ({ queue, isLeaderless: undefined, ackPending: 0 })),
   };
-  const topology = { root: "amqp", queue: () => ({ id: 1, server: { name: "own" } }) };
-  const states = new ConsumerStates({ topology } as never, stream as never, {
+  const topology = {
+    root: "amqp",
+    queue: () => ({
+      id: 1,
+      server: { name: "own" },
+      epoch: undefined,
+      isConverting: undefined,
+      reader: undefined,
+      durable: false,
+      exclusive: null,
+    }),
+  };
+  const states = new ConsumerStates(fake({ topology }), fake(stream), {
     isRedelivering: false,
     match: (_, [filter]) => filter !== "changed",
   });
-  await states.read(STREAM as never);
-  expect(await states.read(STREAM as never)).toHaveLength(111);
+  await states.read(fake(STREAM));
+  expect(await states.read(fake(STREAM))).toHaveLength(111);
   expect(stream.durableConsumer.mock.calls.flat()).toEqual([...changes.map((_, index) => `q${index}`), "new"]);
 });

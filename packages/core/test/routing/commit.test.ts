@@ -1,21 +1,27 @@
 // What the routing admits, and what it tells the publisher.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Queue } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
-import type { PublishSink } from "../../src/ports/jetstream.ts";
+import { fake, quietLog, real } from "../../../../e2e/harness/fake.ts";
+import type { PublishOutcome, PublishSink } from "../../src/ports/jetstream.ts";
 import type { Route } from "../../src/ports/virtual-host.ts";
 import { ORIGIN_RESERVE_BYTES, Routing } from "../../src/routing/routing.ts";
 import { silentCodec } from "../codec.ts";
+import { QUEUE } from "../leader/context.ts";
 
-const QUEUES = [
-  { name: "plain" },
-  { name: "secret" },
-  { name: "stream", type: "stream" },
-  { name: "small", policy: { maxLength: 2, overflow: "reject-publish" } },
-  { name: "lettering", policy: { maxLength: 2, overflow: "reject-publish-dlx", deadLetter: {} } },
-].map((queue) => ({ ...queue, state: "ready" }));
+const QUEUES = (
+  [
+    { name: "plain" },
+    { name: "secret" },
+    { name: "stream", type: "stream" },
+    { name: "small", policy: { maxLength: 2, overflow: "reject-publish" } },
+    { name: "lettering", policy: { maxLength: 2, overflow: "reject-publish-dlx", deadLetter: {} } },
+  ] as const
+).map((queue) => fake<Queue>({ ...QUEUE, ...queue }));
 
 /** The limited queues have room for 2 messages and 10 bytes. The login may not publish to `secret`. */
-function stage({ holdsLease = true, outcome = "stored" } = {}) {
+function stage({ isProfile = true, holdsLease = true, outcome = "stored" as PublishOutcome } = {}) {
   const topology = {
     root: "amqp",
     version: 1,
@@ -23,7 +29,8 @@ function stage({ holdsLease = true, outcome = "stored" } = {}) {
     exchange: vi.fn(),
     queues: () => QUEUES,
     queue: (name: string) => QUEUES.find((queue) => queue.name === name),
-    queuesOf: (_: string, key: string) => [key],
+    queuesOf: (_: string, key: string) => new Set([key]),
+    routes: () => false,
     routed: { size: 0, from: () => [] },
   };
   const subjects: string[] = [];
@@ -33,14 +40,14 @@ function stage({ holdsLease = true, outcome = "stored" } = {}) {
     sideStreams: { ofQueue: () => ({}) },
     publish(subject: string, _properties: unknown, _body: unknown, sink: PublishSink, tag: number) {
       subjects.push(subject);
-      queueMicrotask(() => sink.published(tag, outcome as never));
+      queueMicrotask(() => sink.published(tag, outcome));
     },
   };
   const options = {
     topology,
     jetstream,
-    codec: silentCodec,
-    profile: "rabbitmq",
+    codec: real(silentCodec),
+    profile: isProfile ? ("rabbitmq" as const) : ("hip" as const),
     outageTimeoutMs: 3_600_000,
     permissions: { publish: async (filter: string) => (/>|secret/.test(filter) ? filter : undefined) },
     holdsLease: () => holdsLease,
@@ -48,8 +55,11 @@ function stage({ holdsLease = true, outcome = "stored" } = {}) {
     overflowed: vi.fn(),
     writable: vi.fn(),
     discards: { record: vi.fn() },
+    declareLevel: vi.fn(),
+    log: quietLog,
+    openDelays: vi.fn(),
   };
-  const routing = new Routing(options as never);
+  const routing = new Routing(fake(options));
   /** `keys` are separated by `+`. */
   const message = (keys: string, bytes = 1) => {
     const [route, ...others] = keys.split("+").map((key) => routing.toRoute("", key)) as [Route, ...Route[]];
@@ -85,6 +95,20 @@ it.for([
   expect(store.mock.calls).toMatchObject(
     outcome === "stored" ? [[keys.map((key) => ({ subject: `amqp._.${key}` }))]] : [],
   );
+});
+
+it("without the profile, a message does not overtake a waiting one of its publisher", async () => {
+  const { routing, message, subjects, topology } = stage({ isProfile: false });
+  const synced = Promise.withResolvers<void>();
+  topology.sync.mockReturnValue(synced.promise);
+  const sink = { published: vi.fn() };
+  const [first, second] = [message("plain"), message("secret")];
+  routing.publish({ ...first.route, hasAlternate: true }, { ...first, sink, tag: 1 });
+  routing.publish(second.route, { ...second, sink, tag: 2 });
+  await nextTurn();
+  expect(subjects).toEqual([]);
+  synced.resolve();
+  await expect.poll(() => subjects).toEqual(["amqp._.plain", "amqp._.secret"]);
 });
 
 it("a delayed message is not committed", async () => {

@@ -1,16 +1,21 @@
 // A permission that NATS has not confirmed is not granted, and a limit counts all gateways.
+
 import { expect, it, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { Access } from "../../src/host/access.ts";
 import { VirtualHostConnectionLimit } from "../../src/host/connection-limit.ts";
 import { NatsPermissions } from "../../src/nats/logins/permissions.ts";
 
-const permissionsWith = (request: () => Promise<unknown>) =>
-  new NatsPermissions({
-    connection: { request, flush: async () => undefined },
-    stream: "S",
-    bucket: "b",
-    timeoutMs: 1,
-  } as never);
+const permissionsWith = (request: () => Promise<object>) =>
+  new NatsPermissions(
+    fake({
+      connection: { request, flush: async () => undefined },
+      stream: "S",
+      bucket: "b",
+      timeoutMs: 1,
+      domain: undefined,
+    }),
+  );
 
 it.for([
   [{}, true],
@@ -20,7 +25,7 @@ it.for([
   [undefined, false],
 ] as const)("the permissions %j cover amqp.x.>: %s", async ([publish, isPermitted]) => {
   const permissions = permissionsWith(async () => ({
-    json: () => ({ data: publish && { permissions: { publish } } }),
+    json: () => ({ data: publish && { permissions: { publish: real(publish) } } }),
   }));
   expect(await permissions.publish("amqp.x.>")).toBe(isPermitted ? undefined : "amqp.x.>");
 });
@@ -42,13 +47,10 @@ it.for([
     const permissions = {
       publish: async (subject: string) => (["x", "x.own"].includes(subject) ? undefined : subject),
       configure: async () => "denied",
+      forward: undefined,
     };
     const toRoute = (exchange: string, key: string) => ({ subject: key === "" ? exchange : `${exchange}.${key}` });
-    const refusal = await new Access(permissions as never, { toRoute } as never, vi.fn()).mayForward(
-      "queue",
-      "q",
-      target,
-    );
+    const refusal = await new Access(fake(permissions), fake({ toRoute }), vi.fn()).mayForward("queue", "q", target);
     expect(refusal?.name).toBe(isPermitted ? undefined : "not-permitted");
   },
 );
@@ -66,11 +68,13 @@ it.for([
       { id: "other", connections: 2 },
     ];
     const context = { replicas: { self: "self" }, topology: { settings: () => ({ metadata: { maxConnections } }) } };
-    const limit = new VirtualHostConnectionLimit({
-      context,
-      inspector: { gateways: async () => ({ items }) },
-      clients: { connected: () => [{}] },
-    } as never);
+    const limit = new VirtualHostConnectionLimit(
+      fake({
+        context,
+        inspector: { gateways: async () => ({ items }) },
+        clients: { connected: () => [{}] },
+      }),
+    );
     await limit.countElsewhere();
     expect(limit.checkConnection()?.name).toBe(isAdmitted ? undefined : "too-many-connections");
   },

@@ -1,5 +1,7 @@
 // What a commit and a publish do when NATS refuses, or stays silent.
+
 import { describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { PublishRights } from "../../src/routing/publish-rights.ts";
 import { WaitingPublishes } from "../../src/routing/waiting-publishes.ts";
 import { commit } from "../../src/storage/transaction.ts";
@@ -19,12 +21,21 @@ describe("the commit of a redelivered message", () => {
   ] as const)("with the answers %j and %i valid lease checks is %s", async ([answers, validChecks, outcome]) => {
     let [writes, checks] = [0, 0];
     const parts = {
-      jetstream: { publishAll: async () => answers[writes++] },
+      jetstream: { publishAll: async () => answers[writes++] ?? expect.unreachable() },
       topology: { root: "amqp", queue: () => undefined },
       holdsLease: () => checks++ < validChecks,
     };
-    const delivery = { queue: "q", sequence: 1, isPending: true, redelivered: true, settle: vi.fn() };
-    expect(await commit(parts as never, [], [{ delivery, outcome: "complete" }] as never)).toBe(outcome);
+    const delivery = {
+      queue: "q",
+      sequence: 1,
+      isPending: true,
+      redelivered: true,
+      settle: vi.fn(),
+      isRetained: undefined,
+    };
+    expect(await commit(fake(parts), [], fake([{ delivery, outcome: "complete", properties: undefined }]))).toBe(
+      outcome,
+    );
     expect(writes).toBe(answers.length);
     expect(delivery.settle).toHaveBeenCalledTimes(outcome === "stored" ? 1 : 0);
   });
@@ -46,12 +57,12 @@ describe("a NATS login's right to publish", () => {
     ["amqp.y.>", false],
   ] as const)("on amqp.x.key, with %s, is %s", async ([granted, expected]) => {
     const publish = async (filter: string) => (filter === granted ? undefined : filter);
-    expect(await permits(new PublishRights({ publish } as never))).toBe(expected);
+    expect(await permits(new PublishRights(fake({ publish })))).toBe(expected);
   });
 
   it("is asked for again after a failure", async () => {
     const publish = vi.fn().mockRejectedValueOnce(new Error("away")).mockResolvedValue("denied");
-    const rights = new PublishRights({ publish } as never);
+    const rights = new PublishRights(fake({ publish }));
     await expect(permits(rights)).rejects.toThrow("away");
     expect(await permits(rights)).toBe(false);
   });

@@ -1,7 +1,9 @@
 // A write is confirmed only when all of it is stored, and synced to disk where that is required.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { natsNow } from "@amqp/jetstream/util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { withSyncedWrites } from "../../src/nats/persistence.ts";
 import { DeadLetterPublisher } from "../../src/queue/owner/dead-letter-publisher.ts";
 import { Delays } from "../../src/routing/delays.ts";
@@ -55,12 +57,19 @@ describe("a transaction with two settlements", () => {
     const [publishAll, settle] = [vi.fn().mockResolvedValue(answer), vi.fn()];
     const jetstream = { publishAll, subjectsOn: async () => ["amqp.$txn.q.2"] };
     const parts = { jetstream, topology: { root: "amqp", queue: vi.fn() }, holdsLease: () => true };
-    const delivery = (sequence: number) => ({ queue: "q", sequence, isPending: true, settle: () => settle(sequence) });
+    const delivery = (sequence: number) => ({
+      queue: "q",
+      sequence,
+      isPending: true,
+      settle: () => settle(sequence),
+      isRetained: undefined,
+      redelivered: false,
+    });
     const settlements = [
-      { delivery: delivery(1), outcome: "complete" },
-      { delivery: { ...delivery(2), ...ofSecond }, outcome },
-    ];
-    expect(await commit(parts as never, [], settlements as never)).toBe(expected);
+      { delivery: delivery(1), outcome: "complete", properties: undefined },
+      { delivery: { ...delivery(2), ...ofSecond }, outcome, properties: undefined },
+    ] as const;
+    expect(await commit(fake(parts), [], fake(settlements))).toBe(expected);
     expect(publishAll.mock.calls.flat(2)).toMatchObject(
       recorded.map((sequence) => ({ subject: `amqp.$txn.q.${sequence}`, first: true })),
     );
@@ -70,39 +79,63 @@ describe("a transaction with two settlements", () => {
 
 it("a failed search for commit records does not prove that there are none", async () => {
   const subjectsOn = vi.fn().mockRejectedValueOnce(new Error("away")).mockResolvedValue(["amqp.$txn.q.2"]);
-  expect(await new CommittedReads({ subjectsOn } as never).read("amqp", "q")).toEqual(new Set([2]));
+  expect(await new CommittedReads(fake({ subjectsOn })).read("amqp", "q")).toEqual(new Set([2]));
 });
 
 it.for(["create", "update", "remove"] as const)("a failed sync fails the %s of a durable record", async (verb) => {
   const write = async () => 1;
-  const plain = { create: write, update: write, remove: write, within: () => plain };
-  const bucket = withSyncedWrites(plain as never, () => Promise.reject(new Error("disk"))).within("tenant.");
+  const plain = {
+    create: write,
+    update: write,
+    remove: write,
+    within: () => plain,
+    expire: undefined,
+    sweep: undefined,
+  };
+  const bucket = withSyncedWrites(fake(plain), () => Promise.reject(new Error("disk"))).within("tenant.");
   const record = (fields: object) => Buffer.from(JSON.stringify(fields));
   const change = (key: string) =>
-    Reflect.apply(bucket[verb], bucket, [key, verb === "remove" ? 1 : record({ durable: true })]);
+    ({
+      create: () => bucket.create(key, record({ durable: true })),
+      update: () => bucket.update(key, record({ durable: true }), 1),
+      remove: () => bucket.remove(key, 1),
+    })[verb]();
   await bucket.create("q.transient", record({ durable: false }));
   await change("b.transient.x");
   for (const key of ["q.durable", "b.durable.x", "x.transient", "u.ada"])
     await expect(change(key)).rejects.toThrow("disk");
 });
 
-describe.for(["stored", "unknown", "full", "refused", "denied"])(
+describe.for(["stored", "unknown", "full", "refused", "denied"] as const)(
   "after the answer %s, only a stored copy replaces",
   (answer) => {
-    const topology = { root: "amqp", sync: vi.fn(), queue: () => ({ name: "q" }) };
-    const MESSAGE = { exchange: "", routingKey: "q" };
+    const topology = {
+      root: "amqp",
+      sync: vi.fn(),
+      queue: () => ({ name: "q", level: undefined, policy: undefined, type: "classic" as const, id: 0 }),
+    };
+    const MESSAGE = { exchange: "", routingKey: "q", hiddenKeys: undefined, formerFailures: undefined };
 
     it("a dead letter's original", async () => {
       const publishToAll = vi.fn().mockImplementation((_, { sink }) => sink.published(0, answer));
-      const codec = { toDeadLetter: () => ({ deaths: [], copies: [] }) };
+      const codec = {
+        toDeadLetter: () => ({
+          deaths: [],
+          copies: [],
+          isShortened: undefined,
+          properties: Buffer.of(0, 0),
+          format: "amqp-0-9-1" as const,
+          body: Buffer.of(),
+        }),
+      };
       const letters = new DeadLetterPublisher(
-        topology as never,
-        { toRoute: () => ({}), publishToAll } as never,
-        codec as never,
-        {} as never,
+        fake(topology),
+        fake({ toRoute: () => ({}), publishToAll }),
+        fake(codec),
+        fake({}),
       );
       const isHeld = () => publishToAll.mock.calls.length === 0;
-      expect(await letters.send("q", { exchange: "" }, MESSAGE as never, "rejected", isHeld)).toBe(answer === "stored");
+      expect(await letters.send("q", { exchange: "" }, fake(MESSAGE), "rejected", isHeld)).toBe(answer === "stored");
       expect(publishToAll).toHaveBeenCalledOnce();
     });
 
@@ -114,8 +147,19 @@ describe.for(["stored", "unknown", "full", "refused", "denied"])(
         vi.advanceTimersByTime(2_000);
         return answer;
       };
-      const delivery = { ...MESSAGE, isPending: true, settle: vi.fn() };
-      await retryLater(topology as never, { delay } as never, delivery as never, { outcome: "requeue", dueAt });
+      const delivery = {
+        properties: Buffer.of(0, 0),
+        queue: "q",
+        deliveryCount: 0,
+        isRetained: undefined,
+        isDeadLetter: undefined,
+        body: Buffer.of(),
+        format: "amqp-0-9-1" as const,
+        ...MESSAGE,
+        isPending: true,
+        settle: vi.fn(),
+      };
+      await retryLater(fake(topology), fake({ delay }), fake(delivery), { outcome: "requeue", dueAt });
       expect(delivery.settle.mock.lastCall?.[0]).toBe(answer === "stored" ? "complete" : "requeue");
     });
   },
@@ -124,10 +168,10 @@ describe.for(["stored", "unknown", "full", "refused", "denied"])(
 it("a delayed message is refused if its stream cannot be created", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const delays = new Delays(vi.fn(), () => Promise.reject(new Error("no room")), { error: vi.fn() } as never);
+  const delays = new Delays(vi.fn(), () => Promise.reject(new Error("no room")), fake({ error: vi.fn() }));
   await delays.ready();
-  const delayed = { address: { dueAt: 1 }, content: { properties: Buffer.of(), body: [] } };
+  const delayed = { address: { dueAt: 1 }, content: { properties: Buffer.of(), body: [], format: undefined } };
   expect(
-    await new Promise((resolve) => delays.store(delayed as never, { published: (_, outcome) => resolve(outcome) }, 1)),
+    await new Promise((resolve) => delays.store(fake(delayed), { published: (_, outcome) => resolve(outcome) }, 1)),
   ).toBe("refused");
 });

@@ -1,8 +1,14 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { checkLogged } from "../../../../e2e/harness/fake.ts";
 import { AlarmWatch, followAlarms } from "../../src/util/alarms.ts";
 
 async function raise(stream: string): Promise<void> {
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const log = {
+    debug: vi.fn(checkLogged),
+    info: vi.fn(checkLogged),
+    warn: vi.fn(checkLogged),
+    error: vi.fn(checkLogged),
+  };
   const watch = new AlarmWatch("stream-unavailable", log, async () => [{ stream }], 1);
   onTestFinished(() => watch.close());
   await expect.poll(() => watch.raised.size).toBe(1);

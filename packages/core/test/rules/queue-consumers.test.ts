@@ -320,7 +320,7 @@ describe("takeovers", () => {
     const { message } = queue.entry(1);
     expect(queue.consume(1, 9).delivered).toEqual(["1:1", "1:2"]);
     expect(queue.state.unloaded(queue.level(), 9)).toEqual([queue.entry(3)]);
-    queue.state.loaded(queue.entry(3), message as never);
+    queue.state.loaded(queue.entry(3), message ?? expect.unreachable());
     expect(queue.pass(0).delivered).toHaveLength(3);
   });
 

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { checkLogged, fake } from "../../../../e2e/harness/fake.ts";
 import { ReplicaLease } from "../../src/replicas/replica-lease.ts";
 
 it("takes a third lease if the second lapses while its takeover waits", async () => {
@@ -11,8 +12,13 @@ it("takes a third lease if the second lapses while its takeover waits", async ()
     });
     return { revision: lapses.length, held, release: vi.fn() };
   };
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const lease = new ReplicaLease({ take } as never, { revision: 0, sync: vi.fn() } as never, "strict", log, false);
+  const log = {
+    debug: vi.fn(checkLogged),
+    info: vi.fn(checkLogged),
+    warn: vi.fn(checkLogged),
+    error: vi.fn(checkLogged),
+  };
+  const lease = new ReplicaLease(fake({ take }), fake({ revision: 0, sync: vi.fn() }), "strict", log, false);
   onTestFinished(() => lease.release());
   const renamed = vi.fn().mockReturnValueOnce(Promise.withResolvers().promise);
   await lease.take({ lost: vi.fn(), taking: vi.fn(), renamed });

@@ -1,10 +1,12 @@
 // The time that counts towards a deletion, and the places that may begin one. The simulation tests the verdicts between gateways.
+
 import { globSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import type { Bucket } from "@amqp/topology";
 import { Lifetime } from "@amqp/util";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { LeaseWatch } from "../../src/replicas/lease-watch.ts";
 import { ServingTime } from "../../src/replicas/serving-time.ts";
 import { Verdicts } from "../../src/replicas/verdicts.ts";
@@ -15,7 +17,7 @@ afterEach(() => void vi.useRealTimers());
 /** A gateway that watches the leases of others. */
 function watching(prefix = "") {
   const expire = vi.fn(async () => 1);
-  const watch = new LeaseWatch({ expire } as unknown as Bucket, console);
+  const watch = new LeaseWatch(fake<Bucket>({ expire }), console);
   const alive = new Set<string>();
   const replicas = {
     owns: (id: string) => alive.has(id),

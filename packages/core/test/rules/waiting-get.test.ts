@@ -1,5 +1,6 @@
 import { nextTurn } from "@amqp/util";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Conditions } from "../../src/queue/clock.ts";
 import { Reads } from "../../src/queue/owner/reads.ts";
 import { TestQueue } from "./queue.ts";
@@ -8,19 +9,21 @@ import { TestQueue } from "./queue.ts";
 async function startGet(queue: TestQueue) {
   const { state } = queue;
   const clock = { now: () => queue.now, after: () => vi.fn() };
-  const conditions = new Conditions(clock as never);
+  const conditions = new Conditions(fake(clock));
   const storages = () => [{ level: queue.level() }];
-  const reads = new Reads({
-    state,
-    clock,
-    conditions,
-    storages,
-    jetstream: {},
-    serving: vi.fn(),
-    changed: vi.fn(),
-    hasEnded: () => false,
-  } as never);
-  void reads.take({ gateway: queue.local, consumer: undefined, request: 1, isWanted: () => true }, 1, {} as never);
+  const reads = new Reads(
+    fake({
+      state,
+      clock,
+      conditions,
+      storages,
+      jetstream: { outageTimeoutMs: 30_000 },
+      serving: vi.fn(),
+      changed: vi.fn(),
+      hasEnded: () => false,
+    }),
+  );
+  void reads.take({ gateway: queue.local, consumer: undefined, request: 1, isWanted: () => true }, 1, fake({}));
   await nextTurn();
   return () => {
     conditions.changed();

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import type { Log } from "../../src/logger.ts";
 import { PauseWatch } from "../../src/util/pause-watch.ts";
 
@@ -8,7 +9,7 @@ let watch: PauseWatch;
 beforeEach(() => {
   now = performance.now();
   vi.spyOn(performance, "now").mockImplementation(() => now);
-  watch = new PauseWatch({ info: vi.fn(), warn: vi.fn() } as unknown as Log);
+  watch = new PauseWatch(fake<Log>({ info: vi.fn(), warn: vi.fn() }));
 });
 
 afterEach(() => {
