@@ -1,5 +1,7 @@
 // Sends to a queue that holds 90 of its 100 bytes.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { DueBacklog } from "../src/due-backlog.ts";
 import { WriteAdmission } from "../src/nats/admission.ts";
 
@@ -7,20 +9,22 @@ function stage() {
   const space = {
     streamBytes: 90,
     readAt: 0,
-    settings: {},
+    settings: { num_replicas: undefined },
     room: { clientBytes: 1_000 },
-    admit: vi.fn(() => "admitted"),
+    admit: vi.fn((): "admitted" | "full" | "wait" => "admitted"),
     async read() {
       space.readAt = Number.POSITIVE_INFINITY;
     },
+    limit: "",
   };
   const sizes = {
     streamMessages: 1,
     measure: vi.fn(),
     of: () => space.streamBytes,
     remainderOf: async () => space.streamBytes,
+    measured: undefined,
   };
-  const admission = new WriteAdmission(space as never, sizes as never, () => 0, "sb");
+  const admission = new WriteAdmission(fake(space), fake(sizes), () => 0, "sb");
   admission.entities.set("q", { name: "q", token: "q", maxBytes: () => 100 });
   const send = (lengths: readonly number[], fields: object = {}) =>
     new Promise((resolve) => {
@@ -97,11 +101,11 @@ it("the oldest due messages that fit together are resumed, and the others are ke
     log: { warn: vi.fn() },
   };
   const resumed: number[] = [];
-  const backlog = new DueBacklog(store as never, {
+  const backlog = new DueBacklog(fake(store), {
     resume: ({ sequence }) => resumed.push(sequence),
     routingVersion: () => 1,
   });
-  for (const sequence of [3, 2, 1]) backlog.add({ sequence, subject: "sb.q.due", neededBytes: 7 - sequence } as never);
+  for (const sequence of [3, 2, 1]) backlog.add(fake({ sequence, subject: "sb.q.due", neededBytes: 7 - sequence }));
   await expect.poll(() => resumed).toEqual([1, 3]);
   expect(backlog.takeAll()).toMatchObject([{ sequence: 2 }]);
 });

@@ -1,6 +1,8 @@
 // A transaction that is not stored settles nothing, and its messages keep their locks.
+
 import { JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { committer } from "../src/links/commit.ts";
 import { BatchOverflowError } from "../src/nats/journal.ts";
 import { QuotaError } from "../src/nats/quota.ts";
@@ -19,15 +21,18 @@ it.for<[string, object, object, unknown]>([
 ])("a commit of two settlements when %s", async ([, ofStore, ofSecond, outcome]) => {
   const first = {
     suspend: () => true,
-    prepare: async () => ({ messages: [{}] }),
+    prepare: async () => ({ messages: [{ subject: "record", session: undefined }] }),
     exclusiveUntil: () => 1,
     resume: vi.fn(),
     finish: vi.fn(),
   };
   const second = { ...first, resume: vi.fn(), ...ofSecond };
-  const commit = committer({ append: async () => 1, ...ofStore } as never, {} as never, { warn: vi.fn() } as never);
-  const settlements = [first, second].map((settlement) => ({ delivery: { queue: { settlement } } }));
-  expect(await commit([], settlements as never)).toEqual(outcome);
+  const commit = committer(fake({ append: async () => 1, root: "sb", ...ofStore }), fake({}), fake({ warn: vi.fn() }));
+  const settlements = [first, second].map((settlement) => ({
+    delivery: { queue: { settlement, run: 0 }, run: 0 },
+    state: { type: "accepted" as const },
+  }));
+  expect(await commit([], fake(settlements))).toEqual(outcome);
   expect([first.finish.mock.calls.length, first.resume.mock.calls.length]).toEqual(
     outcome === "stored" ? [2, 0] : [0, 1],
   );
@@ -35,5 +40,5 @@ it.for<[string, object, object, unknown]>([
 
 it("a commit is refused if the entities cannot be read", async () => {
   const store = { catchUp: () => Promise.reject(new Error("away")) };
-  expect(await committer(store as never, {} as never, {} as never)([{} as never], [])).toBe("refused");
+  expect(await committer(fake(store), fake({}), fake({}))([fake({})], [])).toBe("refused");
 });

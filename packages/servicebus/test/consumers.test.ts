@@ -1,5 +1,7 @@
 // Which consumers of entities are replaced or deleted. The stream ends at 9.
+import type { ConsumerInfo } from "@amqp/jetstream/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { EntityConsumers } from "../src/nats/consumers.ts";
 
 const SESSION = `q$s${"0".repeat(18)}`;
@@ -18,34 +20,37 @@ function stage(change: object) {
     isLeaderless: false,
     ...change,
   };
-  const info = {
+  const info = fake<ConsumerInfo>({
     created: at(0),
     ts: at(scene.ageMs),
     config: { filter_subject: scene.filter },
     num_ack_pending: scene.pending,
-    delivered: { stream_seq: scene.position, consumer_seq: 1 },
+    delivered: { stream_seq: scene.position, consumer_seq: 1, last_active: undefined },
     ack_floor: { stream_seq: 2 },
-  };
-  const listed = scene.isLeaderless ? "leaderless" : info;
+  });
+  const listed = scene.isLeaderless ? ("leaderless" as const) : info;
   const deleted = vi.fn();
   const stream = {
     state: async () => ({ lastSequence: 9 }),
     isBeyondEnd: async (sequence: number) => sequence > scene.end,
     nextAbove: async () => scene.first,
-    subjects: async (subject: string) => ({ size: subject === "sb.q.s._a" ? scene.leases : 0 }),
+    subjects: async (subject?: string) => ({ size: subject === "sb.q.s._a" ? scene.leases : 0 }),
     consumers: {
       delete: deleted,
       pullSubject: String,
       names: async () => [scene.name],
-      durable: async () => [[scene.name, listed]],
+      durable: async () => new Map([[scene.name, listed]]),
       require: async () => info,
       infoOrLeaderless: async () => listed,
-      create: async (_: object, terms: { isMisplaced(info: object): Promise<boolean> }) =>
-        (await terms.isMisplaced(info)) && deleted(),
+      create: async (_: object, terms: { isMisplaced(info: object): Promise<boolean> }) => {
+        if (await terms.isMisplaced(info)) deleted();
+        return info;
+      },
     },
+    name: "",
   };
-  const connection = { wire: { subscribe: () => ({ unsubscribe: vi.fn() }) }, follow: () => vi.fn() };
-  const consumers = new EntityConsumers({ stream, connection, log: { error: vi.fn() } } as never);
+  const connection = { wire: { subscribe: () => ({ unsubscribe: vi.fn() }) }, follow: () => vi.fn(), maxPayload: 1e6 };
+  const consumers = new EntityConsumers(fake({ stream, connection, log: { error: vi.fn() }, storeDir: undefined }));
   onTestFinished(() => consumers.close());
   return { consumers, deleted };
 }

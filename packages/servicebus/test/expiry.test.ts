@@ -3,6 +3,7 @@
 import { natsNow } from "@amqp/jetstream/util";
 import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Lines } from "../../core/test/nats/harness.ts";
 import type { Entities } from "../src/entities/entities.ts";
 import { Expiry } from "../src/expiry.ts";
@@ -30,20 +31,22 @@ it.for([
     async *list(_: string, { above, upTo }: ListedRange) {
       yield [...stored.values()].filter(({ sequence }) => sequence > above && sequence <= upTo);
     },
+    restarts: 0,
   };
   const node = {
     queue: {
       options: { timeToLive: 0 },
-      mayBeHeld: async () => new Set(),
-      async expire(sequence: number) {
+      mayBeHeld: async () => new Set<number>(),
+      async expire(sequence: number): Promise<undefined> {
         stored.delete(sequence);
         await lifetime.sleep(removalMs);
       },
     },
+    sessions: undefined,
   };
   new Expiry(
-    store as unknown as Store,
-    { findByToken: () => node } as unknown as Entities,
+    fake<Store>(store),
+    fake<Entities>({ findByToken: () => node, expiryVersion: 0 }),
     new Lines(),
     lifetime,
   ).start();

@@ -1,5 +1,7 @@
 // Any gateway can finish an interrupted write, and stores each remaining copy once.
+import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import type { NewMessage } from "../src/nats/batches.ts";
 import { Journal } from "../src/nats/journal.ts";
 import { encodeJournal } from "../src/nats/journal-format.ts";
@@ -38,8 +40,9 @@ it.for<[string, string[], number[], object]>([
     root: "r",
     timeout: 0,
     maxBatchMessages: 3,
-    subjects: () => new Set([part, scene.subject]),
-    get({ last_by_subj: subject }: { last_by_subj: string }) {
+    subjects: async () => new Map([part, scene.subject].map((subject) => [subject, 1])),
+    async get(query: MessageQuery) {
+      const subject = "last_by_subj" in query && query.last_by_subj;
       if (subject !== scene.subject) return subject === part ? scene.part : undefined;
       return { ...scene, payload: Buffer.from(JSON.stringify({ parts: 1, stored: scene.stored })) };
     },
@@ -48,7 +51,7 @@ it.for<[string, string[], number[], object]>([
     remove: vi.fn(),
   };
   const batches: string[] = [];
-  const journal = new Journal(store as never, async (batch: readonly NewMessage[]) => {
+  const journal = new Journal(fake(store), async (batch: readonly NewMessage[]) => {
     Object.assign(scene, scene.rival);
     const shown = batch.map(({ subject, headers }) => headers?.["Nats-Expected-Last-Subject-Sequence"] ?? subject);
     if (shown.at(-1) !== `${scene.sequence}`) return undefined;

@@ -1,6 +1,7 @@
 import { backgroundFailures } from "@amqp/jetstream/util";
 import { Lifetime } from "@amqp/util";
 import { afterEach, expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import type { Shared } from "../src/links/connection.ts";
 import { followExchanges, startMaintenance } from "../src/maintenance.ts";
 
@@ -18,14 +19,15 @@ it("logs and counts persistent failures, also those of one queue among healthy o
     journal: { recover: fail },
     consumers: { deleteLeftovers: fail },
     admission: { measureAhead: vi.fn() },
+    streamBytes: 0,
   };
-  const shared = {
+  const shared = fake<Shared>({
     entities,
     store,
     exchanges: { followChanges: fail },
     idle: { sweep: fail },
     log,
-  } as unknown as Shared;
+  });
   const lifetime = new Lifetime();
   startMaintenance(shared, lifetime);
   followExchanges(shared, lifetime);

@@ -1,7 +1,26 @@
 import { expect, it } from "vitest";
+import { fake, real } from "../../../e2e/harness/fake.ts";
 import { QuotaError, requireRoom } from "../src/nats/quota.ts";
 
-const SPEC = { label: "stream", protective: { max_age: 0 }, required: {}, defaults: {}, subjects: [] };
+const SPEC = {
+  label: "stream",
+  protective: { max_age: 0 },
+  required: {},
+  defaults: {},
+  name: "S",
+  subject: "s",
+  description: "",
+  holds: "messages" as const,
+  owner: undefined,
+  replicas: undefined,
+  maxBytes: undefined,
+  remedy: "",
+  identifying: [],
+  requiredSize: {},
+  maxConsumers: 0,
+  tags: undefined,
+  corrected: {},
+};
 const MESSAGE = { subject: "s", payload: new Uint8Array(1_000) };
 
 it.for([
@@ -18,8 +37,8 @@ it.for([
 ] as const)(
   "a stream with %j and %j, with its reserve (%s), takes two messages: %s",
   ([config, state, usesReserve, fits]) => {
-    const present = { config: { max_age: 0, ...config }, state: { bytes: 0, messages: 0, ...state } };
-    const check = () => requireRoom(SPEC as never, present as never, [MESSAGE, MESSAGE], { usesReserve });
+    const present = { config: real({ max_age: 0, ...config }), state: { bytes: 0, messages: 0, ...state } };
+    const check = () => requireRoom(fake(SPEC), fake(present), [MESSAGE, MESSAGE], { usesReserve });
     if (fits) expect(check).not.toThrow();
     else expect(check).toThrow(QuotaError);
   },

@@ -1,5 +1,6 @@
 import type { StreamRequests } from "@amqp/jetstream/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Replication } from "../src/nats/replication.ts";
 
 const CURRENT = { active: 1_000, current: true };
@@ -16,13 +17,13 @@ it.for([
   vi.useFakeTimers({ toFake: ["performance"] });
   onTestFinished(() => void vi.useRealTimers());
   const info = vi.fn();
-  const replication = new Replication({ info } as unknown as StreamRequests);
+  const replication = new Replication(fake<StreamRequests>({ info }));
   const writtenAt = performance.now();
   for (const reading of readings) {
     vi.advanceTimersByTime(1_000);
     const replicas = [
-      { name: "a", ...CURRENT },
-      { name: "b", ...CURRENT, ...reading },
+      { name: "a", offline: undefined, lag: undefined, ...CURRENT },
+      { name: "b", offline: undefined, lag: undefined, ...CURRENT, ...reading },
     ];
     info.mockResolvedValue({ cluster: { replicas } });
     await replication.hasReachedAll(writtenAt);

@@ -1,7 +1,9 @@
 // A silent gateway may hold any lock and use any entity, so its silence is never taken for a "no".
+
 import type { Gateways } from "@amqp/core/ports";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { Announcements } from "../src/nats/announcements.ts";
 import { Holders } from "../src/nats/holders.ts";
@@ -19,7 +21,7 @@ function announcing(connection: NatsConnection, known: Partial<Gateways>) {
     ...known,
   };
   const follower = { changed: vi.fn(), idle: () => undefined };
-  return new Announcements(connection, gateways as never, follower, { warn: vi.fn() } as never);
+  return new Announcements(connection, fake(gateways), follower, fake({ warn: vi.fn() }));
 }
 
 it.each([true, false])("a message is free only if all gateways have answered: %s", async (isComplete) => {
@@ -48,7 +50,7 @@ it.each([
   const answers = await Promise.all([
     asker.idle("q", 1_000),
     asker.isKept("q", TERMS),
-    asker.relay({ action: "settle" } as never),
+    asker.relay(fake({ action: "settle" })),
     asker.held({ queue: "q", sequences: [1] }, TERMS),
   ]);
   asker.close(true);

@@ -1,5 +1,6 @@
 import type { Link } from "@amqp/engine10";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Authorizations } from "../../src/auth/authorizations.ts";
 
 describe("the rights of tokens", () => {
@@ -16,8 +17,8 @@ describe("the rights of tokens", () => {
 
   function link(): Link & { readonly reasons: string[] } {
     const reasons: string[] = [];
-    const detach = (error: { readonly description: string }): void => void reasons.push(error.description);
-    return { detached: false, detach, reasons } as unknown as Link & { readonly reasons: string[] };
+    const detach = (...[error]: Parameters<Link["detach"]>): void => void reasons.push(error?.description ?? "");
+    return fake<Link & { readonly reasons: string[] }>({ detached: false, detach, reasons });
   }
 
   const grant = (scope: string, rights: readonly ("Listen" | "Send" | "Manage")[], seconds: number): void =>

@@ -1,5 +1,7 @@
 // A token opens only its own scope and namespace, and each management operation needs its right.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { identify } from "../../src/auth/identities.ts";
 import { authorizePassword } from "../../src/auth/sas.ts";
 import { openCbs } from "../../src/links/cbs.ts";
@@ -13,12 +15,13 @@ it.for([
 ] as const)("a token with %j, put for q in the namespace shop, is answered %i", async ([fields, status]) => {
   const authorizations = { namespace: "shop", grant: vi.fn() };
   const context = {
-    authorize: async () => ({ scope: "", namespace: "shop", ...fields }),
+    authorize: async () => ({ scope: "", namespace: "shop", entity: undefined, ...fields }),
     exists: async () => true,
     refused: vi.fn(),
+    notFound: vi.fn(),
   };
   const request = { operation: "put-token", properties: [["name", "sb://localhost/q"]], body: "token" };
-  expect(await openCbs(authorizations as never, context as never).answer(request as never)).toMatchObject({ status });
+  expect(await openCbs(fake(authorizations), fake(context)).answer(fake(request))).toMatchObject({ status });
   expect([authorizations.grant.mock.calls.length, context.refused.mock.calls.length]).toEqual(
     status === 202 ? [1, 0] : [0, 1],
   );
@@ -32,16 +35,23 @@ it.for([
   ],
   ["Listen", ["renew-session-lock", "set-session-state", "get-session-state", "get-message-sessions"]],
 ] as const)("the right %s is needed for %j", async ([right, operations]) => {
-  const authorizations = { check: (_: string, needed: string) => `lacks ${needed}` };
-  const node = openManagement({
-    path: "q",
-    authorizations,
-    store: { catchUp: vi.fn() },
-    records: { get: () => ({}) },
-    connection: { recordError: vi.fn() },
-  } as never);
+  const authorizations = { check: (_: string, needed: string) => `lacks ${needed}`, namespace: undefined };
+  const node = openManagement(
+    fake({
+      path: "q",
+      authorizations,
+      store: { catchUp: vi.fn() },
+      records: { get: () => ({}) },
+      connection: { recordError: vi.fn(), signal: undefined },
+      node: {},
+      transactions: {},
+    }),
+  );
   for (const name of operations)
-    expect(await node.answer({ operation: `com.microsoft:${name}` } as never), name).toMatchObject({
+    expect(
+      await node.answer(fake({ operation: `com.microsoft:${name}`, body: null, transaction: undefined })),
+      name,
+    ).toMatchObject({
       status: 401,
       description: `lacks ${right}`,
     });

@@ -1,5 +1,7 @@
 // Each sign of use keeps an entity by itself.
+import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { IdleEntities } from "../../src/entities/idle.ts";
 
 const START = 1_000;
@@ -44,7 +46,7 @@ it.for<[object, boolean]>([
   let scene = { ...USUAL, elapsed: 0 };
   let offset = 0;
   const now = () => START + scene.elapsed;
-  const record = { kind: "topic", path: "t", isTemporary: later.isTemporary };
+  const record = { kind: "topic" as const, path: "t", isTemporary: later.isTemporary };
   const write = vi.fn().mockResolvedValue(true);
   const records = {
     write,
@@ -52,10 +54,10 @@ it.for<[object, boolean]>([
     remove: vi.fn(),
     get: () => ({ ...record, updatedAt: scene.changedAt }),
     subscriptions: () => (write.mock.calls.length > 0 ? [] : [{ updatedAt: scene.subscriptionChangedAt }]),
-    inTurn: (_: string, work: () => unknown) => work(),
+    inTurn: async (_: string, work: () => unknown) => work(),
     async read() {
       scene.usedAt = scene.lateUse;
-      return { ...record, updatedAt: scene.lateChange };
+      return { isEnding: undefined, ...record, updatedAt: scene.lateChange };
     },
   };
   const stored: Record<string, object> = {
@@ -72,7 +74,7 @@ it.for<[object, boolean]>([
     append: async () => (later.isFull ? Promise.reject(new Error("full")) : 1),
     idle: async () => scene.idleElsewhere,
     subjects: async (filter: string) => ({ size: filter === "scheduled.*" ? scene.scheduled : 0 }),
-    get: async (query: { last_by_subj: string }) => stored[query.last_by_subj],
+    get: async (query: MessageQuery) => ("last_by_subj" in query ? stored[query.last_by_subj] : undefined),
     async state() {
       offset = scene.clockStep;
       return { lastSequence: 1 };
@@ -81,13 +83,13 @@ it.for<[object, boolean]>([
   const entities = {
     idleLimits: () => new Map([["t", LIMIT]]),
     usedAt: () => scene.usedAt,
-    find: () => ({ target: { scheduled: "scheduled", due: "due" } }),
+    find: () => ({ target: { scheduled: "scheduled", due: "due" }, queue: undefined }),
   };
   const verdicts = {
     idleMs: (since: number) => now() - since,
     idle: (since: number, limit: number) => (now() - since >= limit ? { holds: () => true } : undefined),
   };
-  const idle = new IdleEntities({ entities, records, store, verdicts, now, log: { info: vi.fn() } } as never);
+  const idle = new IdleEntities(fake({ entities, records, store, verdicts, now, log: { info: vi.fn() } }));
   for (scene of [{ ...USUAL, elapsed: 0 }, later])
     expect(await idle.sweep().catch((error: Error) => error.message)).toBe(later.isFull ? "full" : undefined);
   expect(write).toHaveBeenCalledTimes(isDeleted ? 1 : 0);

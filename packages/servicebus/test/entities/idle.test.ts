@@ -3,6 +3,7 @@
 import type { Link } from "@amqp/engine10";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
+import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../../e2e/harness/owned.ts";
 import type { Gateways } from "../../../core/src/ports/gateways.ts";
@@ -13,7 +14,7 @@ import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../src/entities/idle.ts
 import { type EntityRecord, EntityRecords } from "../../src/entities/records.ts";
 import { Store } from "../../src/nats/store.ts";
 
-const log = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
+const log = quietLog;
 
 interface Replica {
   readonly store: Store;
@@ -33,10 +34,13 @@ const absences = new Map<string, number>();
 
 /** All of the test's time counts, except for that before `servingFrom`. */
 let servingFrom = 0;
-const verdicts = new Verdicts({
-  watch: { time: { since: (start: number) => now - Math.max(start, servingFrom) }, replicas: () => new Map() },
-  replicas: { latestAbsenceAt: 0 },
-} as unknown as VerdictsParts);
+const verdicts = new Verdicts(
+  fake<VerdictsParts>({
+    watch: { time: { since: (start: number) => now - Math.max(start, servingFrom) }, replicas: () => new Map() },
+    replicas: { latestAbsenceAt: 0, isVisiting: false },
+    prefix: "",
+  }),
+);
 
 function gatewaysOf(lease: string): Gateways {
   return {
@@ -116,8 +120,8 @@ async function pass(minutes: number): Promise<readonly string[]> {
 
 /** A client uses an entity, at one replica, until it detaches. */
 function use(replica: Replica, path: string): () => void {
-  const link = { detached: false, detach: () => undefined };
-  replica.entities.find(pathOf(path))?.links.add(link as unknown as Link, "Listen");
+  const link = { detached: false, detach: () => undefined, context: undefined };
+  replica.entities.find(pathOf(path))?.links.add(fake<Link>(link), "Listen");
   return () => {
     link.detached = true;
   };

@@ -1,6 +1,7 @@
 import { encodeMessage, Message, typed, type Value } from "@amqp/codec10";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { compileRule, type Rule, type RuleDescription } from "../../src/descriptions/rule.ts";
 import type { Subscription } from "../../src/entities/subscription.ts";
 import { Subscriptions } from "../../src/entities/subscriptions.ts";
@@ -9,7 +10,8 @@ const compile = (filter: RuleDescription["filter"]): Rule => compileRule({ name:
 
 function subscribe(rules: readonly (readonly Rule[])[]): Subscriptions {
   const subscriptions = new Subscriptions();
-  for (const [path, compiledRules] of rules.entries()) subscriptions.set(`${path}`, { compiledRules } as Subscription);
+  for (const [path, compiledRules] of rules.entries())
+    subscriptions.set(`${path}`, fake<Subscription>({ compiledRules: real(compiledRules) }));
   return subscriptions;
 }
 

@@ -1,8 +1,12 @@
 // An operator's move deletes an original only after its copy is stored.
+
 import { MIN_LOOP_RETURNS } from "@amqp/core/ports";
+import type { MessageQuery } from "@amqp/jetstream/internal";
 import type { MessageSelection, MoveTarget } from "@amqp/protocols/shared";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { EntityExplorer } from "../../src/explorer/messages.ts";
+import type { NewMessage } from "../../src/nats/batches.ts";
 import { QuotaError } from "../../src/nats/quota.ts";
 import { fromRest } from "../../src/rest/message.ts";
 
@@ -20,12 +24,12 @@ const USUAL = {
   lastSequence: 3,
   maxBatchMessages: 10,
   /** Answers the batch that moves these sequences. */
-  answer: (_: number[]): unknown => 1,
+  answer: (_: number[]): number | undefined | Promise<number> => 1,
 };
 
 function stage(change: Partial<typeof USUAL>) {
   const scene = { ...USUAL, ...change };
-  const stored = ALL.map((sequence) => ({ sequence, subject: scene.subject, payload }));
+  const stored = ALL.map((sequence) => ({ sequence, subject: scene.subject, payload, time: 0 }));
   const copies: object[] = [];
   const removed: number[] = [];
   const store = {
@@ -34,41 +38,62 @@ function stage(change: Partial<typeof USUAL>) {
     discarded: vi.fn(),
     state: async () => scene,
     browse: async (_: string, first: number) => stored.slice(first - 1),
-    get: async ({ seq }: { seq: number }) => stored[seq - 1],
-    remove: vi.fn(async (sequence: number) => removed.push(sequence)),
+    get: async (query: MessageQuery) => ("seq" in query ? stored[query.seq - 1] : undefined),
+    remove: vi.fn(async (sequence: number) => {
+      removed.push(sequence);
+      return { count: 1 };
+    }),
     append: vi.fn(
-      async (batch: { moved?: number; expected?: object }[], { kind, before }: { kind: string; before?: number }) => {
+      async (
+        batch: readonly (NewMessage & { moved?: number; expected?: object })[],
+        { kind, before }: { kind?: string; before?: number | undefined } = {},
+      ) => {
         if (kind !== "move") return 1;
         expect(before).toBeDefined();
         expect(batch.length).toBeLessThanOrEqual(scene.maxBatchMessages);
-        for (const { moved = 0, expected } of batch) expect(expected).toBe(scene.records[moved]);
+        for (const { moved = 0, expected } of batch)
+          expect(expected).toBe(fake<object | undefined>(scene.records[moved]));
         const answer = await scene.answer(batch.flatMap(({ moved }) => moved ?? []));
         if (answer !== undefined) copies.push(...batch.filter(({ moved }) => moved === undefined));
         return answer;
       },
     ),
+    root: "sb",
   };
   const records = {
     list: async () => new Set(Object.keys(scene.records).map(Number)),
     read: async (sequence: number) => scene.records[sequence],
-    toMoved: (moved: number, expected: object) => ({ moved, expected }),
+    toMoved: (moved: number, expected?: object) => ({ subject: "record", moved, expected }),
     forget: vi.fn(),
   };
-  const queue = { records, scheduled: "scheduled", deadLetters: {}, deliveriesOf: vi.fn(), ...scene.queue };
+  const queue = {
+    records,
+    scheduled: "scheduled",
+    deadLetters: {},
+    deliveriesOf: vi.fn(),
+    all: "",
+    active: "",
+    ...scene.queue,
+  };
   const target = {
     maxMessageSize: payload.length,
     refuses: vi.fn(),
     copies: () => [{ subject: "to", marks: [] }],
     ...scene.into,
   };
-  const node = { target, settings: { options: { status: "Active" } }, ...scene.node };
+  const node = { target, settings: { options: { status: "Active" as const } }, subscription: undefined, ...scene.node };
   const find = (path: string) => (path.endsWith("to") ? node : undefined);
-  const explorer: EntityExplorer = Reflect.construct(EntityExplorer, [{ find, read: find }, store, "from", { queue }]);
+  const explorer = new EntityExplorer(
+    fake({ find, read: async (path) => find(path) }),
+    fake(store),
+    "from",
+    fake({ queue, target: undefined }),
+  );
   return { store, copies, removed, move: () => explorer.move(scene.selection, scene.target, scene.options) };
 }
 
 const looping = { looping: true, sequences: new Set(ALL) };
-const loop = { state: "active", deliveries: MIN_LOOP_RETURNS };
+const loop = { state: "active", deliveries: MIN_LOOP_RETURNS, changed: [] };
 const backTo = (name: string) => ({
   target: { kind: "back" } as const,
   queue: { deadLetters: undefined, name: `${name}/$DeadLetterQueue` },

@@ -1,6 +1,8 @@
 // A JMS client creates and deletes entities only with the right Manage, and deletes none that is in use.
+
 import { KeyedMutex } from "@amqp/util";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { JmsEntities } from "../../src/links/jms-entities.ts";
 
 function stage() {
@@ -11,7 +13,7 @@ function stage() {
     all,
     get: vi.fn(),
     read: vi.fn(),
-    write: async (record: object) => all.push(record),
+    write: async (record: object) => all.push(record) > 0,
     inTurn: vi.fn(),
   };
   const shared = {
@@ -24,15 +26,24 @@ function stage() {
     check: (_: string, right: string) => (right === scene.lacks ? `needs ${right}` : undefined),
     holderOf: vi.fn(),
   });
-  const connection = { peer: () => ({ containerId: "client" }), onDetach: vi.fn(), finish: (work: unknown) => work };
+  const connection = {
+    peer: () => ({ containerId: "client", properties: undefined }),
+    onDetach: vi.fn(),
+    finish: (work: unknown) => work,
+    signal: undefined,
+    remote: "",
+  };
   const link = {
     name: "s",
-    peer: { source: { expiryPolicy: "never" } },
+    peer: {
+      source: { expiryPolicy: "never", filter: undefined, capabilities: undefined },
+      desiredCapabilities: undefined,
+    },
     accept: vi.fn(),
     detach: vi.fn(),
     context: { detached: vi.fn() },
   };
-  return { scene, records, link, jms: new JmsEntities(shared as never, rights as never, connection as never) };
+  return { scene, records, link, jms: new JmsEntities(fake(shared), fake(rights), fake(connection)) };
 }
 
 const IN_USE = [
@@ -46,7 +57,7 @@ it.for([...IN_USE, [{ lacks: "Listen" }, "needs Listen"], [{ lacks: "Manage" }, 
   async ([change, text]) => {
     const { scene, link, jms } = stage();
     Object.assign(scene, change);
-    await expect(jms.subscribe(link as never, "t")).rejects.toThrow(text);
+    await expect(jms.subscribe(fake(link), "t")).rejects.toThrow(text);
   },
 );
 
@@ -54,9 +65,9 @@ it.for([...IN_USE, [{ lacks: "Manage" }, "needs Manage"], [{ namespace: "other" 
   "an unsubscribe with %j is refused: %s",
   async ([change, text]) => {
     const { scene, link, jms } = stage();
-    await jms.subscribe(link as never, "t");
+    await jms.subscribe(fake(link), "t");
     Object.assign(scene, change);
-    await expect(jms.attachForUnsubscribe(link as never)).rejects.toThrow(text);
+    await expect(jms.attachForUnsubscribe(fake(link))).rejects.toThrow(text);
   },
 );
 
@@ -68,9 +79,9 @@ it.for([
   [{ isKeptElsewhere: true }, 0],
 ] as const)("the end of an unsubscribe with %j deletes %i", async ([change, deletions]) => {
   const { scene, records, link, jms } = stage();
-  await jms.subscribe(link as never, "t");
+  await jms.subscribe(fake(link), "t");
   expect(records.all).toMatchObject([{ isTemporary: false }]);
-  await jms.attachForUnsubscribe(link as never);
+  await jms.attachForUnsubscribe(fake(link));
   await link.context.detached(Object.assign(scene, change));
   expect(records.inTurn).toHaveBeenCalledTimes(deletions);
 });

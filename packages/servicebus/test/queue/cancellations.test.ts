@@ -1,5 +1,7 @@
 // A cancellation succeeds only if no schedule can have fired.
+import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { cancelScheduledMessage } from "../../src/operations/schedule.ts";
 import { fromRest } from "../../src/rest/message.ts";
 
@@ -22,12 +24,17 @@ it.for<[string, number | string, number[], object]>([
   const scene = { sequences: [1, 2], maxBatchMessages: 2, append, count: 1, year: 2000, ...change };
   const brokerProperties = { ScheduledEnqueueTimeUtc: new Date(scene.year, 0).toUTCString() };
   const payload = fromRest({ body: new Uint8Array(1), brokerProperties, userProperties: new Map() }, 0);
-  const get = ({ seq = 3 }) => (seq < 3 ? { sequence: seq, subject: `s.${seq}`, payload } : undefined);
+  const get = async (query: MessageQuery) =>
+    "seq" in query && query.seq < 3 ? { sequence: query.seq, subject: `s.${query.seq}`, payload } : undefined;
   const remove = vi.fn().mockResolvedValue(scene);
-  const entity = { ...scene, target: { scheduled: "s" }, store: { ...scene, get, remove } };
-  const running = Promise.resolve(
-    cancelScheduledMessage.run({ numbers: () => scene.sequences } as never, entity as never),
-  );
+  const entity = {
+    enlist: undefined,
+    signal: undefined,
+    ...scene,
+    target: { scheduled: "s" },
+    store: { maxBatchMessages: scene.maxBatchMessages, append: scene.append, get, remove, root: "sb" },
+  };
+  const running = Promise.resolve(cancelScheduledMessage.run(fake({ numbers: () => scene.sequences }), fake(entity)));
   expect(
     await running.then(
       ({ status }) => status,

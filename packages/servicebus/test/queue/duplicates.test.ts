@@ -1,7 +1,9 @@
 // Which messages are taken for duplicates, on a real nats-server.
+
 import { encodeMessage, fields, Message } from "@amqp/codec10";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
 import { beforeAll, expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
 import { Lines } from "../../../core/test/nats/harness.ts";
@@ -41,7 +43,7 @@ it.for<[isPartitioned: boolean, Keys, Keys, isDuplicate: boolean]>([
   [false, { session: "a" }, { session: "b" }, true],
   [false, { key: "a" }, { key: "b" }, true],
 ])("partitioned: %s; one id with %j and with %j is a duplicate: %s", ([isPartitioned, one, other, isDuplicate]) => {
-  const duplicates = new Duplicates("d", { options: { duplicateWindow: 60_000, isPartitioned } as never });
+  const duplicates = new Duplicates("d", { options: fake({ duplicateWindow: 60_000, isPartitioned }) });
   const [first, second] = [one, other].map(({ session: groupId, key }) => {
     const messageAnnotations = fields({ "x-opt-partition-key": key });
     const octets = encodeMessage({
@@ -111,7 +113,9 @@ async function watchBatches(): Promise<() => Promise<string[][]>> {
 }
 
 it("takes no message again that comes with another id, or after its id was forgotten", async () => {
-  const duplicates = new Duplicates(`${ROOT}.topic.d`, { options: { duplicateWindow: 60_000 } as never });
+  const duplicates = new Duplicates(`${ROOT}.topic.d`, {
+    options: fake({ duplicateWindow: 60_000, isPartitioned: undefined }),
+  });
   const sent = (messageId: string): readonly NewMessage[] => {
     const message = new Message(encodeMessage({ properties: { messageId }, body: Buffer.from("x") }));
     const copies = [{ subject: `${ROOT}.topic.m.active`, payload: message.octets }];

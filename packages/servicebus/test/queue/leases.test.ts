@@ -1,16 +1,18 @@
 // A lease whose write was not answered is removed only if it has its holder's token.
+
 import { JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
+import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { Leases } from "../../src/queue/leases.ts";
 
 const OWN = Buffer.from("own");
 const SILENCE = new JetStreamError("silent", { code: 0, timeout: true });
 
 function stage(token: string) {
-  const lifetime: object = { sleep: () => Object.assign(lifetime, { hasEnded: true }) };
-  const get = () => ({ sequence: 5, payload: Buffer.from(token) });
-  const store = { lifetime, get, append: vi.fn().mockResolvedValue(1), purge: vi.fn() };
-  return { ...store, leases: new Leases(store as never, "lease", () => 60_000) };
+  const lifetime: object = { sleep: () => Object.assign(lifetime, { hasEnded: true }), hasEnded: false };
+  const get = async () => ({ sequence: 5, payload: Buffer.from(token) });
+  const store = { lifetime, get, append: vi.fn().mockResolvedValue(1), purge: vi.fn(), log: quietLog };
+  return { ...store, leases: new Leases(fake(store), "lease", () => 60_000) };
 }
 
 it.for<["take" | "renew", string, number[]]>([

@@ -1,5 +1,7 @@
 // What happens to messages whose connection, gateway or lock was lost.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { renewLock, updateDisposition } from "../../src/operations/locks.ts";
 import { renewSessionLock, setSessionState } from "../../src/operations/sessions.ts";
 import { requeueLostDeliveries } from "../../src/queue/lost-deliveries.ts";
@@ -14,10 +16,10 @@ it.for<[object, number[]]>([
   [{ elsewhere: undefined }, []],
   [{ restarts: 1 }, []],
 ])("of the pending deliveries 2 to 4, with %j, a reconnect requeues %j", async ([change, requeued]) => {
-  const scene = { here: 0, arrived: 0, leased: [], elsewhere: new Set(), restarts: 0, ...change };
+  const scene = { here: 0, arrived: 0, leased: [], elsewhere: new Set<number>(), restarts: 0, ...change };
   const store = {
     restarts: 0,
-    consumers: { pendingRange: async () => ({ first: 2, last: 4, ackSubjectOf: Number }), nak: vi.fn() },
+    consumers: { pendingRange: async () => ({ first: 2, last: 4, ackSubjectOf: String }), nak: vi.fn() },
     browse: async (_: string, first: number) => [{ sequence: first }, { sequence: first + 1 }],
     holders: {
       async heldByOthers() {
@@ -31,9 +33,13 @@ it.for<[object, number[]]>([
     hasHere: (sequence: number) => sequence === scene.here,
     lockLeases: { lockedAmong: async () => scene.leased },
     removals: { requeue: (_: number, nak: () => void) => nak() },
+    consumer: "",
+    active: "",
+    subject: "",
+    ackWaitMs: 60_000,
   };
-  await requeueLostDeliveries(store as never, queue as never);
-  expect(store.consumers.nak.mock.calls.flat()).toEqual(requeued);
+  await requeueLostDeliveries(fake(store), fake(queue));
+  expect(store.consumers.nak.mock.calls.flat()).toEqual(requeued.map(String));
 });
 
 it.for<[object, boolean]>([
@@ -64,9 +70,9 @@ it.for<[object, boolean]>([
     hasLostGateway: () => scene.hasLostGateway,
     holders: { isHeldElsewhere: async () => scene.isHeld },
   };
-  const locks = new OrphanedLocks(store as never, "q");
+  const locks = new OrphanedLocks(fake(store), "q");
   for (let sequence = 1; sequence <= scene.returns; sequence++) locks.returned(sequence, 1);
-  expect(await locks.isOrphaned(scene as never, scene.record, 100)).toBe(isOrphaned);
+  expect(await locks.isOrphaned(fake(scene), scene.record, 100)).toBe(isOrphaned);
 });
 
 it.for([
@@ -79,19 +85,19 @@ it.for([
     ["held", 200],
     ["lost", 410],
   ] as const) {
-    const body = { text: () => text, map: () => [], tokens: () => ["held", last] };
-    const settle = vi.fn(async (token: string) => token === "held");
+    const body = { text: () => text, map: () => [], tokens: () => ["held", last].map((token) => Buffer.from(token)) };
+    const settle = vi.fn(async (token: Uint8Array) => `${token}` === "held");
     const entity = {
       settle,
       queue: { deadLetters: {} },
       hasLostSession: vi.fn(),
-      renew: async (token: string) => (token === "held" ? 1 : undefined),
+      renew: async (token: Uint8Array) => (`${token}` === "held" ? 1 : undefined),
     };
     for (const operation of [renewLock, updateDisposition])
-      expect(await operation.run(body as never, entity as never)).toMatchObject({ status });
+      expect(await operation.run(fake(body), fake(entity))).toMatchObject({ status });
     expect(settle.mock.calls).toMatchObject([
-      ["held", outcome],
-      [last, outcome],
+      [Buffer.from("held"), outcome],
+      [Buffer.from(last), outcome],
     ]);
   }
 });
@@ -105,7 +111,9 @@ it.for([
   const entity = {
     session: () => (state === "unknown" ? undefined : session),
     sessions: { setState: async () => state !== "lost" },
+    enlist: undefined,
+    signal: undefined,
   };
   for (const operation of [renewSessionLock, setSessionState])
-    expect(await operation.run({ text: () => "id", has: vi.fn() } as never, entity as never)).toMatchObject({ status });
+    expect(await operation.run(fake({ text: () => "id", has: vi.fn() }), fake(entity))).toMatchObject({ status });
 });

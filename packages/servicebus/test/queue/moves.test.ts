@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { JetStreamError } from "@amqp/jetstream";
 import { describe, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { DueMessages } from "../../src/due.ts";
 import { committer } from "../../src/links/commit.ts";
 import { Journal } from "../../src/nats/journal.ts";
@@ -16,12 +17,20 @@ import { Messaging } from "../../src/rest/messaging.ts";
 /** A message with an empty data section. */
 const STORED = { payload: Buffer.of(0, 0x53, 0x75, 0xa0, 0), time: 1, sequence: 1 };
 const COPY = { subject: "copy", payload: STORED.payload };
-const HELD = { sequence: 1, run: 1, deliveryCount: 0, until: Number.POSITIVE_INFINITY, ackSubject: "ack" } as never;
+const HELD = fake<Parameters<Settlement["settle"]>[0]>({
+  sequence: 1,
+  run: 1,
+  deliveryCount: 0,
+  until: Number.POSITIVE_INFINITY,
+  ackSubject: "ack",
+  since: 0,
+  token: Buffer.of(),
+});
 const SILENCE = new JetStreamError("late", { code: 0, timeout: true });
 
 /** Returns a queue with one message. `events` lists the successful writes. */
 function queueWith({
-  state = "active",
+  state = "active" as "active" | "moved" | "deferred",
   isLocked = true,
   lockedUntil = Number.POSITIVE_INFINITY,
   run = 1,
@@ -31,40 +40,49 @@ function queueWith({
 }) {
   const events: string[] = [];
   let appends = 0;
-  const read = async () => ({ state });
+  const read = async () => ({ state, changed: [] });
   const get = async () => (isGone ? undefined : STORED);
-  const remove = async () => events.push("remove") && !isGone;
+  const remove = async () => events.push("remove") > 0 && !isGone;
   const append = async () => (appends++ < conflicts ? undefined : events.push("append"));
   const store = {
     get,
     getOrProveGone: get,
     append,
-    remove,
-    list: () => [[STORED]],
+    remove: async () => ({ count: Number(await remove()) }),
+    async *list() {
+      yield [STORED];
+    },
     catchUp: vi.fn(),
     discarded: vi.fn(),
     consumers: { ackFloor: async () => 1 },
+    isClustered: false,
+    largest: 1e6,
+    isAlone: false,
   };
   const records = {
     read,
     readIfKnown: read,
-    writeIntent: async () => (hasIntent ? {} : undefined),
-    toMoved: () => ({}),
+    writeIntent: async () => (hasIntent ? { changed: [] } : undefined),
+    toMoved: () => ({ headers: undefined }),
     toMessage: () => ({}),
     has: vi.fn(),
     deferred: vi.fn(),
   };
   const target = { copies: () => [COPY] };
   const queue = {
+    isSession: false,
+    active: "",
+    reader: undefined,
+    subject: "",
     ...target,
     name: "q",
     run,
     lockedUntil,
     records,
-    options: { maxDeliveryCount: 9 },
+    options: { maxDeliveryCount: 9, forwardTo: undefined },
     deadLetters: target,
     orphans: { returned: vi.fn() },
-    use: { countSettlement: vi.fn(), countReturn: vi.fn() },
+    use: { countSettlement: vi.fn(), countReturn: vi.fn(), completed: 0 },
   };
   const unsettled = {
     locks: { take: () => isLocked, find: vi.fn() },
@@ -73,8 +91,8 @@ function queueWith({
   };
   return {
     events,
-    settlement: new Settlement(queue as never, store as never, unsettled as never),
-    forwarding: new Forwarding(queue as never, { store } as never),
+    settlement: new Settlement(fake(queue), fake(store), fake(unsettled)),
+    forwarding: new Forwarding(fake(queue), fake({ store })),
   };
 }
 
@@ -93,11 +111,11 @@ it.for([
   ["modified", { isGone: true }, false, ["append", "remove"]],
 ] as const)("the outcome %s with %j succeeds: %s", async ([type, faults, isSettled, expected]) => {
   const { settlement, events } = queueWith(faults);
-  expect(await settlement.settle(HELD, { ...FAILED, type } as never)).toBe(isSettled);
+  expect(await settlement.settle(HELD, fake({ error: undefined, ...FAILED, type }))).toBe(isSettled);
   expect(events).toEqual(expected);
 });
 
-it.for([{ state: "moved" }, { run: 2 }, { hasIntent: false }, { isGone: true }])(
+it.for([{ state: "moved" as const }, { run: 2 }, { hasIntent: false }, { isGone: true }])(
   "a transaction cannot complete a message with %j",
   async (faults) => {
     expect(await queueWith(faults).settlement.prepare(HELD, { type: "accepted" })).toBeUndefined();
@@ -117,7 +135,12 @@ it.for([
 });
 
 describe("a transaction", () => {
-  const session = { until: 7, isLocked: true, fence: (write: (condition: object) => unknown) => write({ lease: "1" }) };
+  const session = {
+    until: 7,
+    isLocked: true,
+    fence: (write: (condition: Record<string, string>) => Promise<unknown>) => write({ lease: "1" }),
+    ending: undefined,
+  };
   const settlement = {
     suspend: () => true,
     prepare: async () => ({ messages: [] }),
@@ -130,15 +153,21 @@ describe("a transaction", () => {
   it.for([
     ["its session's lock ends first", { session }, 1, "stored", [[[{ headers: { lease: "1" } }], { before: 7 }]]],
     ["its message's lock ends first", { session: { ...session, until: 9 } }, 1, "stored", [[[{}], { before: 8 }]]],
-    ["its session is ending", { session: { ...session, ending: {} } }, 1, rollback, []],
+    ["its session is ending", { session: { ...session, ending: Promise.resolve() } }, 1, rollback, []],
     ["its queue was recovered meanwhile", { session }, 2, "lost", []],
-    ["its target was deleted", { message: {}, target: { name: "q", due: "sb.q.due" } }, 1, rollback, []],
+    [
+      "its target was deleted",
+      { message: {}, target: { name: "q", due: "sb.q.due", via: undefined } },
+      1,
+      rollback,
+      [],
+    ],
   ] as const)("is written only within its locks when %s", async ([, write, run, outcome, appends]) => {
     const store = { root: "sb", catchUp: vi.fn(), append: vi.fn(async () => 1) };
-    const commit = committer(store as never, { findByToken: vi.fn() } as never, {} as never);
+    const commit = committer(fake(store), fake({ findByToken: vi.fn() }), fake({}));
     const answer = await commit(
-      [{ subject: "sb.q.state", ...write }] as never,
-      [{ delivery: { run: 1, queue: { run, settlement } } }] as never,
+      fake([{ subject: "sb.q.state", headers: undefined, ...write }]),
+      fake([{ delivery: { run: 1, queue: { run, settlement } }, state: { type: "accepted" as const } }]),
     );
     expect([answer, store.append.mock.calls]).toMatchObject([outcome, appends]);
   });
@@ -156,14 +185,14 @@ describe("a journal", () => {
 
   it("stores no copy if its first batch is refused", async () => {
     const append = vi.fn().mockResolvedValueOnce(undefined).mockResolvedValue(1);
-    expect(await new Journal(storeOf() as never, append).append([COPY], { kind: "commit" })).toBeUndefined();
+    expect(await new Journal(fake(storeOf()), append).append([COPY], { kind: "commit" })).toBeUndefined();
     expect(append).toHaveBeenCalledOnce();
   });
 
   it("stays for the recovery if its copies fail, and reports no rollback", async () => {
     const store = storeOf();
     const append = vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error("full"));
-    await expect(new Journal(store as never, append).append([COPY], { kind: "commit" })).rejects.toMatchObject({
+    await expect(new Journal(fake(store), append).append([COPY], { kind: "commit" })).rejects.toMatchObject({
       timeout: true,
     });
     expect(store.purge).not.toHaveBeenCalled();
@@ -181,7 +210,7 @@ it.for([
     .mockResolvedValueOnce(undefined)
     .mockResolvedValue(3);
   const store = { append, get: async () => ({ sequence: 2, payload: Buffer.from(token) }), purge: vi.fn() };
-  const leases = new Leases(store as never, "lease", () => 1_000);
+  const leases = new Leases(fake(store), "lease", () => 1_000);
   await leases.take("key", Buffer.from("own"));
   await expect(leases.renew("key")).rejects.toBe(SILENCE);
   expect(await leases.fence("key", async (condition) => condition?.["Nats-Expected-Last-Subject-Sequence"])).toBe(
@@ -200,7 +229,7 @@ it.for([
   ["NATS has restarted since its delivery", { restarts: 1 }, [1, 2], 0, false],
 ] as const)("a due message when %s", async ([, change, answers, copies, isRemoved]) => {
   const { isMoved, target, restarts } = { isMoved: false, target: { copies: () => [COPY] }, restarts: 0, ...change };
-  const record = isMoved ? new Records({} as never, "r").toMoved(1, undefined) : undefined;
+  const record = isMoved ? { ...new Records(fake({}), "r").toMoved(1, undefined), sequence: 2, time: 0 } : undefined;
   const append = vi.fn().mockResolvedValueOnce(answers[0]).mockResolvedValueOnce(answers[1]);
   const store = {
     restarts: 0,
@@ -213,12 +242,13 @@ it.for([
     admission: { reserveBytes: 1_000 },
     consumers: { nak: vi.fn() },
     lifetime: { every: vi.fn() },
+    root: "sb",
   };
-  const due = new DueMessages(store as never, { warn: vi.fn(), debug: vi.fn() } as never, {
-    find: () => target as never,
+  const due = new DueMessages(fake(store), fake({ warn: vi.fn(), debug: vi.fn() }), {
+    find: () => fake(target),
     version: () => 0,
   });
-  due.message({ sequence: 1, attempts: 2, body: STORED.payload } as never);
+  due.message(fake({ sequence: 1, attempts: 2, body: STORED.payload, subject: "", ackSubject: "" }));
   store.restarts = restarts;
   await nextTurn();
   await due.close();
@@ -228,19 +258,20 @@ it.for([
 
 it("a receiver fences an unfinished move, and sees it if the move wins", async () => {
   const store = { get: vi.fn(), append: vi.fn() };
-  const records = new Records(store as never, "r");
+  const records = new Records(fake(store), "r");
   store.get.mockResolvedValueOnce({
+    time: 0,
     ...records.toMessage(1, { state: "active", changed: [], isIntent: true }, undefined),
     sequence: 7,
   });
-  store.get.mockResolvedValue(records.toMoved(1, undefined));
+  store.get.mockResolvedValue({ ...records.toMoved(1, undefined), sequence: 2, time: 0 });
   expect(await records.readAndFence(1)).toMatchObject({ state: "moved" });
   expect(store.append.mock.lastCall?.[0]).toMatchObject([{ headers: { "Nats-Expected-Last-Subject-Sequence": "7" } }]);
 });
 
 it.for([
   ["nothing fails", {}, { value: { body: [["messages", [{}, {}, {}]]] } }, []],
-  ["the client has left", { signal: AbortSignal.abort() }, { status: "rejected" }, [1, 2, 3]],
+  ["the client has left", { signal: AbortSignal.abort() }, { status: "rejected" as const }, [1, 2, 3]],
   ["another client has the second", { locked: 2 }, { value: { status: 404 } }, [1]],
   ["the second has moved meanwhile", { moved: 2 }, { value: { status: 404 } }, [1]],
   ["the second deletion is unanswered", { silent: 2 }, { value: { body: [["messages", [{}, {}]]] } }, [3]],
@@ -248,26 +279,29 @@ it.for([
   const { signal, locked, moved, silent } = { signal: undefined, locked: 0, moved: 0, silent: 0, ...change };
   const settlement = {
     release: vi.fn(),
-    complete: async ({ sequence }: typeof STORED) => sequence !== silent || Promise.reject(SILENCE),
+    complete: async ({ sequence }: { sequence: number }) => sequence !== silent || Promise.reject(SILENCE),
   };
   const records = {
-    read: async () => ({ state: "deferred" }),
-    readAndFence: async (sequence: number) => ({ state: sequence === moved ? "moved" : "deferred" }),
+    read: async () => ({ state: "deferred" }) as const,
+    readAndFence: async (sequence: number) =>
+      ({ state: sequence === moved ? "moved" : "deferred", changed: [] }) as const,
   };
-  const leases = { take: async (sequence: number) => sequence !== locked, end: vi.fn() };
+  const leases = { take: async (key: string | number) => key !== locked, end: vi.fn() };
   const queue = {
     settlement,
     records,
     leases,
-    options: { timeToLive: 1 },
+    options: { timeToLive: 1, lockDuration: 60_000 },
     deliveriesOf: () => 0,
     hold: vi.fn(),
     shownLockEnd: () => 1,
+    run: 0,
+    deadLetters: undefined,
   };
   const entity = { queue, signal, store: { get: async () => STORED }, holderOf: () => queue };
   expect(
     await Promise.allSettled([
-      receiveBySequenceNumber.run({ number: () => 0, numbers: () => [1, 2, 3] } as never, entity as never),
+      receiveBySequenceNumber.run(fake({ number: () => 0, numbers: () => [1, 2, 3] }), fake(entity)),
     ]),
   ).toMatchObject([answer]);
   expect(settlement.release.mock.calls.map(([{ sequence }]) => sequence)).toEqual(released);
@@ -288,7 +322,7 @@ it.for([
       .mockImplementation((sink) => sink.ended(1, "empty"));
     const take = async () => {
       if (hasLeft) client.abort();
-      return { octets: [STORED.payload] };
+      return { octets: [STORED.payload], held: {} };
     };
     const queue = {
       settlement,
@@ -296,13 +330,19 @@ it.for([
       isReachable: true,
       open: vi.fn(),
       pull: (sink: object) => ({ request: () => request(sink), drain: vi.fn() }),
+      isForwarding: false,
     };
-    const node = { queue, settings: { options: { status: "Active" } }, links: { touch: vi.fn() } };
-    const message = await new Messaging(
-      { read: async () => node } as never,
-      { catchUp: vi.fn() } as never,
-      "q",
-    ).receive("delete", 0, client.signal);
+    const node = {
+      queue,
+      settings: { options: { status: "Active" as const } },
+      links: { touch: vi.fn() },
+      sessions: undefined,
+    };
+    const message = await new Messaging(fake({ read: async () => node }), fake({ catchUp: vi.fn() }), "q").receive(
+      "delete",
+      0,
+      client.signal,
+    );
     expect(message !== undefined).toBe(isReturned);
     expect([settlement.complete.mock.calls.length, settlement.release.mock.calls.length]).toEqual(
       hasLeft ? [0, 1] : [1, 0],

@@ -3,7 +3,7 @@
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
 import type { Pull } from "../../../core/src/ports/jetstream.ts";
@@ -168,6 +168,22 @@ it.each([
   }
   await Promise.all([first, ...rest].map(({ sequence }) => removals.remove(sequence, 60_000)));
   expect(await sequencesOn(store, subject)).toEqual([second.sequence]);
+});
+
+it("keeps a message that the consumer skipped after a restart of NATS", async () => {
+  const { subject, consumer, store } = await open();
+  await publish(store, subject, 21);
+  const messages = await pulled(store, consumer, 21);
+  const skipped = messages.splice(10, 1);
+  const restarts = vi.spyOn(store, "restarts", "get");
+  onTestFinished(() => restarts.mockRestore());
+  const removals = new Removals(store, subject);
+  for (const [index, message] of messages.entries()) {
+    restarts.mockReturnValue(index < 10 ? 0 : 1);
+    removals.delivered({ ...message, pending: 0, deliverySequence: index + 1 });
+  }
+  await Promise.all(messages.map(({ sequence }) => removals.remove(sequence, 60_000)));
+  expect(await sequencesOn(store, subject)).toEqual(skipped.map(({ sequence }) => sequence));
 });
 
 it("purges nothing while messages that the server took back may still wait for redelivery", async () => {

@@ -1,17 +1,20 @@
 import { expect, it, onTestFinished } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import type { Store } from "../../src/nats/store.ts";
 import { Deferrals } from "../../src/queue/deferrals.ts";
 import { Records } from "../../src/queue/records.ts";
 import { SessionReader } from "../../src/queue/session-reader.ts";
 
 const MESSAGES = [1, 2, 3, 4].map((sequence) => ({ subject: "s", sequence, time: 0, payload: new Uint8Array(1) }));
-const store = {
+const store = fake<Store>({
   log: console,
   restarts: 0,
   arrivals: { listen: () => () => undefined, follow: () => undefined },
-  get: async ({ seq }: { seq: number }) => MESSAGES[seq - 1],
+  get: async (query) => ("seq" in query ? MESSAGES[query.seq - 1] : undefined),
   browseInTurn: async (_: string, from: number, count: number) => MESSAGES.slice(from - 1, from - 1 + count),
-} as unknown as Store;
+  isClustered: false,
+  replication: {},
+});
 
 /** Resolves to the sequences of up to `count` messages. */
 function receive(reader: SessionReader, count: number): Promise<number[]> {

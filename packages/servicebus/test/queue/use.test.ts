@@ -1,11 +1,13 @@
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import type { HeldMessage } from "../../src/queue/held-message.ts";
 import { Use } from "../../src/queue/use.ts";
 
 it("a client's work in other sessions does not hide its hung session", () => {
-  const [hung, working] = ["a", "b"].map((active) => ({ active, isSession: true }));
-  const held = (queue: unknown, sequence: number) =>
-    ({ queue, sequence, holder: { peer: "app", since: 0 } }) as HeldMessage;
+  const session = (active: string) => ({ active, isSession: true });
+  const [hung, working] = [session("a"), session("b")];
+  const held = (queue: object, sequence: number) =>
+    fake<HeldMessage>({ queue, sequence, holder: { peer: "app", since: 0 } });
   const use = new Use();
   for (const message of [held(hung, 1), held(working, 3)])
     use.receivers.add({ peer: "app", locks: { all: [message] } });
