@@ -1,6 +1,8 @@
 // Decides whether a start without Service Bus settings serves the stored entities.
+
 import { Requests } from "@amqp/jetstream/internal";
 import { afterEach, expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { withStoredFeatures } from "../src/boot/features.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -18,16 +20,21 @@ it.for([
   vi.spyOn(Requests.prototype, "read").mockResolvedValue({ config: { metadata }, state: { last_seq: 0 } });
   vi.spyOn(Requests.prototype, "readMessage").mockResolvedValue(logins === "no logins" ? undefined : user);
   const config = {
-    auth: { kind: "none" },
+    auth: { kind: "none" as const },
     bucket: "amqp",
-    nats: {},
+    nats: { domain: undefined },
     natsTimeout: 1_000,
     ignoresStoredUsers: logins === "ignored users",
+    serviceBus: undefined,
+    storedServiceBus: undefined,
+    profile: undefined,
+    webSocket: undefined,
+    refusesAnonymousGuest: undefined,
   };
   const connection = { info: {} };
   const warn = vi.fn();
 
-  const adopted = await withStoredFeatures(config as never, connection as never, { warn } as never);
+  const adopted = await withStoredFeatures(fake(config), fake(connection), fake({ warn }));
 
   const served = expect.objectContaining({ adminPort: "none", refusesEntityKeys: outcome === "served to logins" });
   expect(adopted?.serviceBus).toEqual(outcome.startsWith("served") ? served : undefined);

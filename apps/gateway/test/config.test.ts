@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { healthOptions } from "../src/boot/health.ts";
 import { parseConfig } from "../src/config/parse.ts";
 import { SETTINGS } from "../src/config/settings/settings.ts";
@@ -7,7 +8,8 @@ import { config, type Env, error, machine } from "./parsed.ts";
 
 describe("defaults", () => {
   it("leave the periods of the health warnings to the gateway, unless the operator sets one", () => {
-    const periodOf = (...args: string[]): unknown => healthOptions(config(args) as never).queueTroubleAfterMs;
+    const periodOf = (...args: string[]): unknown =>
+      healthOptions({ ...config(args), nats: fake({ storeDir: undefined }) }).queueTroubleAfterMs;
     expect([periodOf(), periodOf("--queue-trouble-after", "60")]).toEqual([undefined, 60_000]);
   });
 

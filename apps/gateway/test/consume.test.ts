@@ -1,6 +1,8 @@
 // The consume command acknowledges a message only after it has written the message to its output.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Management } from "../../../packages/protocols/src/management/management.ts";
 import { consume } from "../src/cli/messages.ts";
 
@@ -15,7 +17,12 @@ it.for([
   });
   onTestFinished(() => write.mockRestore());
   const subscribe = vi.fn().mockResolvedValue({ cancel: vi.fn() });
-  const consuming = consume(new Management({ subscribe } as never, undefined, {} as never), "q", 1, /* isJson */ true);
+  const consuming = consume(
+    new Management(fake({ subscribe, inspector: {} }), undefined, fake({})),
+    "q",
+    1,
+    /* isJson */ true,
+  );
   const settle = vi.fn();
   subscribe.mock.lastCall?.[2].deliver({
     exchange: "",

@@ -1,8 +1,10 @@
 // The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/ops/remedies.slow.test.ts.
+
 import { TaskStatus } from "@amqp/jetstream/util";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { channelOf, login, publish } from "../../../e2e/harness/amqplib/logins.ts";
 import { bootGateway } from "../../../e2e/harness/booted.ts";
+import { checkLogged } from "../../../e2e/harness/fake.ts";
 import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../e2e/harness/owned.ts";
@@ -11,7 +13,12 @@ import { Rise } from "../../../packages/admin/src/health/rise.ts";
 afterAll(releaseAll);
 
 it("the failed syncs of an earlier gateway in this process are no trouble of a later one", async () => {
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const log = {
+    debug: vi.fn(checkLogged),
+    info: vi.fn(checkLogged),
+    warn: vi.fn(checkLogged),
+    error: vi.fn(checkLogged),
+  };
   const syncs = new TaskStatus({ name: "disk-sync", failure: "a sync failed", log });
   for (const _ of [1, 2]) syncs.failed("EIO");
   const gateway = await bootGateway({ env: { NATS_URL: (await startNats()).url }, args: ["--management-port", "0"] });

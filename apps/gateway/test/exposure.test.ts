@@ -1,6 +1,8 @@
 /** Who may connect, where, and by what: what is refused and what is warned of. */
+
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { withRequiredLogins } from "../src/boot/history.ts";
 import { config, error } from "./parsed.ts";
 
@@ -156,6 +158,8 @@ it.for([
 });
 
 it("a broker that had users requires logins after NATS has lost them", () => {
-  const kinds = [true, false].map((hasUsers) => withRequiredLogins(config([]) as never, { hasUsers }).auth.kind);
+  const kinds = [true, false].map(
+    (hasUsers) => withRequiredLogins({ ...config([]), nats: fake({}) }, { hasUsers }).auth.kind,
+  );
   expect(kinds).toEqual(["users", "none"]);
 });

@@ -1,7 +1,9 @@
 // A backup is whole or fails, and a restore is whole or leaves nothing. The races are forced between two requests to a real nats-server.
+
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { openNats } from "../../../e2e/harness/nats-client.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
@@ -171,7 +173,7 @@ describe("a restore", () => {
     const archived = manifest.streams
       .slice(0, 1)
       .map((each) => ({ ...each, consumers: ["q"], config: { ...each.config, ...locks } }));
-    const follower = { current: true };
+    const follower = { current: true, lag: undefined };
     const whole = { leader: "a", replicas: [follower, follower] };
     const lagging = { leader: "a", replicas: [follower, { current: true, lag: 1 }] };
     // One server stores the stream. Each pause brings the next report on the replicas of the stream and of its consumer.
@@ -180,7 +182,7 @@ describe("a restore", () => {
       [lagging, whole],
       [{ ...whole, leader: undefined }, whole],
       [{ ...whole, replicas: [follower] }, whole],
-      [{ ...whole, replicas: [follower, { current: false }] }, whole],
+      [{ ...whole, replicas: [follower, { current: false, lag: undefined }] }, whole],
       [undefined, whole],
       [whole, lagging],
       [whole, whole],
@@ -192,8 +194,8 @@ describe("a restore", () => {
       ...(await streams.info("AMQP")),
       cluster: reports[0]?.[0] ?? (await Promise.reject(new Error("election"))),
     });
-    vi.spyOn(api, "stream").mockReturnValue({ find, delete: () => streams.delete("AMQP") } as never);
-    api.consumers = async () => [{ name: "q", cluster: reports[0]?.[1] }] as never;
+    vi.spyOn(api, "stream").mockReturnValue(fake({ find, delete: () => streams.delete("AMQP") }));
+    api.consumers = async () => fake([{ name: "q", cluster: reports[0]?.[1] }]);
     api.update = (config) => {
       expect([reports.length, config.num_replicas, config.placement]).toEqual([1, 3, undefined]);
       return update({ ...config, num_replicas: 1 });

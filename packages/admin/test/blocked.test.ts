@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { BlockedPublishers } from "../src/health/blocked.ts";
 
 it.each([
@@ -8,9 +9,18 @@ it.each([
   vi.useFakeTimers({ toFake: ["performance"] });
   onTestFinished(() => void vi.useRealTimers());
   const end = performance.now() + 1000 * seconds;
-  const client = { user: "app", peer: "10.0.0.7:50412", clientProperties: {} };
-  const inspector = { blockedPublishers: () => [{ queue: "jobs", client, at: Math.min(end, performance.now()) }] };
-  const blocked = new BlockedPublishers({ inspectors: () => [{ vhost: "/", inspector } as never] }, 60_000);
+  const client = {
+    user: "app",
+    peer: "10.0.0.7:50412",
+    clientProperties: { connection_name: undefined, product: undefined },
+  };
+  const inspector = {
+    blockedPublishers: () => [{ queue: "jobs", client, at: Math.min(end, performance.now()), entity: undefined }],
+  };
+  const blocked = new BlockedPublishers(
+    { inspectors: () => [fake({ vhost: "/", inspector, stream: undefined })] },
+    60_000,
+  );
   const findings = Array.from({ length: 20 }, () => {
     vi.advanceTimersByTime(10_000);
     return blocked.findings(false);

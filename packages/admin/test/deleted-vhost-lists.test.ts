@@ -1,11 +1,13 @@
 // A virtual host can be deleted between the opening of all virtual hosts and the read of its part of a list.
+
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { ofEach } from "../src/http/management/reports/reports.ts";
 import type { Session } from "../src/http/management/sessions.ts";
 
 function listWhileFailing(isDeleted: boolean, only?: string): Promise<readonly string[]> {
   let names = ["a", "b"];
-  const session = { virtualHosts: async () => names, manage: async () => ({}) } as unknown as Session;
+  const session = fake<Session>({ virtualHosts: async () => names, manage: async () => ({}) });
   return ofEach(session, only, (_, name) => {
     if (name === "a") return [name];
     if (isDeleted) names = ["a"];

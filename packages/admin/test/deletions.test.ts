@@ -1,6 +1,8 @@
 // A deletion over HTTP keeps its conditions, and spares what is protected or belongs to others.
+import type { User } from "@amqp/protocols";
 import * as v from "valibot";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { findRoute } from "../src/http/management/routes/routes.ts";
 
 it.for([
@@ -17,10 +19,8 @@ it.for([
     deleteExchange: remove,
   };
   const { route, params } = findRoute("DELETE", `${kind}/shop/x`);
-  await route.run(
-    { ...params, management, options: route.options && v.parse(route.options, query) } as never,
-    {} as never,
-  );
+  const call = { ...params, management, options: route.options && v.parse(route.options, query) };
+  await route.run(fake(call), fake({}));
   expect(remove.mock.calls).toEqual([["x", conditions]]);
 });
 
@@ -32,12 +32,12 @@ it.for([
   const stored = ["plain", "protected", "configured"].map((name) => ({
     name,
     tags: [name],
-    isConfigured: name === "configured",
+    isConfigured: name === "configured" ? (true as const) : undefined,
   }));
   const users = { list: async () => stored, change: vi.fn() };
   const { route } = findRoute("POST", "users/bulk-delete");
   await Promise.allSettled([
-    route.run({ body: { users: names }, session: { isOperator } } as never, { broker: { users } } as never),
+    route.run(fake({ body: { users: names }, session: { isOperator } }), fake({ broker: { users } })),
   ]);
   expect(users.change.mock.calls.map(([name]) => name)).toEqual(removed);
 });
@@ -52,20 +52,27 @@ it.for([
   async ([name, auth, record, isClosed]) => {
     const items = ["ada", "bob"].map((user) => ({ id: user, user }));
     const inspector = { connections: async () => ({ items }), closeConnection: vi.fn() };
-    const session = { user: "ada", record, virtualHosts: async () => ["/"], manage: async () => ({ inspector }) };
+    const session = {
+      user: "ada",
+      record,
+      virtualHosts: async () => ["/"],
+      manage: async () => ({ inspector }),
+      isOperator: false,
+    };
+    const call = { session, name, reason: undefined };
     await Promise.allSettled([
-      findRoute("DELETE", `connections/username/${name}`).route.run({ session, name } as never, { auth } as never),
+      findRoute("DELETE", `connections/username/${name}`).route.run(fake(call), fake({ auth })),
     ]);
     expect(inspector.closeConnection.mock.calls.map(([id]) => id)).toEqual(isClosed ? [name] : []);
   },
 );
 
 it.for(["PUT", "DELETE"])("%s is refused for a protected user", async (method) => {
-  const users = { change: async (_: string, update: (user: object) => unknown) => update({ tags: ["protected"] }) };
-  await expect(
-    findRoute(method, "users/ada").route.run(
-      { user: "ada", body: {}, session: {} } as never,
-      { broker: { users } } as never,
-    ),
-  ).rejects.toThrow("a protected user");
+  const users = {
+    change: async (_: string, update: (user: User) => unknown) => void (await update(fake({ tags: ["protected"] }))),
+  };
+  const call = { user: "ada", body: {}, session: { isOperator: false } };
+  await expect(findRoute(method, "users/ada").route.run(fake(call), fake({ broker: { users } }))).rejects.toThrow(
+    "a protected user",
+  );
 });

@@ -1,6 +1,8 @@
 // A shovel acknowledges only confirmed messages, and leaves no consumer behind.
+
 import { EventEmitter } from "node:events";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { localEndpoint } from "../src/shovels/endpoint.ts";
 import { RemoteEndpoint } from "../src/shovels/remote.ts";
 
@@ -8,7 +10,7 @@ it.for(["before", "after"])("cancels a consumer whose subscription completes %s 
   const cancel = vi.fn(async () => undefined);
   const subscribed = Promise.withResolvers();
   const management = { attach: () => ({ consume: () => subscribed.promise }), close: async () => undefined };
-  const endpoint = localEndpoint(management as never, "/", {});
+  const endpoint = localEndpoint(fake(management), "/", {});
   const consuming = endpoint.consume("q", { prefetch: 1, arguments: {} }, { deliver: vi.fn(), failed: vi.fn() });
   if (order === "after") await endpoint.close();
   subscribed.resolve(cancel);
@@ -23,7 +25,7 @@ it.for([
   [["ack", "return"], [], /queue does not exist/],
 ] as const)("after a remote broker's answers %j, acknowledges %j", async ([answers, acknowledged, expected]) => {
   const confirms: ((error: Error | null) => void)[] = [];
-  const connection = { sendMethod: vi.fn(), sendContent: vi.fn(), channels: [] };
+  const connection = { serverProperties: {}, sendMethod: vi.fn(), sendContent: vi.fn(), channels: [] };
   const channel = Object.assign(new EventEmitter(), {
     ch: 1,
     connection,
@@ -31,7 +33,7 @@ it.for([
   });
   const message = { exchange: "", routingKey: "q", mandatory: true, properties: Buffer.of(0, 0), body: Buffer.of() };
   const stored = vi.fn();
-  const storing = new RemoteEndpoint({} as never, channel as never, vi.fn(), /* isSole */ false).store(
+  const storing = new RemoteEndpoint(fake({}), fake(channel), vi.fn(), /* isSole */ false).store(
     [message, message],
     stored,
   );

@@ -1,14 +1,16 @@
 /** The thresholds of the health model. e2e/operations/ops/health.slow.test.ts causes the real troubles. */
+
 import type { StreamStorage } from "@amqp/broker";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { ofCopies, ofStorage } from "../src/health/deployment.ts";
 import { Rise } from "../src/health/rise.ts";
 import { TotalsHistory } from "../src/http/management/reports/totals.ts";
 
 const GIB = 2 ** 30;
-const stream = (limitedBy: string, used: number, limit: number, more: object = {}): StreamStorage =>
-  ({ name: "S", limitedBy, bytes: used * GIB, maxBytes: limit * GIB, ...more }) as StreamStorage;
+const stream = (limitedBy: StreamStorage["limitedBy"], used: number, limit: number, more: object = {}): StreamStorage =>
+  fake<StreamStorage>({ name: "S", limitedBy, bytes: used * GIB, maxBytes: limit * GIB, queue: undefined, ...more });
 
 it.each([
   ["streams that fill an account together", [stream("account", 4, 6), stream("account", 4, 6)], 1],

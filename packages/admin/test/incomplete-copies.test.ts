@@ -1,7 +1,10 @@
 // A backup omits no message, and a restore ends only when each replica has the data.
+
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { restore } from "../src/backup/restore.ts";
 import { encodeSnapshot } from "../src/backup/snapshot-format.ts";
@@ -15,15 +18,17 @@ it.for([
   [{}, FEWER, /1 messages are missing/],
   [{ max_age: 1 }, FEWER, /^complete/],
   [{ allow_msg_ttl: true }, FEWER, /^complete/],
-  [{ num_replicas: 3 }, { cluster: { leader: "a", replicas: [{ current: true }] } }, /behind/],
-  [{ num_replicas: 2 }, { cluster: { leader: "a", replicas: [{ current: false }] } }, /behind/],
+  [{ num_replicas: 3 }, { cluster: { leader: "a", replicas: [{ current: true, lag: undefined }] } }, /behind/],
+  [{ num_replicas: 2 }, { cluster: { leader: "a", replicas: [{ current: false, lag: undefined }] } }, /behind/],
   [{ num_replicas: 2 }, { cluster: { leader: "a", replicas: [{ current: true, lag: 1 }] } }, /behind/],
-  [{ num_replicas: 2 }, { cluster: { replicas: [{ current: true }] } }, /behind/],
+  [{ num_replicas: 2 }, { cluster: { replicas: [{ current: true, lag: undefined }], leader: undefined } }, /behind/],
 ] as const)("the restore of a stream with %j that reports %j", async ([config, info, expected]) => {
-  const stream = { find: async () => ({ state: STATE, ...info }), delete: async () => undefined };
+  const stream = { find: async () => ({ state: STATE, cluster: undefined, ...info }), delete: async () => undefined };
   const api = {
-    server: {},
-    requests: { account: async () => ({ limits: {} }) },
+    server: { version: "" },
+    requests: {
+      account: async () => ({ limits: { max_consumers: undefined, max_bytes_required: undefined }, tiers: undefined }),
+    },
     stream: () => stream,
     consumers: async () => [],
     beginRestore: vi.fn(),
@@ -33,10 +38,23 @@ it.for([
   const progress = (waitingFor: string): never => {
     throw new Error(waitingFor);
   };
-  const streams = [{ config: { name: "AMQP", num_replicas: 1, ...config }, state: STATE, consumers: [] }];
+  const streams = [
+    {
+      config: {
+        name: "AMQP",
+        num_replicas: 1,
+        metadata: undefined,
+        allow_msg_ttl: undefined,
+        max_age: undefined,
+        ...config,
+      },
+      state: STATE,
+      consumers: [],
+    },
+  ];
   const restoring = restore(
-    { api, progress, signal, stream: "AMQP", bucket: "amqp" } as never,
-    { streams } as never,
+    fake({ api, progress, signal, stream: "AMQP", bucket: "amqp", folder: "" }),
+    fake({ streams, profile: undefined, natsVersion: "" }),
     undefined,
   );
   expect(await restoring.then(() => "complete", String)).toMatch(expected);
@@ -45,21 +63,40 @@ it.for([
 it.for([
   [0, 9],
   [1, 3],
-])("a backup of a consumer with %i unacknowledged messages continues above %i", async ([pending, position]) => {
-  const consumer = { name: "q", delivered: { stream_seq: 9 }, ack_floor: { stream_seq: 3 }, num_ack_pending: pending };
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of encodeSnapshot(STATE, [consumer as never], [] as never)) chunks.push(chunk);
-  expect(Buffer.concat(chunks).toString()).toContain(
-    JSON.stringify({ delivered: { stream_seq: position }, ack_floor: { stream_seq: position } }),
-  );
-});
+] as const)(
+  "a backup of a consumer with %i unacknowledged messages continues above %i",
+  async ([pending, position]) => {
+    const consumer = {
+      name: "q",
+      delivered: { stream_seq: 9, consumer_seq: 0 },
+      ack_floor: { stream_seq: 3, consumer_seq: 0 },
+      num_ack_pending: pending,
+      config: {},
+    };
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of encodeSnapshot(STATE, [fake(consumer)], Readable.from([]))) chunks.push(chunk);
+    expect(Buffer.concat(chunks).toString()).toContain(
+      JSON.stringify({
+        delivered: { consumer_seq: 0, stream_seq: position },
+        ack_floor: { consumer_seq: 0, stream_seq: position },
+      }),
+    );
+  },
+);
 
 describe("the copy of a running stream", () => {
   /** Each batch has one message and claims to be the last, as a lagging replica's does. */
   function copyOf(config: object = {}, created = "first") {
     const listed = {
       created: "first",
-      config: { name: "S", allow_direct: true, ...config },
+      config: {
+        name: "S",
+        allow_direct: true,
+        max_msgs_per_subject: undefined,
+        max_bytes: undefined,
+        max_msgs: undefined,
+        ...config,
+      },
       state: { ...STATE, last_seq: 1 },
     };
     const message = { subject: "s", time: 1n, headers: Buffer.of(), body: Buffer.of(1) };
@@ -69,7 +106,7 @@ describe("the copy of a running stream", () => {
     });
     const api = { stream: () => ({ find: async () => ({ ...listed, created, state: STATE }) }), readBatch };
     const folder = temporaryFolder("copy");
-    return { folder, copy: new StreamCopy({ api, folder, signal, progress: vi.fn() } as never, listed as never) };
+    return { folder, copy: new StreamCopy(fake({ api, folder, signal, progress: vi.fn() }), fake(listed)) };
   }
 
   it.for([

@@ -1,5 +1,6 @@
 import type { Management } from "@amqp/protocols";
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { planImport } from "../src/definitions/import.ts";
 
@@ -11,12 +12,14 @@ it("stops checking a file after 1,000 problems", () => {
 it("plans more bindings than a call can have arguments", async () => {
   const file = { queues: [{ name: "q", durable: false }], bindings: [{ source: "x", destination: "q" }] };
   const definitions = parseDefinitions(JSON.stringify(file), "/");
-  const management = {
+  const management = fake<Management>({
     size: { queues: 0, bindings: 0 },
     preview: async () => ({ queue: () => "new", binding: () => "new" }),
-    exchanges: () => [{ name: "x", kind: "direct" }],
+    exchanges: () => [{ name: "x", kind: "direct", arguments: {} }],
     queues: async () => ({ items: [] }),
-  } as unknown as Management;
+    settings: undefined,
+    inspector: {},
+  });
   const bindings = Array(150_000).fill(definitions.bindings[0]);
   const plan = await planImport({ ...definitions, bindings }, async () => management);
   expect([plan.problems, plan.bindings.length]).toEqual([[], 150_000]);

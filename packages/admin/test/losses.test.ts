@@ -1,7 +1,9 @@
 // Which dropped messages raise a health warning, which remedy a loop gets, and which queues `migrate` warns of.
+
 import type { ReturnCause } from "@amqp/broker";
 import type { Inspector } from "@amqp/core/ports";
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { toPeriods } from "../src/health/applications/finding.ts";
 import { Judge } from "../src/health/applications/judge.ts";
@@ -33,7 +35,13 @@ function snapshot(parts: object): Snapshot {
     "publishes",
     "keys",
   ];
-  return { vhost: "/", at: 0, limits: {}, ...Object.fromEntries(lists.map((name) => [name, []])), ...parts } as never;
+  return fake({
+    vhost: "/",
+    at: 0,
+    limits: { maxConnections: undefined, maxQueues: undefined },
+    ...Object.fromEntries(lists.map((name) => [name, []])),
+    ...parts,
+  });
 }
 
 it.each([
@@ -70,17 +78,39 @@ it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes:
   const judge = new Judge(toPeriods());
   const warned: boolean[] = [];
   for (let minute = 0; minute <= 70; minute++) {
-    const keys = minute > dropsUntil ? [] : [{ exchange: name, key, unroutable: minute === 0 ? 1 : perMinute }];
-    const inspector = {
-      exchanges: () => [{ name: "events", kind: "topic", alternate }, { name: "unwanted" }],
-      bindings: () => (minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created" }] : []),
+    const keys =
+      minute > dropsUntil
+        ? []
+        : [{ exchange: name, key, unroutable: minute === 0 ? 1 : perMinute, publisher: undefined, isReturned: false }];
+    const inspector = fake<Inspector>({
+      exchanges: () => [
+        { name: "events", kind: "topic", alternate },
+        { name: "unwanted", alternate: undefined, kind: "" },
+      ],
+      bindings: () =>
+        minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created", arguments: "" }] : [],
       queuesFor: async () => [],
-    } as unknown as Inspector;
+      exchangeBindings: undefined,
+    });
     const parts = {
       at: minute * MINUTE_MS,
       keys,
-      publishes: [{ exchange: name, count: 0 }],
-      queues: [{ name: "parcels", exclusive }],
+      publishes: [{ exchange: name, count: 0, dropped: undefined, returned: undefined }],
+      queues: [
+        {
+          name: "parcels",
+          exclusive,
+          autoDelete: false,
+          policy: undefined,
+          counters: undefined,
+          type: "classic" as const,
+          ready: 0,
+          unacked: 0,
+          applied: undefined,
+          waitingDeadLetters: undefined,
+          consumers: 0,
+        },
+      ],
     };
     warned.push((await judge.judge(snapshot(parts), inspector)).some(({ isHarm }) => isHarm));
   }
@@ -127,20 +157,37 @@ it.each([
 it("suggests a name only for the warnings that are shown, and lets other work run meanwhile", async () => {
   const names = Array.from({ length: 200 }, (_, index) => `device.${`${index}`.padStart(36, "0")}`);
   const lost = { kind: "queue", outcome: "dead_letter_unroutable", time: Date.now(), count: 1 };
-  const inspector = {
+  const inspector = fake<Inspector>({
     exchanges: () => [],
     bindings: () => [],
     queuesFor: async () => [],
-  } as unknown as Inspector;
-  const queue = { exclusive: false, autoDelete: false, policy: { deadLetter: { exchange: "" } } };
+    exchangeBindings: undefined,
+  });
+  const queue = {
+    exclusive: false,
+    autoDelete: false,
+    policy: { deadLetter: { exchange: "", key: undefined }, expires: undefined, ttl: undefined },
+  };
   const judge = new Judge(toPeriods());
   let hasYielded = false;
   setImmediate(() => {
     hasYielded = true;
   });
-  const discards = names.map((name) => ({ ...lost, name, routingKey: `${name}.dead` }));
+  const discards = names.map((name) => ({ reason: "rejected" as const, ...lost, name, routingKey: `${name}.dead` }));
   const findings = await judge.judge(
-    snapshot({ discards, queues: names.map((name) => ({ ...queue, name })) }),
+    snapshot({
+      discards,
+      queues: names.map((name) => ({
+        counters: undefined,
+        consumers: 0,
+        type: "classic" as const,
+        ready: 0,
+        unacked: 0,
+        waitingDeadLetters: undefined,
+        ...queue,
+        name,
+      })),
+    }),
     inspector,
   );
   const suggested = findings.flatMap(({ text }) => /nearest queue name is "(.*)"/.exec(text)?.[1] ?? []);

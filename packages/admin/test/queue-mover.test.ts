@@ -1,7 +1,9 @@
 // A migration takes a message from RabbitMQ only when it is stored here.
+
 import { refuse } from "@amqp/core/ports";
 import type { Relay } from "@amqp/protocols";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { until } from "../../../e2e/harness/patience.ts";
 import { QueueMover } from "../src/migrate/queue-mover.ts";
 import { StoredMessages } from "../src/migrate/stored-messages.ts";
@@ -12,7 +14,14 @@ const REFUSAL = refuse("transactions");
 
 function delivery(text: string, fields: Partial<RemoteDelivery> = {}): RemoteDelivery {
   const message = { exchange: "", routingKey: "q", properties: Buffer.of(0, 0), body: Buffer.from(text) };
-  return { message, queue: "q", failures: 0, digest: () => text, ...fields } as RemoteDelivery;
+  return fake<RemoteDelivery>({
+    message,
+    queue: "q",
+    failures: 0,
+    digest: () => text,
+    messageId: undefined,
+    ...fields,
+  });
 }
 
 /** Moves a, b, c and d until the mover waits. The destination fails at c, with that cause. */
@@ -27,7 +36,7 @@ async function move({ cause = REFUSAL as unknown, failures = 0, consumers = 0, m
       return async () => undefined;
     },
     acknowledge: (last: RemoteDelivery) => ready.splice(0, ready.indexOf(last) + 1),
-    requeueCopy: async (each: RemoteDelivery) => copied.push(each.digest()),
+    requeueCopy: async (each?: RemoteDelivery) => copied.push(each?.digest() ?? ""),
     release: vi.fn(),
     close: vi.fn(),
   };
@@ -38,12 +47,12 @@ async function move({ cause = REFUSAL as unknown, failures = 0, consumers = 0, m
     }
   };
   const mover = new QueueMover({
-    queue: { name: "q", type: "quorum" } as never,
+    queue: fake({ name: "q", type: "quorum" }),
     deliveryLimit: 2,
     isForced: false,
-    turns: { take: async () => ({ end: vi.fn(), giveWay: vi.fn() }) } as never,
-    openSource: async () => source as never,
-    destination: async () => ({ store }) as Relay,
+    turns: fake({ take: async () => ({ end: vi.fn(), giveWay: vi.fn(), hasWaited: false }) }),
+    openSource: async () => fake(source),
+    destination: async () => fake<Relay>({ store }),
     mayCopy,
     waits: vi.fn(),
   });
@@ -123,13 +132,13 @@ it.for([
       queue: { name: "q", vhost: "/" },
       deliveryLimit: Number.POSITIVE_INFINITY,
       isForced,
-      turns: { take: async () => ({ end: vi.fn() }) } as never,
+      turns: fake({ take: async () => ({ end: vi.fn(), hasWaited: false }) }),
       openSource: async (lost) => {
         [report, isLost] = [lost, false];
         connections++;
-        return source as never;
+        return fake(source);
       },
-      destination: async () => ({ store }) as Relay,
+      destination: async () => fake<Relay>({ store }),
       mayCopy: false,
       waits: vi.fn(),
     });

@@ -1,9 +1,11 @@
 // A cached HTTP session admits nobody whom a new login would refuse, and a foreign page cannot connect.
+
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Sessions } from "../src/http/management/sessions.ts";
 import { isAllowedOrigin } from "../src/http/origin.ts";
 
-const RECORD = { name: "guest", tags: ["administrator"] };
+const RECORD = { name: "guest", tags: ["administrator"], scopes: undefined };
 
 it.for([
   ["nothing has changed", {}, "guest"],
@@ -14,11 +16,18 @@ it.for([
   ["the user has lost a tag", { record: { ...RECORD, tags: [] } }, "Login failed"],
   ["the token has expired", { expiresAt: 1 }, "the login has expired: get a new token"],
 ] as const)("a second request when %s", async ([, change, expected]) => {
-  const state = { user: "guest", login: "guest:secret", isLocal: true, record: RECORD, leave: vi.fn() };
+  const state = {
+    user: "guest",
+    login: "guest:secret",
+    isLocal: true,
+    record: RECORD,
+    leave: vi.fn(),
+    expiresAt: undefined,
+  };
   const logIn = vi.fn().mockResolvedValueOnce(state).mockResolvedValue({ refused: "no" });
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const sessions = new Sessions({ logIn, users: { find: async () => state.record, cached: () => RECORD } } as never);
+  const sessions = new Sessions(fake({ logIn, users: { find: async () => state.record, cached: () => RECORD } }));
   const request = () =>
     sessions.run(
       `Basic ${btoa(state.login)}`,

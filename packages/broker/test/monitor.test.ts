@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Monitor, Monitored } from "../src/boot/monitor.ts";
 
 it("shares a health check for a moment, but not across a lapse of the lease", async () => {
@@ -11,8 +12,8 @@ it("shares a health check for a moment, but not across a lapse of the lease", as
     sync: async () => {},
   };
   const monitored = new Monitored();
-  monitored.add({ vhost: "/", stream: "AMQP", isWhole: true, isTenant: false, virtualHost: virtualHost as never });
-  const monitor = new Monitor({ closedPorts: [] } as never, monitored, undefined);
+  monitored.add({ vhost: "/", stream: "AMQP", isWhole: true, isTenant: false, virtualHost: fake(virtualHost) });
+  const monitor = new Monitor(fake({ closedPorts: [] }), monitored, undefined);
   expect([await monitor.problems(), await monitor.problems()]).toEqual([[], []]);
   expect(virtualHost.streamState).toHaveBeenCalledTimes(1);
   virtualHost.holdsLease = false;

@@ -1,9 +1,11 @@
 // The store's id decides whether definitions are imported again, so gateways must agree on it.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { readStoreId } from "../src/boot/store-id.ts";
 
 const idIn = (bucket: object) =>
-  readStoreId({ virtualHost: { bucket, natsTimeout: 1_000, log: { warn: vi.fn() } } } as never);
+  readStoreId(fake({ virtualHost: { bucket, natsTimeout: 1_000, log: { warn: vi.fn() } } }));
 
 it("gateways that start together get the same id", async () => {
   const written: Buffer[] = [];
@@ -16,6 +18,6 @@ it("gateways that start together get the same id", async () => {
 });
 
 it("a full store admits a gateway, but never passes for a known store", async () => {
-  const bucket = { read: async () => ({}), create: () => Promise.reject(new Error("full")) };
+  const bucket = { read: async () => ({ value: undefined }), create: () => Promise.reject(new Error("full")) };
   expect(await idIn(bucket)).not.toBe(await idIn(bucket));
 });

@@ -1,14 +1,16 @@
 // A data folder has one user, also among containers that cannot see each other's processes.
+
 import { chownSync, closeSync, linkSync, mkdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { returnToOwner } from "../src/disk/ownership.ts";
 import { claimFolder, hasRunningGateway, isLockedElsewhere, isServerOf, serverNameOf } from "../src/server/claim.ts";
 import { identityOf } from "../src/server/identity.ts";
 import { tryLock } from "../src/server/lock.ts";
 
-const log = { warn() {} } as never;
+const log = fake<Parameters<typeof claimFolder>[1]>({ warn() {} });
 
 it.for([
   ["gateway.lock", "another gateway"],

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Acks } from "../src/consume/acks.ts";
 
 // Each unanswered probe takes a second, and the timeout is three seconds.
@@ -14,9 +15,9 @@ it.for([
     onTestFinished(() => clock.mockRestore());
     const consumers = {
       probe: async () => ++probes > counts.length,
-      info: async () => ({ num_ack_pending: counts[probes - 1] }),
+      info: async () => ({ num_ack_pending: counts[probes - 1] ?? 0 }),
     };
-    const acks = new Acks({ follow: vi.fn() } as never, { consumers } as never, 3_000);
+    const acks = new Acks(fake({ follow: vi.fn() }), fake({ consumers }), 3_000);
     expect(await Promise.allSettled([acks.settled("q")])).toMatchObject([{ status }]);
   },
 );

@@ -1,12 +1,13 @@
 import { backoffMs, retry } from "@amqp/util";
 import { expect, test, vi } from "vitest";
+import { checkLogged } from "../../../e2e/harness/fake.ts";
 import { backgroundFailures, TaskStatus, untilDone } from "../src/util/background.ts";
 
 const newTask = (name: string) => ({
   name,
   failure: "it failed",
   delayMs: 1,
-  log: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
+  log: { debug: vi.fn(checkLogged), info: vi.fn(checkLogged), warn: vi.fn(checkLogged), error: vi.fn(checkLogged) },
 });
 
 function failing(times: number) {

@@ -1,12 +1,19 @@
 // The guard notices each way in which storage can have gone backwards, and a deletion never guesses its outcome.
+
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { checkLogged, fake } from "../../../e2e/harness/fake.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { type RequestConnection, unguarded } from "../src/connection/connection.ts";
 import { Code, clientRequests, StreamRequests } from "../src/index.ts";
 import { Deletions } from "../src/stream/deletions.ts";
 import { RollbackGuard } from "../src/stream/rollback.ts";
 
-const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+const log = {
+  debug: vi.fn(checkLogged),
+  info: vi.fn(checkLogged),
+  warn: vi.fn(checkLogged),
+  error: vi.fn(checkLogged),
+};
 
 describe("with two messages and two records", () => {
   let connection: RequestConnection;
@@ -52,10 +59,10 @@ it.for([
 ] as const)("a deletion that is followed by %j ends with %j", async ([answer, expected]) => {
   const subscribe = vi.fn().mockReturnValue({ unsubscribe: vi.fn() });
   const follow = vi.fn().mockReturnValue(vi.fn());
-  const connection = { isUp: true, wire: { subscribe, publish: vi.fn() }, follow };
+  const connection = { isUp: true, wire: { subscribe, publish: vi.fn() }, follow, isClustered: false };
   const deletions = new Deletions(
-    connection as never,
-    { requests: { subject: String }, onElected: () => vi.fn() } as never,
+    fake(connection),
+    fake({ requests: { subject: String }, onElected: () => vi.fn(), name: "" }),
     log,
   );
   onTestFinished(() => deletions.close());

@@ -1,5 +1,7 @@
 // A write counts as stored or refused only on proof, and a settlement survives a lost connection.
+
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Acks } from "../src/consume/acks.ts";
 import { Code, JetStreamError, StreamRequests } from "../src/index.ts";
 import { confirmRefusal } from "../src/publish/barrier.ts";
@@ -19,7 +21,13 @@ const MESSAGE = { subject: "a", head: Buffer.from("NATS/1.0\r\n\r\n"), body: [],
 /** Returns a writer whose writes get `answers` in turn, and then no answer. */
 function writerWith(
   answers: readonly unknown[],
-  { replicas = 1, isIntact = true, isSynced = true, refusesPublishes = false, admission = "admitted" } = {},
+  {
+    replicas = 1,
+    isIntact = true,
+    isSynced = true,
+    refusesPublishes = false,
+    admission = "admitted" as "admitted" | "full" | "wait",
+  } = {},
 ) {
   const left = [...answers];
   const request = vi.fn().mockImplementation(async () => left.shift() ?? SILENCE);
@@ -38,13 +46,29 @@ function writerWith(
     name: "S",
     refusesPublishes,
     settings: { num_replicas: replicas, allow_atomic: true, duplicate_window: 10e9 },
-    rollback: { mayConfirm: () => isIntact },
-    space: { writers: new Set(), admit: () => admission, refused: vi.fn() },
+    rollback: { mayConfirm: () => isIntact, highest: 0 },
+    space: { writers: { add: vi.fn(), delete: vi.fn() }, admit: () => admission, refused: vi.fn(), isFull: false },
     onElected: () => vi.fn(),
+    domain: undefined,
   };
   const sync = () => (isSynced ? Promise.resolve() : Promise.reject(new Error("disk")));
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn() };
-  const writer = new StreamWriter({ link, stream, sync, log, inboxPrefix: "_INBOX", timeout: TIMEOUT_MS } as never);
+  const writer = new StreamWriter(
+    fake({
+      link,
+      stream,
+      sync,
+      log,
+      inboxPrefix: "_INBOX",
+      timeout: TIMEOUT_MS,
+      listener: undefined,
+      windowOctets: undefined,
+      isAdmitted: undefined,
+      plainPublishes: undefined,
+      groupCommit: undefined,
+      latency: undefined,
+    }),
+  );
   onTestFinished(() => writer.close());
   const publish = () =>
     new Promise((resolve) =>
@@ -137,7 +161,7 @@ describe("a batch", () => {
 describe("settlements", () => {
   it("during an outage are sent once after the reconnect, in their order", () => {
     const connection = { isUp: false, wire: { settle: vi.fn() }, follow: vi.fn() };
-    const acks = new Acks(connection as never, {} as never, TIMEOUT_MS);
+    const acks = new Acks(fake(connection), fake({}), TIMEOUT_MS);
     for (const how of ["ack", "progress", "term", "nak"] as const) acks.settle(how, how);
     expect(connection.wire.settle).not.toHaveBeenCalled();
     connection.isUp = true;
@@ -148,8 +172,8 @@ describe("settlements", () => {
 
   it("are proven only by an answer to the probe that followed them", async () => {
     const settled = (answers: boolean[], timeoutMs: number) => {
-      const consumers = { probe: async () => answers.shift(), info: async () => ({}) };
-      return new Acks({ follow: vi.fn() } as never, { consumers } as never, timeoutMs).settled("q");
+      const consumers = { probe: async () => answers.shift() ?? false, info: async () => ({ num_ack_pending: 0 }) };
+      return new Acks(fake({ follow: vi.fn() }), fake({ consumers }), timeoutMs).settled("q");
     };
     expect(await settled([true], TIMEOUT_MS)).toBe(true);
     expect(await settled([false, true], TIMEOUT_MS)).toBe(false);
@@ -165,8 +189,8 @@ describe("a deletion", () => {
     [0, 0],
     [Number.NaN, 0],
   ] as const)("below sequence %d sends %i purges", async ([below, purges]) => {
-    const change = vi.fn().mockResolvedValue({});
-    await Promise.allSettled([new StreamRequests({ change } as never, "S").purge({ below })]);
+    const change = vi.fn().mockResolvedValue({ purged: 0 });
+    await Promise.allSettled([new StreamRequests(fake({ change }), "S").purge({ below })]);
     expect(change).toHaveBeenCalledTimes(purges);
   });
 
@@ -174,7 +198,7 @@ describe("a deletion", () => {
     const write = vi
       .fn()
       .mockRejectedValue(new JetStreamError("denied", { code: Code.messageDeleteFailed, timeout: false }));
-    const stream = new StreamRequests({ write } as never, "S");
+    const stream = new StreamRequests(fake({ write }), "S");
     await expect(stream.remove([1], vi.fn())).rejects.toThrow("denied");
     const lapsed = (): never => {
       throw new Error("no lease");

@@ -1,6 +1,8 @@
 // The sweep for schedules that NATS has not released, on a real nats-server.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { checkLogged } from "../../../e2e/harness/fake.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { clientRequests, StreamRequests } from "../src/index.ts";
@@ -23,7 +25,12 @@ it("releases an overdue message in time after a search that had to wait for NATS
   vi.spyOn(stream, "nextAbove").mockImplementationOnce((...query) =>
     sleep(ELECTION_MS).then(() => stream.nextAbove(...query)),
   );
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const log = {
+    debug: vi.fn(checkLogged),
+    info: vi.fn(checkLogged),
+    warn: vi.fn(checkLogged),
+    error: vi.fn(checkLogged),
+  };
   const schedules = new OverdueSchedules({ stream, filter: "scheduled", publishing: requests.connection, log });
   onTestFinished(() => schedules.close());
   await until(() => schedules.overdue.length === 1);

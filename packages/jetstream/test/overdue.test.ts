@@ -1,16 +1,23 @@
 // The gateway releases only the schedules that NATS has given up, and each of them once.
+
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Code } from "../src/api/errors.ts";
+import type { MessageQuery } from "../src/internal.ts";
 import { OverdueSchedules } from "../src/stream/overdue.ts";
 
 const NOW = 100_000;
+const headersOf = (entries: [string, string][]) => ({
+  has: (name: string) => new Map(entries).has(name),
+  get: (name: string) => new Map(entries).get(name) ?? "",
+});
 const schedule = (sequence: number, dueAt = NOW - 1_001, subject = `s.${sequence}`) => ({
   sequence,
   subject,
-  payload: sequence,
-  headers: new Map([
+  payload: Buffer.of(sequence),
+  headers: headersOf([
     ["Nats-Schedule", `@at ${new Date(dueAt).toISOString()}`],
     ["Nats-Schedule-Target", "due"],
   ]),
@@ -44,16 +51,25 @@ async function sweep(scenes: Scene[]) {
     spy.mockRestore();
     syncBuiltinESMExports();
   });
-  const list = (_: unknown, above: number) => scene.stored.filter(({ sequence }) => sequence > above);
+  const list = async (_: unknown, above: number) => scene.stored.filter(({ sequence }) => sequence > above);
   const stream = {
-    info: () => ({ created: scene.created, ts: new Date(scene.now).toISOString(), state: { last_seq: scene.last } }),
-    get: ({ seq }: { seq: number }) => scene.stored.find(({ sequence }) => sequence === seq && seq !== scene.gone),
-    nextAbove: (filter: string, above: number) => list(filter, above)[0]?.sequence,
+    info: async () => ({
+      created: scene.created,
+      ts: new Date(scene.now).toISOString(),
+      state: { last_seq: scene.last, first_seq: 0, messages: 0 },
+    }),
+    get: async (query: MessageQuery) =>
+      scene.stored.find(({ sequence }) => "seq" in query && sequence === query.seq && sequence !== scene.gone),
+    nextAbove: async (filter: string, above: number | Date) => (await list(filter, Number(above)))[0]?.sequence,
     consumers: { list },
+    name: "",
   };
-  const request = vi.fn((_subject: string, _payload: number, _options: { headers: object }) => scene.answer);
+  const request = vi.fn(
+    async (_subject: string, _payload: string | Uint8Array, _options?: { headers?: object | undefined }) =>
+      scene.answer,
+  );
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const schedules: OverdueSchedules = new OverdueSchedules({ stream, publishing: { request }, log } as never);
+  const schedules: OverdueSchedules = new OverdueSchedules(fake({ stream, publishing: { request }, log, filter: "" }));
   await done.promise;
   return { sent: request.mock.calls, overdue: schedules.overdue };
 }
@@ -69,14 +85,14 @@ it.for<[string, number[], Scene[]]>([
   ["are just due", [], [{ now: NOW - 1 }, {}]],
   ["become due", [1], [{ stored: [schedule(1), ...future.stored], now: 5_000 }, { now: NOW }, {}]],
   ["have a wildcard", [], [{ stored: [schedule(1, 1, "s.*")] }, {}]],
-  ["have no time", [], [{ stored: [{ ...schedule(1), headers: new Map() }] }, {}]],
+  ["have no time", [], [{ stored: [{ ...schedule(1), headers: headersOf([]) }] }, {}]],
   ["are cancelled meanwhile", [2], [{}, { gone: 1 }]],
   ["are in a new stream", [1, 2], [future, { ...USUAL, created: "again" }, {}]],
   ["follow a rollback", [1, 2], [future, { ...USUAL, last: 8 }, {}]],
 ])("of schedules that %s, it releases %j", async ([, released, scenes]) => {
   const { sent } = await sweep(scenes);
-  expect(sent.map(([, sequence]) => sequence)).toEqual(released);
-  for (const [target, sequence, { headers }] of sent)
+  expect(sent.map(([, [sequence]]) => sequence)).toEqual(released);
+  for (const [target, [sequence], { headers } = {}] of sent)
     expect({ target, ...headers }).toEqual({
       target: "due",
       "Nats-Scheduler": `s.${sequence}`,

@@ -1,5 +1,7 @@
 // A gateway closes its connections soon after the timeout, so publishers have to get their answers before that.
+
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake, quietLog } from "../../../e2e/harness/fake.ts";
 import type { Outgoing } from "../src/connection/wire.ts";
 import { Publisher } from "../src/publish/publisher.ts";
 
@@ -7,8 +9,25 @@ it.for([1_000, 5_000, 30_000])("gives up an unanswered publish at most a fifth a
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const wire = { subscribe: () => ({ unsubscribe() {} }), send() {} };
-  const stream = { settings: {} };
-  const publisher = new Publisher({ link: { wire, isUp: true }, stream, inboxPrefix: "_INBOX", timeout } as never);
+  const stream = {
+    settings: { num_replicas: undefined },
+    space: { admit: () => "admitted" as const },
+    refusesPublishes: false,
+    rollback: undefined,
+  };
+  const publisher = new Publisher(
+    fake({
+      link: { wire, isUp: true },
+      stream,
+      inboxPrefix: "_INBOX",
+      timeout,
+      windowOctets: undefined,
+      isAdmitted: undefined,
+      plainPublishes: undefined,
+      groupCommit: undefined,
+      log: quietLog,
+    }),
+  );
   const published = vi.fn();
   vi.advanceTimersByTime(1);
   publisher.publish("a", new Uint8Array(0), [], { published }, 7);
@@ -21,8 +40,23 @@ it.for([1_000, 5_000, 30_000])("gives up an unanswered publish at most a fifth a
 it("repeats an unanswered publish whose client cannot be told", async () => {
   const sent: Uint8Array[] = [];
   const wire = { subscribe: () => ({ unsubscribe() {} }), send: ({ body }: Outgoing) => sent.push(...body) };
-  const options = { link: { wire, isUp: true }, stream: { settings: {} }, inboxPrefix: "_INBOX", timeout: 60_000 };
-  const publisher = new Publisher(options as never);
+  const options = {
+    link: { wire, isUp: true },
+    stream: {
+      settings: { num_replicas: undefined, allow_atomic: undefined },
+      space: { admit: () => "admitted" as const },
+      refusesPublishes: false,
+      rollback: undefined,
+    },
+    inboxPrefix: "_INBOX",
+    timeout: 60_000,
+    windowOctets: undefined,
+    isAdmitted: undefined,
+    plainPublishes: undefined,
+    groupCommit: undefined,
+    log: quietLog,
+  };
+  const publisher = new Publisher(fake(options));
   onTestFinished(() => publisher.close());
   const body = Buffer.from("body");
   publisher.publish("a", new Uint8Array(0), [body], { published() {}, blocksWhenFull: true }, 1);

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { checkLogged, fake, real } from "../../../e2e/harness/fake.ts";
 import { StreamGuard } from "../src/provision/guard.ts";
 import { Provisioner } from "../src/provision/provisioner.ts";
 import {
@@ -137,13 +138,22 @@ it.for([
   { visits: false, fails: true, refuses: true },
   { visits: true, fails: false, refuses: true },
 ])("publishes are refused until a setting that drops messages is restored: %j", async ({ visits, fails, refuses }) => {
-  const update = vi.spyOn(Provisioner.prototype, "update").mockResolvedValue(edited({}) as never);
+  const update = vi.spyOn(Provisioner.prototype, "update").mockResolvedValue(fake(real(edited({}))));
   onTestFinished(() => update.mockRestore());
   if (fails) update.mockRejectedValue(new Error("denied"));
   const subscribe = vi.fn().mockReturnValue({ unsubscribe: vi.fn() });
-  const requests = { connection: { client: { subscribe } }, read: () => edited({ max_age: 1 }), toStreamApi: vi.fn() };
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const guard = new StreamGuard(requests as never, OWNED, edited({}), { visits, log });
+  const requests = {
+    connection: { client: { subscribe } },
+    read: async () => real(edited({ max_age: 1 })),
+    toStreamApi: vi.fn(),
+  };
+  const log = {
+    debug: vi.fn(checkLogged),
+    info: vi.fn(checkLogged),
+    warn: vi.fn(checkLogged),
+    error: vi.fn(checkLogged),
+  };
+  const guard = new StreamGuard(fake(requests), OWNED, edited({}), { visits, log });
   onTestFinished(() => guard.close());
   subscribe.mock.lastCall?.[1].callback(null);
   expect(guard.mayDrop).toBe(true);

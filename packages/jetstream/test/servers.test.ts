@@ -1,4 +1,5 @@
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { checkServer } from "../src/api/servers.ts";
 
 it.for([
@@ -9,7 +10,7 @@ it.for([
 ] as const)("nats-server %s gets %i warnings about compaction at boot", async ([version, count]) => {
   const warn = vi.fn();
   const connection = { info: { version, headers: true, max_payload: 1_048_576 } };
-  await checkServer(connection as never, { account: async () => ({}) } as never, { warn } as never);
+  await checkServer(fake(connection), fake({ account: async () => ({}) }), fake({ warn }));
   expect(warn.mock.calls.filter(([, text]) => /cannot compact.*2\.15\.4/.test(text))).toHaveLength(count);
 });
 
@@ -23,6 +24,6 @@ it.for([
 ] as const)("names the risks of nats-server %s at boot", async ([version, risks]) => {
   const warn = vi.fn();
   const connection = { info: { version, headers: true, max_payload: 1_048_576 } };
-  await checkServer(connection as never, { account: async () => ({}) } as never, { warn } as never);
+  await checkServer(fake(connection), fake({ account: async () => ({}) }), fake({ warn }));
   expect(warn.mock.calls.map(([, text]) => text)).toEqual(risks.map((risk) => expect.stringMatching(risk)));
 });

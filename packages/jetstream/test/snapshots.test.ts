@@ -1,12 +1,13 @@
 // A backup or restore fails if NATS leaves out a part of the stream.
+
 import { Readable } from "node:stream";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { Snapshots } from "../src/stream/snapshots.ts";
 
-const snapshotsOn = (connection: object) =>
-  new Snapshots({ info: { max_payload: 9 }, ...connection } as never, undefined);
+const snapshotsOn = (connection: object) => new Snapshots(fake({ info: { max_payload: 9 }, ...connection }), undefined);
 const chunk = (index: number) => ({ data: Buffer.of(index), reply: `ack.${index}`, respond: vi.fn() });
-const end = (code: number) => ({ data: Buffer.of(), headers: { code } });
+const end = (code: number) => ({ data: Buffer.of(), headers: { code, description: undefined } });
 
 it.for([
   ["is complete", [chunk(1), chunk(2), end(204)], /^2 chunks/],
@@ -38,14 +39,16 @@ it("a message that NATS cannot read is not taken for the end of the stream", asy
   const snapshots = snapshotsOn({});
   vi.spyOn(snapshots.requests, "readMessage")
     .mockResolvedValueOnce(undefined)
-    .mockResolvedValue({ seq: 5 } as never);
+    .mockResolvedValue(fake({ seq: 5 }));
   await expect(snapshots.readNext("S", 4, 5)).rejects.toThrow("cannot read S");
 });
 
 it("a silent consumer is not left out", async () => {
   const snapshots = snapshotsOn({});
-  vi.spyOn(snapshots, "stream").mockReturnValue({
-    consumers: { listInfos: async () => ({ infos: [], missing: ["q"] }) },
-  } as never);
+  vi.spyOn(snapshots, "stream").mockReturnValue(
+    fake({
+      consumers: { listInfos: async () => ({ infos: [], missing: ["q"] }) },
+    }),
+  );
   await expect(snapshots.consumers("S")).rejects.toThrow("does not answer");
 });

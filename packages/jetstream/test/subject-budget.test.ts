@@ -1,9 +1,10 @@
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import type { StreamRequests } from "../src/stream/stream-requests.ts";
 import { SubjectBudget } from "../src/stream/subjects.ts";
 
 function addCounter(budget: SubjectBudget, name: string, subjects: number, readAt: number) {
-  const counter = { stream: { name } as StreamRequests, subjects, readAt, hasWritten: false, async read() {} };
+  const counter = { stream: fake<StreamRequests>({ name }), subjects, readAt, hasWritten: false, async read() {} };
   budget.counters.add(counter);
   return counter;
 }

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { InFlight, type Publish } from "../src/publish/in-flight.ts";
 
 const KIB = 1024;
@@ -7,7 +8,7 @@ const KIB = 1024;
 function round(window: InFlight, kibPerSecond: number): number {
   const sent: Publish[] = [];
   while (window.free) {
-    const publish = { size: 64 * KIB, subject: "" } as Publish;
+    const publish = fake<Publish>({ size: 64 * KIB, subject: "" });
     window.add(publish);
     sent.push(publish);
   }

@@ -1,5 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import { expect, it } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { describeTls } from "../src/server/tls-description.ts";
 
 it.for([
@@ -8,7 +9,7 @@ it.for([
   ["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256", "1.2", "ecdhe_ecdsa", "aes_128_cbc", "sha256"],
   ["TLS_RSA_WITH_AES_256_CBC_SHA", "1.2", "rsa", "aes_256_cbc", "sha"],
 ] as const)("describes the cipher suite %s", ([standardName, version, exchange, cipher, hash]) => {
-  const socket = { getCipher: () => ({ standardName }), getProtocol: () => `TLSv${version}` } as TLSSocket;
+  const socket = fake<TLSSocket>({ getCipher: () => ({ standardName }), getProtocol: () => `TLSv${version}` });
   expect(describeTls(socket, undefined)).toEqual({
     ssl_protocol: `tlsv${version}`,
     ssl_key_exchange: exchange,

@@ -1,5 +1,7 @@
 // A deletion needs the lease and the latest revision, and is final.
+
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { Queue } from "../src/entities.ts";
 import { encodeManifest, MANIFEST_KEY } from "../src/nats/manifest.ts";
@@ -67,14 +69,16 @@ it("a routed binding ends with either of its ends, and an outdated record delete
   const queue = (await topology.createQueue("q", queueRecord())) as Queue;
   await topology.createExchange("old", exchangeRecord({ state: "deleting" }));
   const isActive = (change: object) =>
-    topology.isActive({
-      source: "x",
-      sourceId: 1,
-      destinationType: "queue",
-      destination: "q",
-      destinationId: 2,
-      ...change,
-    } as never);
+    topology.isActive(
+      fake({
+        source: "x",
+        sourceId: 1,
+        destinationType: "queue",
+        destination: "q",
+        destinationId: 2,
+        ...change,
+      }),
+    );
   expect([{}, { sourceId: 9 }, { destinationId: 9 }, { source: "old", sourceId: 3 }].filter(isActive)).toEqual([{}]);
   await topology.updateQueue(queue, { state: "deleting" });
   expect(isActive({})).toBe(false);

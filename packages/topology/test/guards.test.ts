@@ -1,6 +1,8 @@
 // The guards of leases and syncs, each alone and without a server.
+
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { BucketSilent } from "../src/bucket.ts";
+import { fake } from "../../../e2e/harness/fake.ts";
+import { BucketSilent, type Written } from "../src/bucket.ts";
 import { Lease } from "../src/lease.ts";
 import { Waiters } from "../src/nats/waiters.ts";
 import { encodeRecord } from "../src/records.ts";
@@ -9,7 +11,7 @@ import { latestRevision } from "../src/sync.ts";
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
 
-const after = (ms: number, answer: unknown) => () => new Promise((resolve) => setTimeout(resolve, ms, answer));
+const after = (ms: number, answer: Written) => () => new Promise<Written>((resolve) => setTimeout(resolve, ms, answer));
 
 /** Takes a lease at revision 5, which takes 100 ms. Later writes get no answer. */
 async function take(options: object = {}, holder = "own") {
@@ -19,13 +21,13 @@ async function take(options: object = {}, holder = "own") {
     remove: vi.fn().mockResolvedValue("conflict"),
   };
   const lapsed = vi.fn();
-  const taking = Lease.take(bucket as never, "k", { holder: "own" }, { lapsed, ...options });
+  const taking = Lease.take(fake(bucket), "k", { holder: "own" }, { lapsed, ...options });
   await vi.advanceTimersByTimeAsync(100);
   return { bucket, lapsed, lease: (await taking) as Lease };
 }
 
 // The first refresh leaves at 1,100 ms.
-it.for<[string, number, () => Promise<unknown>, object?]>([
+it.for<[string, number, () => Promise<Written>, object?]>([
   ["is slow", 3_800, after(500, 6)],
   ["fails", 2_700, () => Promise.reject(new Error("away"))],
   ["is late", 2_700, after(1_700, 6)],

@@ -1,6 +1,8 @@
 // A sweep hides each record that its inventory omits, so the inventory must be complete.
+
 import { headers } from "@nats-io/transport-node";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../e2e/harness/fake.ts";
 import { encodeManifest, Manifest } from "../src/nats/manifest.ts";
 import { takeInventory } from "../src/nats/sweep.ts";
 
@@ -22,16 +24,17 @@ function inventory(messages: number) {
         ...message,
         reply: `$JS.ACK.KV_b.watch.1.${index + 1}.${index + 1}.1000000000.0`,
       });
+    return {};
   };
   const connection = {
     subscribe,
     isClosed: () => false,
-    status: () => Object.assign([], { stop: vi.fn() }),
-    closed: () => new Promise(vi.fn()),
+    status: () => Object.assign((async function* () {})(), { stop: vi.fn() }),
+    closed: () => new Promise<never>(vi.fn()),
   };
   const bucket = {
     connection,
-    consumers: { put, delete: async () => undefined },
+    consumers: { put, delete: async () => true },
     prefix: "",
     created: vi.fn(),
     prepare: vi.fn(),
@@ -39,7 +42,7 @@ function inventory(messages: number) {
     holdsAbove: async () => false,
   };
   const previous = new Manifest({ value: encodeManifest(1, [], 0), revision: 2 });
-  return takeInventory(bucket as never, previous, async () => ({ state: { last_seq: 4, messages } }) as never);
+  return takeInventory(fake(bucket), previous, async () => fake({ state: { last_seq: 4, messages } }));
 }
 
 it("lists deleted and hidden keys for removal, but no live key and no wildcard", async () => {

@@ -117,7 +117,7 @@ it("publish --json stops at the first line that is not stored", async () => {
   const lines = ["bound", "unbound", "bound"].map((key) =>
     Buffer.from(`${JSON.stringify({ routing_key: key, payload: "a", payload_encoding: "string" })}\n`),
   );
-  const stdin = vi.spyOn(process, "stdin", "get").mockReturnValue(Readable.from(lines) as never);
+  const stdin = vi.spyOn(process, "stdin", "get").mockReturnValue(Readable.from(lines) as typeof process.stdin);
   onTestFinished(() => stdin.mockRestore());
   await expect(run("publish amq.direct --json")).rejects.toThrow("stored 1, then stopped at line 2");
   expect(await api.drain("target")).toBe("a");

@@ -1,10 +1,12 @@
 // What a running broker imports: the definitions of one account, and the queues that a migration discovers.
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadAccountDefinitions } from "@amqp/admin";
 import { openBroker, type RunningBroker } from "@amqp/broker";
 import { pino } from "pino";
 import { afterAll, assert, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { openNats } from "../../../../e2e/harness/nats-client.ts";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
@@ -30,7 +32,15 @@ beforeAll(async () => {
 
 afterAll(() => close());
 
-const queue = (name: string, vhost = "/") => ({ name, vhost, durable: true });
+const queue = (name: string, vhost = "/") => ({
+  name,
+  vhost,
+  durable: true,
+  type: undefined,
+  exclusive: undefined,
+  auto_delete: false,
+  fedFromHere: undefined,
+});
 
 /** Defines a queue, an exchange, a binding and a policy for each name. */
 function definitionsOf(queues: readonly ReturnType<typeof queue>[]) {
@@ -88,8 +98,8 @@ it.for([
     const queues = [queue(name), ...others];
     const rabbit = {
       user: "reader",
-      queues: vi.fn().mockRejectedValueOnce(new Error("down")).mockResolvedValue(queues),
-      definitions: async () => parseDefinitions(JSON.stringify(definitionsOf(queues)), "/"),
+      queues: vi.fn().mockRejectedValueOnce(new Error("down")).mockResolvedValue(real(queues)),
+      definitions: async () => real(parseDefinitions(JSON.stringify(definitionsOf(queues)), "/")),
     };
     const stop = new AbortController();
     onTestFinished(() => stop.abort());
@@ -102,11 +112,11 @@ it.for([
     const warn = vi.fn();
     const migration = new Migration(
       broker,
-      rabbit as never,
+      fake(rabbit),
       { ...options, selects: (each) => each.name !== "unselected" },
       { warn, report: vi.fn() },
     );
-    await migration.follow(mover as never, stop.signal, vi.fn());
+    await migration.follow(fake(mover), stop.signal, vi.fn());
     expect(mover.follow).toHaveBeenCalledExactlyOnceWith([queue(name), queue("known")]);
     expect(mover.close).toHaveBeenCalled();
     expect(warn).toHaveBeenCalledExactlyOnceWith("cannot check for new queues: down");
@@ -128,18 +138,33 @@ it.for([
   ["was deleted", { left: 3, reason: "gone" }, [], { left: 0, reason: undefined }],
 ] as const)("a migration reports a queue that %s, and its possible duplicates", async ([, state, totals, expected]) => {
   skipPauses([500]);
-  const rabbit = { totals: async () => totals.map((each) => ({ ...queue("q"), ...each })) };
+  const rabbit = {
+    totals: async () => totals.map((each) => ({ ...queue("q"), messages: undefined, ...each })),
+    user: "",
+  };
   const mover = {
-    queues: [{ queue: queue("q"), moved: 1, cleared: 1, left: 0, uncertain: 1, ...state }],
+    queues: [
+      {
+        queue: queue("q"),
+        moved: 1,
+        cleared: 1,
+        left: 0,
+        uncertain: 1,
+        isStopped: false,
+        reason: undefined,
+        needsUser: false,
+        ...state,
+      },
+    ],
     close: vi.fn(),
   };
   const warn = vi.fn();
   const migration = new Migration(
     broker,
-    rabbit as never,
+    fake(rabbit),
     { untilEmpty: true, selects: () => true },
     { warn, report: vi.fn() },
   );
-  expect(await migration.follow(mover as never, new AbortController().signal, vi.fn())).toMatchObject([expected]);
+  expect(await migration.follow(fake(mover), new AbortController().signal, vi.fn())).toMatchObject([expected]);
   expect(warn).toHaveBeenCalledWith(expect.stringContaining("up to 1 messages can arrive twice"));
 });

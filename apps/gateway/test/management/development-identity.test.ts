@@ -1,6 +1,8 @@
 // The development identity serves only this machine, and gives a token only for its secret.
+
 import { ManagedIdentity } from "@amqp/admin/managed-identity";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { error } from "../parsed.ts";
 
@@ -14,7 +16,7 @@ it.for([
 
 it.for([
   [{}, 200],
-  [{ headers: {} }, 401],
+  [{ headers: { "x-identity-header": undefined } }, 401],
   [{ headers: { "x-identity-header": "wrong" } }, 401],
   [{ method: "POST" }, 405],
   [{ url: "/msi/token?resource=https://other.test" }, 400],
@@ -25,11 +27,11 @@ it.for([
     method: "GET",
     url: "/msi/token?resource=https://servicebus.azure.net",
     headers,
-    resume() {},
+    resume: vi.fn(),
     ...change,
   };
   const response = { writeHead: vi.fn(), end: vi.fn() };
-  identity.answer(request as never, response as never);
+  identity.answer(fake(request), fake(response));
   expect(response.writeHead.mock.lastCall?.[0]).toBe(status);
   expect(response.end.mock.lastCall?.[0].includes("access_token")).toBe(status === 200);
 });

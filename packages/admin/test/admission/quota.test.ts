@@ -1,5 +1,7 @@
 // A quota can be filled, but not exceeded.
+
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { lackOfReplicatedRoom, lackOfRoom } from "../../src/vhosts/quota.ts";
 
 it.for([
@@ -11,7 +13,7 @@ it.for([
   ["bindings", 5, 1, false],
 ] as const)("with room for 3 queues and 5 bindings, the %s %i + %i fit: %s", ([kind, present, added, fits]) => {
   const lack = lackOfRoom(
-    { size: { [kind]: present } } as never,
+    fake({ size: { [kind]: present } }),
     { namespaceQueues: 3, namespaceBindings: 5 },
     kind,
     added,
@@ -29,8 +31,17 @@ it.for([
 ] as const)(
   "with %i of 3 replicated queues, %j fit under a leader with %j: %s",
   async ([count, types, leader, fits]) => {
-    const items = [{ leads: false }, { leads: true, replicatedQueues: { count, limit: 3 }, ...leader }];
-    const lack = await lackOfReplicatedRoom({ inspector: { gateways: async () => ({ items }) } } as never, types);
+    const items = [
+      { leads: false },
+      {
+        leads: true,
+        replicatedQueues: { count, limit: 3 },
+        usesCheckpoints: undefined,
+        quorumUsesCheckpoints: undefined,
+        ...leader,
+      },
+    ];
+    const lack = await lackOfReplicatedRoom(fake({ inspector: { gateways: async () => ({ items }) } }), types);
     expect(lack === undefined).toBe(fits);
   },
 );

@@ -1,6 +1,8 @@
 // The tags, the size and the address with which an HTTP request is admitted.
+import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { MANAGEMENT_ROUTES } from "../../../../e2e/security/door-routes.ts";
 import { clientAddress } from "../../src/http/client-address.ts";
 import { authorize } from "../../src/http/management/access.ts";
@@ -12,12 +14,15 @@ const TAGS = ["management", "policymaker", "monitoring", "administrator"];
 function outcomeOf(name: string, tag: string): "refused" | "own rights" | "all rights" {
   const [method = "", path = ""] = name.split(" ");
   const { access } = findRoute(method, path).route;
-  const session = { record: { tags: [tag], permissions: "all" }, unrestricted: {} };
+  const session = {
+    record: { tags: [tag], permissions: "all" as const, revokedVhosts: undefined, scopes: undefined },
+    unrestricted: fake<object>({}),
+  };
   try {
     const granted = authorize(
       access,
-      { session, peer: "127.0.0.1:1" } as never,
-      { auth: "users", broker: { serviceBus: {} } } as never,
+      fake({ session, peer: "127.0.0.1:1", vhost: undefined }),
+      fake({ auth: "users", broker: { serviceBus: {} } }),
     );
     return granted === session.unrestricted ? "all rights" : "own rights";
   } catch (error) {
@@ -56,16 +61,16 @@ const LIMIT = 128 * 1024;
 const item = (bytes: number): string => `{"a":"${"x".repeat(bytes - 8)}"}`;
 
 it.for([
-  ["an item at the limit", undefined, item(LIMIT), { "content-length": LIMIT }, "fulfilled"],
+  ["an item at the limit", undefined, item(LIMIT), { "content-length": `${LIMIT}` }, "fulfilled"],
   ["a larger item", undefined, item(LIMIT + 1), {}, "rejected"],
-  ["an item that is announced as larger", undefined, "{}", { "content-length": LIMIT + 1 }, "rejected"],
+  ["an item that is announced as larger", undefined, "{}", { "content-length": `${LIMIT + 1}` }, "rejected"],
   ["a large payload", "message", item(LIMIT + 1), {}, "fulfilled"],
   ["large properties", "message", `{"a":"\\"","b":[${"0,".repeat(LIMIT / 2)}0]}`, {}, "rejected"],
   ["a definition at the limit", "definitions", `{"queues":[${item(LIMIT)}]}`, {}, "fulfilled"],
   ["a larger definition", "definitions", `{"queues":[${item(LIMIT + 1)}]}`, {}, "rejected"],
 ] as const)("a body with %s", async ([, carries, text, headers, expected]) => {
   const request = Object.assign(Readable.from([Buffer.from(text)]), { headers });
-  const [{ status }] = await Promise.allSettled([readJson({ carries } as never, request as never, 60_000)]);
+  const [{ status }] = await Promise.allSettled([readJson(fake({ carries }), request as IncomingMessage, 60_000)]);
   expect(status).toBe(expected);
 });
 
@@ -84,12 +89,17 @@ it.for([
 it.for([true, false])("a client without a stored user reaches Service Bus only if it needs no key: %s", (isOpen) => {
   const api = { broker: { serviceBus: { isOpenTo: () => isOpen } } };
   for (const method of ["GET", "DELETE"]) {
-    const denial = findRoute(method, "servicebus/orders").route.access.denial?.({ session: {} } as never, api as never);
+    const denial = findRoute(method, "servicebus/orders").route.access.denial?.(
+      fake({ session: { record: undefined }, peer: "" }),
+      fake(api),
+    );
     expect(denial === undefined).toBe(isOpen);
   }
 });
 
-it.for(["jwt", "nats"])("a tenant of the mode %s cannot create a shovel", async (auth) => {
+it.for(["jwt", "nats"] as const)("a tenant of the mode %s cannot create a shovel", async (auth) => {
   const { route, params } = findRoute("PUT", "parameters/shovel/shop/copy");
-  await expect(route.run(params as never, { auth } as never)).rejects.toThrow("there are no shovels");
+  await expect(
+    route.run(fake({ ...params, signal: new AbortController().signal, session: {}, body: {} }), fake({ auth })),
+  ).rejects.toThrow("there are no shovels");
 });

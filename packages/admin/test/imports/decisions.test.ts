@@ -1,5 +1,7 @@
 // What an import applies and where it stops, and which queues a migration may consume.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../../src/definitions/format.ts";
 import { runImport } from "../../src/definitions/import.ts";
 import { Policies } from "../../src/definitions/policies.ts";
@@ -12,16 +14,16 @@ const QUEUE = { vhost: "/", name: "q" };
 
 it("an import skips what exists, and ends with the phase of a refusal", async () => {
   const run = vi.fn();
-  const queues = [{ name: "queue q", state: "new", run: async () => ({ text: "full" }) }];
+  const queues = [{ name: "queue q", state: "new" as const, run: async () => ({ text: "full" }) }];
   const plan = {
     settings: [],
-    exchanges: [{ state: "present", run }],
+    exchanges: [{ state: "present" as const, run }],
     queues,
-    bindings: [{ state: "new", run }],
+    bindings: [{ state: "new" as const, run }],
     users: [],
     parameters: [],
   };
-  expect(await runImport(plan as never, () => undefined)).toEqual(["queue q: full"]);
+  expect(await runImport(fake(plan), () => undefined)).toEqual(["queue q: full"]);
   expect(run).not.toHaveBeenCalled();
 });
 

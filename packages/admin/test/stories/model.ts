@@ -1,7 +1,9 @@
 // A broker in memory on a simulated clock, which reports what a gateway's inspector would. It counts with the gateway's own classes.
+import type { RunningBroker } from "@amqp/broker";
 import { Clients, QueueTraffic } from "@amqp/core";
 import { LOOP_RETURNS, type Mute, type RefusalName, refuse } from "@amqp/core/ports";
 import { keyMatches, toWord } from "@amqp/translator";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 
 export interface QueueOptions {
   readonly type?: "classic" | "quorum" | "entity";
@@ -84,7 +86,7 @@ export class Model {
   readonly #losses: Map<string, { count: number }> = new Map();
   readonly #mutes: Mute[] = [];
   readonly #clients: Clients = new Clients({ record() {}, forget() {} });
-  readonly #client = this.#clients.open({ describe: () => describe("app"), consumers: () => [] } as never);
+  readonly #client = this.#clients.open(fake({ describe: () => describe("app"), consumers: () => [] }));
   #serial: number = 0;
   #channels: number = 1;
 
@@ -274,6 +276,7 @@ export class Model {
         tag,
         count: held.size,
         oldest: [oldest],
+        session: undefined,
         ...oldest,
         ...traffic.progressOf([...held]),
       };
@@ -281,28 +284,47 @@ export class Model {
   }
 
   /** The parts of a `RunningBroker` that the health check reads, as of now. */
-  toBroker(): never {
+  toBroker(): RunningBroker {
     const all = [...this.#queues.values()];
     const entities = all.filter(({ options }) => options.type === "entity");
     const queues = all.filter((each) => !entities.includes(each));
     const consumers = all.flatMap(({ name, consumers }) =>
-      [...consumers].map(({ connection, added }) => ({ queue: name, connection, number: 1, addedPrefetch: added })),
+      [...consumers].map(({ connection, added }) => ({
+        queue: name,
+        connection,
+        number: 1,
+        addedPrefetch: added,
+        unacked: 0,
+      })),
     );
-    const gather = (items: readonly object[]) => async () => ({ items, missing: [] });
+    // The stories read millions of these items' fields, which would be slow through a proxy.
+    const gather =
+      <Item>(items: readonly Item[]) =>
+      async () => ({ items: real(items), missing: [] });
     this.#clients.takeKeySample();
     const inspector = {
       leads: true,
       mutes: () => this.#mutes,
       idOf: () => 0,
-      exchanges: () => [...this.#exchanges].map(([name, kind]) => ({ name, kind })),
-      bindings: () => this.#bindings.flatMap((each) => (each.isToQueue ? { ...each, queue: each.target } : [])),
+      exchanges: () => [...this.#exchanges].map(([name, kind]) => ({ name, kind, alternate: undefined })),
+      bindings: () =>
+        this.#bindings.flatMap((each) => (each.isToQueue ? { arguments: "", ...each, queue: each.target } : [])),
       exchangeBindings: () =>
         this.#bindings.flatMap(({ exchange, target, key, isToQueue }) =>
-          isToQueue ? [] : { source: exchange, destination: target, key },
+          isToQueue ? [] : { source: exchange, destination: target, key, arguments: "" },
         ),
       queuesFor: async (exchange: string, key: string) => this.#reach(exchange, key),
       queues: gather(queues.map(toReport)),
-      gateways: gather([{ id: "gateway", refusals: this.#clients.refusals.all }]),
+      gateways: gather([
+        {
+          id: "gateway",
+          refusals: this.#clients.refusals.all,
+          host: "",
+          pid: 0,
+          openFiles: undefined,
+          maxFiles: undefined,
+        },
+      ]),
       connections: gather([
         { ...describe("app"), channels: this.#channels },
         ...consumers.map(({ connection }) => describe(connection)),
@@ -314,18 +336,23 @@ export class Model {
       publishes: gather(
         [...this.#clients.publishes].map(([exchange, { published, dropped }]) => ({
           exchange,
+          returned: undefined,
           ...published.read(),
           dropped: dropped.read(),
         })),
       ),
       takePublishedKeys: gather(this.#clients.keySample),
       shared: gather(entities.map((queue) => ({ ...toUse(queue), holders: this.#holdersOf(queue) }))),
+      share: undefined,
+      limits: undefined,
+      sizes: undefined,
     };
-    return {
-      inspectors: () => [{ vhost: "/", inspector }],
+    return fake({
+      inspectors: () => [{ vhost: "/", inspector, stream: undefined }],
       entities: async () => entities.map(toStatus),
-      deferredIn: async (path: string) => this.#queues.get(path)?.deferred,
-    } as never;
+      deferredIn: async (path: string) => this.#queues.get(path)?.deferred ?? 0,
+      serviceBus: undefined,
+    });
   }
 }
 
@@ -334,7 +361,7 @@ function describe(id: string): object {
     id,
     user: "app",
     peer: id,
-    clientProperties: { connection_name: id },
+    clientProperties: { connection_name: id, product: undefined },
     traffic: { redelivered: 0 },
     channels: 1,
     channelMax: 2_047,
@@ -357,18 +384,19 @@ function toReport({
     name,
     type: options.type ?? "classic",
     exclusive: options.exclusive,
-    policy: { ...options, deliveryLimit: limit },
-    applied: { definition: {}, declared: options },
+    policy: real({ ...options, deliveryLimit: limit }),
+    applied: { definition: {}, declared: real(options) },
     ready: ready.length,
     unacked,
     consumers: consumers.size,
     waitingDeadLetters: waiting,
     counters: {
       ...traffic,
-      returns: { ...traffic.returns },
-      discards: { ...discards },
-      deadLettered: { ...deadLettered },
+      returns: real({ ...traffic.returns }),
+      discards: real({ ...discards }),
+      deadLettered: real({ ...deadLettered }),
     },
+    autoDelete: false,
   };
 }
 
@@ -387,7 +415,7 @@ function toUse({ name, traffic, unacked, consumers }: Queue): object {
   return {
     ...traffic,
     path: name,
-    returns: { ...traffic.returns },
+    returns: real({ ...traffic.returns }),
     completed: traffic.acknowledged,
     settled: traffic.delivered - unacked,
     locked: unacked,

@@ -308,7 +308,7 @@ describe("limits", () => {
     const verbs = {
       ...quietVerbs(),
       declareQueue: async () => {
-        throw new TypeError("a bug");
+        throw new Error("a bug");
       },
     };
     const peer = new Peer(verbs);

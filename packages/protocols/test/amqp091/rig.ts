@@ -1,6 +1,8 @@
 // A connection without a socket: a transport that keeps what is written, and verbs that find nothing.
 // For what a connection does with a peer's octets. What queues do is tested on a real NATS server.
+
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
+import { checkLogged, fake, quietLog, real } from "../../../../e2e/harness/fake.ts";
 import type { Inspector } from "../../../core/src/ports/reports.ts";
 import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { refuse } from "../../../core/src/refusals.ts";
@@ -38,7 +40,7 @@ export function quietVerbs(): VirtualHost {
     isCurrent: true,
     holdsLease: true,
     openClient: () => ({ id: "s", refused: () => undefined }),
-    inspector: {} as Inspector,
+    inspector: fake<Inspector>({}),
     closeClient: async () => undefined,
     checkNew: () => undefined,
     checkBindingKey: () => undefined,
@@ -56,7 +58,7 @@ export function quietVerbs(): VirtualHost {
     topologyVersion: 1,
     route: (exchange, routingKey) =>
       exchange === ""
-        ? { kind: "route", exchange, exchangeKind: "direct", routingKey, subject: `amqp._.${routingKey}` }
+        ? real({ kind: "route", exchange, exchangeKind: "direct", routingKey, subject: `amqp._.${routingKey}` })
         : refuse("no-exchange", { exchange }),
     routable: () => false,
     sync: async () => undefined,
@@ -95,7 +97,6 @@ export class Peer implements Transport {
    * @param find virtual hosts beside `/`
    */
   constructor(verbs: VirtualHost = quietVerbs(), limits: Partial<Limits> = {}, beside?: Peer, find?: FindVirtualHost) {
-    const quiet = () => undefined;
     this.connections =
       beside?.connections ??
       new Connections({
@@ -104,7 +105,13 @@ export class Peer implements Transport {
         registry: new ConnectionRegistry(),
         rateLimiter: new LoginRateLimiter(0),
         limits: { ...DEFAULT_LIMITS, ...limits },
-        log: { debug: quiet, info: quiet, warn: quiet, error: (fields) => this.errors.push(fields) },
+        log: {
+          ...quietLog,
+          error: (fields) => {
+            checkLogged(fields);
+            this.errors.push(fields);
+          },
+        },
         version: "1.2.3",
         product: "RabbitMQ",
         clusterName: () => "test",

@@ -1,37 +1,42 @@
 // A discharge is accepted only if its transaction is certainly committed.
+
 import { encodeMessage, toDescribed } from "@amqp/codec10";
-import { refuse } from "@amqp/core/ports";
+import { type Refusal, refuse } from "@amqp/core/ports";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Coordinator } from "../../src/amqp10/transactions/coordinator.ts";
-import { IN_DOUBT } from "../../src/amqp10/transactions/transactions.ts";
+import { IN_DOUBT, type Transactions } from "../../src/amqp10/transactions/transactions.ts";
 
 const txnId = Buffer.of(1);
 const DISCHARGE = encodeMessage({ body: { type: "amqp-value", value: toDescribed({ type: "discharge", txnId }) } });
 const DOUBT = "rejected amqp-gateway:transaction-in-doubt";
 
-function open(discharge: () => Promise<unknown>, { keepsLink = false, partialTransactions = [] as Buffer[] } = {}) {
+function open(
+  discharge: () => ReturnType<Transactions["discharge"]>,
+  { keepsLink = false, partialTransactions = [] as Buffer[] } = {},
+) {
   let answer = (_: string): void => undefined;
-  const link = { grant: vi.fn(), session: { partialTransactions }, detach: () => answer("detached") };
+  const link = { grant: vi.fn(), session: { partialTransactions }, detach: () => answer("detached"), peer: undefined };
   const transactions = { discharge, fail: vi.fn() };
   const connection = {
     transactions,
     idle: vi.fn(),
     finish: vi.fn(),
-    broke: (refusal: unknown) => refusal,
+    broke: (refusal: unknown) => refusal as Refusal,
     keepsCoordinator: () => keepsLink,
   };
-  const coordinator = new Coordinator(link as never, connection as never);
-  const settle = ({ type, error }: { type: string; error?: { condition: string } }) =>
+  const coordinator = new Coordinator(fake(link), fake(connection));
+  const settle = ({ type, error }: { type: string; error?: { condition: string } | undefined }) =>
     answer(`${type} ${error?.condition ?? ""}`.trim());
   const send = (message: Buffer = DISCHARGE): Promise<string> =>
     new Promise((resolve) => {
       answer = resolve;
-      coordinator.delivery({ message, link, settle } as never);
+      coordinator.delivery(fake({ message, link, settle, settled: false }));
     });
   return { send, transactions };
 }
 
-it.for<[string, () => Promise<unknown>]>([
+it.for<[string, () => ReturnType<Transactions["discharge"]>]>([
   ["accepted", async () => undefined],
   ["rejected some:error", async () => ({ condition: "some:error" })],
   ["detached", async () => IN_DOUBT],

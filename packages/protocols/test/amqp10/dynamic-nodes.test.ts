@@ -1,23 +1,30 @@
+import type { Refusal } from "@amqp/core/ports";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { declareDynamic } from "../../src/amqp10/links/dynamic-nodes.ts";
 
-const refusal = { kind: "refusal" };
+const refusal = fake<Refusal>({ kind: "refusal" });
 
 it.for<[string, object, string[]]>([
-  ["queue", { declareQueue: () => refusal }, []],
+  ["queue", { declareQueue: async () => refusal }, []],
   ["quota of bindings", { forBindings: () => refusal }, ["q"]],
-  ["binding", { bind: () => ({ refusal }) }, ["q"]],
+  ["binding", { bind: async () => ({ refusal }) }, ["q"]],
 ])("a temporary topic that is refused for its %s leaves nothing behind", async ([, change, deleted]) => {
   const quota = {
-    declareQueue: () => ({ name: "q" }),
+    declareQueue: async () => ({ name: "q" }),
     forBindings: vi.fn(),
-    bind: () => ({}),
+    bind: async () => ({}),
     deleted: vi.fn(),
     ...change,
   };
   const virtualHost = { declareExchange: vi.fn(), deleteExchange: vi.fn(), deleteQueue: vi.fn() };
-  const connection = { quota, virtualHost, client: {}, onDetach: vi.fn() };
-  expect(await declareDynamic({} as never, connection as never, ["temporary-topic"])).toBe(refusal);
+  const connection = {
+    quota,
+    virtualHost,
+    client: { id: "", connection: undefined, traffic: undefined, consumers: undefined },
+    onDetach: vi.fn(),
+  };
+  expect(await declareDynamic(fake({}), fake(connection), ["temporary-topic"])).toBe(refusal);
   await connection.onDetach.mock.lastCall?.[1]();
   expect(quota.deleted.mock.calls.flat()).toEqual(deleted);
   expect(virtualHost.deleteExchange).toHaveBeenCalledTimes(deleted.length);

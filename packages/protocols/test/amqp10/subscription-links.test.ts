@@ -1,23 +1,27 @@
 // When a link deletes the queue of its subscription. It never deletes one that is in use.
+
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { attachSubscription, recoverSubscription } from "../../src/amqp10/subscriptions/attach-subscription.ts";
 import { KeptSubscriptions } from "../../src/amqp10/subscriptions/kept-subscriptions.ts";
 
-const IN_USE = { kind: "refusal", name: "queue-in-use" };
+const IN_USE = { kind: "refusal", name: "queue-in-use" } as const;
 const LOCKED = { condition: "amqp:resource-locked" };
 
 function stage(expiryPolicy = "never") {
   const queues = new Map<string, object>();
   const virtualHost = {
     sync: vi.fn(),
-    route: () => ({ exchangeKind: "topic" }),
+    route: () => ({ exchangeKind: "topic" as const }),
     describeQueue: (name: string) => queues.get(name),
     subscribe: vi.fn().mockResolvedValue({ cancel: async () => undefined }),
     requeue: async () => undefined,
-    deleteQueue: vi.fn(async (_: object, name: string, conditions: object): Promise<unknown> => {
+    deleteQueue: vi.fn(async (_: object, name: string, conditions: object): Promise<object> => {
       expect(conditions).toEqual({ ifUnused: true, ifEmpty: false });
-      return queues.delete(name);
+      queues.delete(name);
+      return { messages: 0 };
     }),
+    profile: undefined,
   };
   const quota = {
     forQueue: vi.fn(),
@@ -25,7 +29,7 @@ function stage(expiryPolicy = "never") {
     recount: vi.fn(),
     consuming: vi.fn(),
     deleted: vi.fn(),
-    bind: vi.fn().mockResolvedValue({}),
+    bind: vi.fn().mockResolvedValue({ refusal: undefined }),
     async declareQueue(_: object, spec: { name: string }) {
       queues.set(spec.name, { spec });
       return spec;
@@ -34,28 +38,43 @@ function stage(expiryPolicy = "never") {
   const connection = {
     virtualHost,
     quota,
-    client: {},
+    client: { id: "", connection: undefined, traffic: undefined, consumers: undefined },
     traffic: {},
     keptSubscriptions: new KeptSubscriptions(),
     finish: vi.fn(),
-    broke: () => ({ ...IN_USE, text: "away" }),
+    broke: () => ({ code: 0, ...IN_USE, text: "away" }),
+    clientMark: "",
+    socketCredit: {},
+    user: "",
+    vhost: "",
   };
-  const source = { expiryPolicy };
+  const source = {
+    expiryPolicy,
+    filter: undefined,
+    capabilities: undefined,
+    address: undefined,
+    distributionMode: undefined,
+    defaultOutcome: undefined,
+    dynamic: false,
+  };
   const link = {
     name: "s",
     credit: 0,
-    peer: { source },
-    session: { peerContainer: "client" },
+    peer: { source, desiredCapabilities: undefined },
+    session: { peerContainer: "client", channel: 0 },
     accept: vi.fn(),
     detach: vi.fn(),
     context: { detached: vi.fn() },
+    presettled: false,
+    detached: false,
+    draining: false,
   };
   return {
     ...connection,
     queues,
     link,
-    attach: (key = "k") => attachSubscription(link as never, connection as never, source as never, "x", key),
-    recover: () => recoverSubscription(link as never, connection as never),
+    attach: (key = "k") => attachSubscription(fake(link), fake(connection), fake(source), "x", key),
+    recover: () => recoverSubscription(fake(link), fake(connection)),
     async detach(event: object = { by: "peer", closed: false }) {
       link.context.detached({ unsettled: [], ...event });
       await Promise.all(connection.finish.mock.calls.flat());

@@ -1,8 +1,10 @@
 // What becomes of the parts of a transaction, in whichever way it ends.
+
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { OutcomeEvent } from "@amqp/engine10";
 import { afterEach, expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import type { CommitOutcome } from "../../../core/src/ports/virtual-host.ts";
 import { IN_DOUBT, type TransactionalState, Transactions } from "../../src/amqp10/transactions/transactions.ts";
 
@@ -52,7 +54,7 @@ function open(outcome: CommitOutcome = "stored", timeout = TIMEOUT) {
   const state: TransactionalState = { type: "transactional-state", txnId, outcome: { type: "accepted" } };
   const settle = (settled: boolean): Sent => {
     const sent = new Sent();
-    transactions.settle({ deliveries: [sent], settled } as unknown as OutcomeEvent, state, "complete");
+    transactions.settle(fake<OutcomeEvent>({ deliveries: [sent], settled }), state, "complete");
     return sent;
   };
   return { transactions, coordinator, txnId, state, settle, commits, timedOut };
@@ -160,7 +162,7 @@ it("an outcome that a client states again and again is not kept each time", asyn
   const sent = settle(false);
   sent.settle = () => void answered++;
   const { state } = { state: { type: "transactional-state", txnId, outcome: { type: "accepted" } } } as const;
-  const event = { deliveries: [sent], settled: false } as unknown as OutcomeEvent;
+  const event = fake<OutcomeEvent>({ deliveries: [sent], settled: false });
   const before = heapUsed();
   for (let times = 0; times < 1_000_000; times++) transactions.settle(event, state, "complete");
   expect(heapUsed() - before).toBeLessThan(20 * 1024 * 1024);

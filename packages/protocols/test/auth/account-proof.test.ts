@@ -1,5 +1,7 @@
 // A NATS login enters an account only if NATS names exactly that one, and the login receives a secret published there.
+
 import { expect, it, onTestFinished, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { NatsAuthenticator } from "../../src/auth/nats.ts";
 
 it.for([
@@ -12,17 +14,29 @@ it.for([
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const login = {
-    requestMany: async () => reported.map((account) => ({ json: () => ({ data: { account } }) })),
+    requestMany: async () =>
+      reported.map((account) => ({ json: () => ({ data: { account, account_name: undefined } }) })),
     subscribe: vi.fn(),
     flush: async () => undefined,
+    info: undefined,
   };
-  const publish = (_: string, secret: string): void => {
+  const publish = (_: string, secret: unknown): void => {
     const text = received === "the secret" ? secret : received;
     if (received !== "nothing") login.subscribe.mock.lastCall?.[1].callback(null, { string: () => text });
   };
-  const accounts = new Map([["shop", { account: { connection: { publish }, open: async () => ({ close() {} }) } }]]);
+  const accounts: ConstructorParameters<typeof NatsAuthenticator>[0] = new Map([
+    [
+      "shop",
+      fake({
+        account: {
+          connection: { publish, info: undefined },
+          open: async () => ({ async close() {}, virtualHost: {} }),
+        },
+      }),
+    ],
+  ]);
   const pair = { publishing: login, delivering: login, close: vi.fn() };
-  const authenticator = new NatsAuthenticator(accounts as never, async () => pair as never, {} as never);
+  const authenticator = new NatsAuthenticator(accounts, async () => fake(pair), fake({}));
   const answer = authenticator.authenticate({ mechanism: "PLAIN", user: "ada", password: "secret", peer: "" });
   await vi.advanceTimersByTimeAsync(2_000);
   expect(await answer).toMatchObject(refusal ? { refused: expect.stringContaining(refusal) } : { vhosts: ["shop"] });

@@ -1,6 +1,8 @@
 // Which resource server judges a token, which NATS subjects a right opens, and which users a start removes.
+
 import { SignJWT } from "jose";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { withOtherVhosts } from "../../src/auth/users/default-user.ts";
 import { openTokens } from "../../src/auth/users/oauth.ts";
 import { UserStore } from "../../src/auth/users/store.ts";
@@ -21,7 +23,7 @@ it.for([
       resourceServerId: id,
       signingKeys: { key: { kty: "oct", k: Buffer.alloc(32, id).toString("base64url") } },
     });
-    const read = await openTokens({ ...server("a"), others: [{ ...server("b"), verifiesAudience }] }, {} as never);
+    const read = await openTokens({ ...server("a"), others: [{ ...server("b"), verifiesAudience }] }, fake({}));
     const token = new SignJWT({ aud: [...aud] })
       .setProtectedHeader({ alg: "HS256", kid: "key" })
       .setExpirationTime("1h");
@@ -61,10 +63,10 @@ const user = (name: string, fields: Partial<User> = {}): User => ({
 
 function emptyStore(): UserStore {
   const entries = new Map();
-  const put = async (key: string, value: Buffer) => void entries.set(key, { value });
-  const bucket = { create: put, update: put, remove: async (key: string) => void entries.delete(key) };
+  const put = async (key: string, value: Uint8Array) => entries.set(key, { value }).size;
+  const bucket = { create: put, update: put, remove: async (key: string) => Number(entries.delete(key)) };
   const root = { users: { entries }, sync: vi.fn(), appliedEverywhere: vi.fn() };
-  return new UserStore(bucket as never, root as never, "gateway", async () => []);
+  return new UserStore(fake(bucket), fake(root), "gateway", async () => []);
 }
 
 it("a start deletes the users that have left the settings, and keeps what an operator has added or revoked", async () => {

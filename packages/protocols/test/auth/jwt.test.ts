@@ -3,13 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exportSPKI, importJWK, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import type { Log } from "../../../core/src/logger.ts";
 import { type Issuers, openKeys } from "../../src/auth/jwks.ts";
 import { ALGORITHMS, type TokenRules, Tokens } from "../../src/auth/jwt.ts";
 import { AUDIENCE, ISSUER, KeyServer, now, type Signing, signing, token } from "./issuer.ts";
 
-const quiet = (): void => undefined;
-const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+const log: Log = quietLog;
 const RULES: TokenRules = { issuer: ISSUER, audience: [AUDIENCE], orgClaim: "org" };
 
 let key: Signing;
@@ -193,6 +193,7 @@ describe("the key set behind a URL", () => {
       onTestFinished(() => keys.stop());
       const issuers: Issuers = new Map();
       const kept = new Tokens(await openKeys(keys.url, { log, cooldown: 0, issuers }), RULES);
+      // Cast: the issuer's answer is malformed on purpose.
       keys.keys = bad as never;
       await refused(await token(await signing("unknown")), kept);
       expect(await kept.read(await token(key))).toMatchObject({ user: "ada" });

@@ -2,6 +2,7 @@ import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { quietLog } from "../../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import { Health, JetStreamListeners } from "../../../core/src/host/health.ts";
@@ -16,7 +17,7 @@ import { silentCodec } from "../../../core/test/codec.ts";
 import { drain, exchangeSpec, publish, queueSpec } from "../../../core/test/rig.ts";
 
 const quiet = (): void => undefined;
-const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+const log: Log = quietLog;
 
 let server: NatsServer;
 let connections: NatsConnection[];
@@ -124,9 +125,9 @@ describe("brokers side by side on one stream and bucket", () => {
       expect(await broker.checkQueue(session, "q")).toEqual({ name: "q", messages: 4, consumers: 0 });
       expect(await drain(broker, session, "q")).toEqual([`${n} t `, `${n} t acme.q`, `${n} f x`, `${n}  q`]);
     }
-    await brokers[1]?.deleteQueue(sessions[1] as never, "q", { ifUnused: false, ifEmpty: false });
+    await brokers[1]?.deleteQueue(sessions[1] ?? expect.unreachable(), "q", { ifUnused: false, ifEmpty: false });
     await publish(brokers[0] as LocalVirtualHost, "", "q", "still");
-    expect(await drain(brokers[0] as LocalVirtualHost, sessions[0] as never, "q")).toEqual(["still"]);
+    expect(await drain(brokers[0] as LocalVirtualHost, sessions[0] ?? expect.unreachable(), "q")).toEqual(["still"]);
     for (const broker of brokers) await broker.close();
   });
 

@@ -1,10 +1,11 @@
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
+import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../../core/src/host/health.ts";
 import { type Account, NatsAuthenticator, type NatsLogin } from "../../src/auth/nats.ts";
 
-const log = { debug() {}, info() {}, warn() {}, error() {} };
+const log = quietLog;
 
 it("tries a login again with new connections, unless NATS has refused it", async () => {
   const nats = await startNats({ conf: "accounts { shop: { users: [{ user: ada, password: secret }] } }" });
@@ -20,7 +21,7 @@ it("tries a login again with new connections, unless NATS has refused it", async
     return { publishing: connection, delivering: connection, close: () => connection.close() };
   };
   const open = async () => ({ virtualHost: {}, holdsTransient: false, close: async () => undefined });
-  const accounts = new Map([["shop", { account: { connection: own, open } as unknown as Account }]]);
+  const accounts = new Map([["shop", { account: fake<Account>({ connection: own, open }) }]]);
   const authenticator = new NatsAuthenticator(accounts, dial, new Health(log, 1_000));
   onTestFinished(() => authenticator.close());
   const logIn = (password: string) =>

@@ -1,5 +1,7 @@
 // An operator's move completes an original only with its copy, and returns every other message.
+import type { CommitOutcome, Delivery, PublishOutcome, VirtualHost } from "@amqp/core/ports";
 import { expect, it, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { AmqpQueueExplorer } from "../../src/management/explorer.ts";
 import type { MessageSelection } from "../../src/message/explorer.ts";
 
@@ -12,7 +14,7 @@ const USUAL = {
   /** The messages that are ready after the count. */
   ready: ALL,
   /** The answers to the first commits and publishes. The later ones are stored. */
-  answers: [] as string[],
+  answers: [] as CommitOutcome[],
 };
 const HOST = {
   maxMessageSize: 1e6,
@@ -20,7 +22,7 @@ const HOST = {
   sync: vi.fn(),
   requeue: vi.fn(),
   describeQueue: () => ({}),
-  route: () => ({ kind: "route" }),
+  route: () => ({ kind: "route" as const, isReply: undefined, subject: "" }),
   routable: () => true,
 };
 const looping = { looping: true, sequences: new Set(ALL) };
@@ -37,7 +39,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   [
     "a user without rights",
     [],
-    { host: { rights: { check: () => ({ kind: "refusal", text: "no write" }) } } },
+    { host: { rights: { check: () => ({ kind: "refusal", text: "no write", code: 0 }) } } },
     "no write",
   ],
   ["too large a batch", ALL, { answers: ["too-many"] }],
@@ -69,9 +71,15 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
     routingKey: "from",
     properties: new Uint8Array(2),
     body: new Uint8Array(1),
-    settle: (how: keyof typeof settled) => settled[how].push(sequence),
+    settle: (how: string) => settled[how as keyof typeof settled].push(sequence),
+    time: 0,
+    redelivered: false,
+    format: "amqp-0-9-1" as const,
+    isDeadLetter: undefined,
+    hiddenKeys: undefined,
+    dropContent: undefined,
   });
-  type Delivery = ReturnType<typeof delivery>;
+
   let copies = 0;
   const store = (count: number) => {
     const answer = answers.shift() ?? "stored";
@@ -80,31 +88,38 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   };
   const all = () => ALL.map(delivery);
   const virtualHost = {
+    isStreamQueue: undefined,
+    rights: undefined,
+    profile: undefined,
     ...HOST,
     queuesReached: () => ["to"],
     checkQueue: async () => ({ messages: 3 }),
     inspector: {
-      queue: async () => ({ policy, ready: 3 }),
+      queue: async () => ({ policy: real(policy), ready: 3 }),
       queuesFor: async (_: string, key: string) => (key === "dead" ? [key] : []),
     },
     browse: async () => ({
-      read: all,
-      looping: all,
+      read: async () => all(),
+      async *looping() {
+        yield* all();
+      },
       close: vi.fn(),
-      removeLooping: (each: Delivery) => each.settle("complete"),
+      async removeLooping(each: Delivery) {
+        each.settle("complete");
+        return true;
+      },
     }),
     get: async () => ({ delivery: ready.splice(0, 1).map(delivery)[0] }),
-    publish: (
-      ...[, , , sink, tag]: [unknown, unknown, unknown, { published(tag: number, outcome: string): void }, number]
-    ) => sink.published(tag, store(1)),
-    async commit(messages: object[], settlements: { delivery: Delivery; outcome: "complete" }[]) {
+    publish: (...[, , , sink, tag]: Parameters<VirtualHost["publish"]>) =>
+      sink.published(tag, store(1) as PublishOutcome),
+    async commit(...[messages, settlements]: Parameters<VirtualHost["commit"]>) {
       const answer = store(messages.length);
       if (answer === "stored") for (const each of settlements) each.delivery.settle(each.outcome);
       return answer;
     },
     ...host,
   };
-  const moving = new AmqpQueueExplorer(virtualHost as never, {} as never, "from").move(
+  const moving = new AmqpQueueExplorer(fake(virtualHost), fake({ traffic: undefined }), "from").move(
     selection,
     { kind: "queue", name: "to" },
     options,
@@ -125,19 +140,35 @@ it.for<[string, string[], object, string?]>([
   ["needs room in its own queue", [], { maxLength: 10_003 }, "would drop"],
   ["may be in both queues after a failure", ["copy"], { fails: true }, "may still be"],
 ])("a distant message %s", async ([, expected, change, failure]) => {
-  const scene = { answer: "stored", isRemovable: true, sequences: [10_002], deliveryLimit: 1, fails: false, ...change };
+  const scene = {
+    answer: "stored" as const,
+    isRemovable: true,
+    sequences: [10_002],
+    deliveryLimit: 1,
+    fails: false,
+    maxLength: undefined,
+    maxBytes: undefined,
+    overflow: undefined,
+    deadLetter: undefined,
+    ...change,
+  };
   const bytes = new Uint8Array(2);
   const steps: string[] = [];
   let sequence = 0;
   const browser = {
     close: vi.fn(),
-    read: (length: number) =>
+    read: async (length: number) =>
       Array.from({ length }, () => ({
         sequence: ++sequence,
         exchange: "",
         routingKey: "q",
         properties: bytes,
         body: bytes,
+        time: 0,
+        redelivered: false,
+        format: "amqp-0-9-1" as const,
+        isDeadLetter: undefined,
+        hiddenKeys: undefined,
       })),
     async remove(delivery: { sequence: number }, copy: () => Promise<void>) {
       expect(delivery.sequence).toBe(10_002);
@@ -149,17 +180,20 @@ it.for<[string, string[], object, string?]>([
     },
   };
   const virtualHost = {
+    isStreamQueue: undefined,
+    rights: undefined,
+    profile: undefined,
     ...HOST,
     queuesReached: () => ["q"],
-    checkQueue: () => ({ messages: 10_003 }),
-    inspector: { queue: () => ({ policy: scene, ready: 10_003 }) },
-    browse: () => browser,
-    commit(copies: object[], settlements: object[]) {
+    checkQueue: async () => ({ messages: 10_003 }),
+    inspector: { queue: async () => ({ policy: scene, ready: 10_003 }) },
+    browse: async () => browser,
+    async commit(copies: readonly object[], settlements: readonly object[]) {
       steps.push(...copies.map(() => "copy"), ...settlements.map(() => "settlement"));
       return scene.answer;
     },
   };
-  const moving = new AmqpQueueExplorer(virtualHost as never, {} as never, "q").move(
+  const moving = new AmqpQueueExplorer(fake(virtualHost), fake({ traffic: undefined }), "q").move(
     { sequences: new Set(scene.sequences) },
     { kind: "queue", name: "q" },
   );

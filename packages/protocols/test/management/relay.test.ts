@@ -1,6 +1,8 @@
 // A shovel's source loses only the messages that were acknowledged, and gives none without the right to read.
+
 import { refuse } from "@amqp/core/ports";
 import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { Relay } from "../../src/management/relay.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
 
@@ -13,7 +15,11 @@ it("completes a message once, and returns the others without counting a failure"
     requeue: vi.fn(),
   };
   const receiver = { deliver: vi.fn(), failed: vi.fn() };
-  const cancel = await new Relay(host as never, {} as never).consume("q", { prefetch: 3, arguments: {} }, receiver);
+  const cancel = await new Relay(fake(host), fake({ traffic: undefined, consumers: undefined })).consume(
+    "q",
+    { prefetch: 3, arguments: {} },
+    receiver,
+  );
   const deliveries = [1, 2, 3].map((byte) => ({
     format: "amqp-0-9-1",
     properties: Buffer.of(0, 0),

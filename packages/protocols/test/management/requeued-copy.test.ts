@@ -1,5 +1,6 @@
 import { decodeProperties, encodeProperties } from "@amqp/codec";
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { fromRequeuedCopy, toRequeuedCopy } from "../../src/management/requeued-copy.ts";
 
 const text = (name: string, value = "v") => [name, { type: "longstr", value }] as const;
@@ -8,18 +9,18 @@ const properties = encodeProperties({ userId: "ann", deliveryMode: 2, headers })
 const original = { exchange: "x", routingKey: "k", properties, body: new Uint8Array(1) };
 
 it("a requeued copy reaches only its queue, and keeps its first origin", () => {
-  const copy = toRequeuedCopy(original as never, "q");
+  const copy = toRequeuedCopy(fake(original), "q");
   expect(copy).toMatchObject({ exchange: "", routingKey: "q", mandatory: true, body: original.body });
   const value = [text("exchange", "x"), text("routing-key", "k"), text("user-id", "ann"), text("CC")];
   expect(decodeProperties(copy.properties)).toEqual({
     deliveryMode: 2,
     headers: [text("own"), ["x-requeued-from", { type: "table", value }]],
   });
-  expect(toRequeuedCopy(copy as never, "q")).toEqual(copy);
-  expect(fromRequeuedCopy(copy as never)).toEqual({ ...copy, exchange: "x", routingKey: "k" });
+  expect(toRequeuedCopy(fake(copy), "q")).toEqual(copy);
+  expect(fromRequeuedCopy(fake(copy))).toEqual({ ...copy, exchange: "x", routingKey: "k" });
   for (const other of [
     { ...copy, exchange: "dead" },
     { ...original, exchange: "" },
-  ])
-    expect(fromRequeuedCopy(other as never)).toBe(other);
+  ].map(fake<Parameters<typeof fromRequeuedCopy>[0]>))
+    expect(fromRequeuedCopy(other)).toBe(other);
 });

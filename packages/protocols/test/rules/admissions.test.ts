@@ -1,6 +1,8 @@
 // A login keeps its identity and its limits, also during concurrent requests and after a change of its rights.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { Handshake } from "../../src/amqp091/handshake.ts";
 import { JwtAuthenticator } from "../../src/auth/jwt.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
@@ -24,10 +26,10 @@ it.for([
     const [user, org] = token.split("@");
     return org === undefined ? { refused: "bad signature" } : { user, namespace: { org }, expiresAt: 7 };
   };
-  const tenant = { close: async () => undefined, ended: new Promise(vi.fn()) };
-  const authenticator = new JwtAuthenticator({ read } as never, async () => tenant as never, {} as never);
+  const tenant = { close: async () => undefined, ended: new Promise(vi.fn()), virtualHost: {} };
+  const authenticator = new JwtAuthenticator(fake({ read }), async () => fake(tenant), fake({}));
   onTestFinished(() => authenticator.close());
-  const user = await authenticator.authenticate({ password: "ada@shop" } as never);
+  const user = await authenticator.authenticate(fake({ password: "ada@shop" }));
   if ("refused" in user) throw new Error(user.refused);
   expect(await user.renew?.(secret)).toEqual(expected);
   user.leave();
@@ -38,8 +40,8 @@ describe("a connection's limit", () => {
 
   it.for<[string, (quota: Quota) => Promise<unknown>]>([
     ["consumers", (quota) => quota.admitConsumer(fail)],
-    ["queues", (quota) => quota.declareQueue({} as never, { name: "" } as never)],
-    ["bindings", async (quota) => (await quota.bind({} as never, [{} as never])).refusal],
+    ["queues", (quota) => quota.declareQueue(fake({}), fake({ name: "" }))],
+    ["bindings", async (quota) => (await quota.bind(fake({}), [fake({})])).refusal],
   ])("of %s counts a request until it has failed", async ([limit, request]) => {
     const host = { ...quietVerbs(), declareQueue: fail, bind: fail };
     const quota = new Quota({ ...DEFAULT_LIMITS, [limit]: 1 }, () => host, { consumers: 0 });
@@ -56,16 +58,25 @@ describe("a login", () => {
 
   function loginOf(fields: object = {}) {
     const virtualHost = { join: vi.fn(), leave: vi.fn() };
-    const user = { virtualHost, user: "ada", vhosts: [], leave: vi.fn(), ...fields };
-    const authenticator = { authenticate: async () => user, serviceBusHost: virtualHost };
+    const user = {
+      virtualHost,
+      user: "ada",
+      vhosts: [],
+      leave: vi.fn(),
+      expiresAt: undefined,
+      isRefusedIn: undefined,
+      ...fields,
+    };
+    const authenticator = { authenticate: async () => user, serviceBusHost: virtualHost, acceptsAnonymous: undefined };
     const services = {
       authenticator,
       limits: DEFAULT_LIMITS,
       loginDelay: vi.fn().mockReturnValue(0),
       loginFailed: vi.fn(),
+      certificateLogin: undefined,
     };
     const fail = vi.fn();
-    const login = new Login(services as never, { fail } as never);
+    const login = new Login(fake(services), fake({ fail }));
     onTestFinished(() => login.leave());
     return { login, user, services, fail };
   }
@@ -118,7 +129,9 @@ describe("a login", () => {
   });
 
   it("by certificate needs its setting where users have passwords", () => {
-    expect(certificateUser(loginOf().services as never, { certificateName: "ada" } as never)).toBeUndefined();
+    expect(
+      certificateUser(fake(loginOf().services), fake({ certificateName: "ada", certificate: undefined })),
+    ).toBeUndefined();
   });
 });
 
@@ -133,7 +146,11 @@ describe("a restricted user", () => {
       },
       "/",
     ) as Rights;
-  const [own, other] = ["own", "other"].map((exchange) => ({ exchange, routingKey: "key" })) as [never, never];
+  const [own, other] = ["own", "other"].map((exchange) => ({
+    exchange,
+    routingKey: "key",
+    exchangeKind: "direct" as const,
+  })) as [never, never];
   const EMPTY = Buffer.of();
 
   function guarded({ holdsLease = true } = {}) {
@@ -144,6 +161,7 @@ describe("a restricted user", () => {
       read: reached,
       remove: reached,
       removeLooping: reached,
+      activity: undefined,
     };
     const open = async () => reader;
     const host = {
@@ -153,10 +171,11 @@ describe("a restricted user", () => {
       subscribe: open,
       browse: open,
       watch: open,
+      hasCapacity: false,
     };
     const root = { holdsLease, leaseRestored: nextTurn };
     return {
-      user: new GuardedVirtualHost({ host, root, leaseTimeoutMs: 0 } as never, rightsOn("^own$")),
+      user: new GuardedVirtualHost(fake({ host, root, leaseTimeoutMs: 0, usage: {} }), rightsOn("^own$")),
       reached,
       reader,
     };
@@ -170,8 +189,8 @@ describe("a restricted user", () => {
     expect(await publish(user)).toBe("unknown");
     for (const act of [
       () => user.commit([], []),
-      () => user.purgeQueue({} as never, "own"),
-      () => user.browse({} as never, "own"),
+      () => user.purgeQueue(fake({}), "own"),
+      () => user.browse(fake({}), "own"),
       () => user.mayRead("queue", "own"),
     ])
       await expect(act()).rejects.toThrow("without a lease");
@@ -180,7 +199,15 @@ describe("a restricted user", () => {
 
   it("needs the right to each route of a message", async () => {
     const { user, reached } = guarded();
-    expect(await user.commit([{ route: own }, { route: own, others: [other] }] as never, [])).toBe("denied");
+    expect(
+      await user.commit(
+        fake([
+          { route: own, others: undefined },
+          { route: own, others: [other] },
+        ]),
+        [],
+      ),
+    ).toBe("denied");
     user.publishToAll([own, other], EMPTY, [], { published: vi.fn() }, 1);
     expect(reached).not.toHaveBeenCalled();
   });
@@ -188,9 +215,9 @@ describe("a restricted user", () => {
   it("cannot change settings, or touch the delayed messages of others", async () => {
     const { user } = guarded();
     for (const answer of [
-      user.changeSettings({} as never),
+      user.changeSettings(fake({})),
       user.purgeDelayed(),
-      user.readDelayed({ kind: "queue", name: "other" } as never),
+      user.readDelayed(fake({ kind: "queue", name: "other" })),
     ])
       expect(await answer).toMatchObject({ kind: "refusal" });
   });
@@ -198,16 +225,16 @@ describe("a restricted user", () => {
   it("loses cached routes, browsers, traces and starting consumers together with the right", async () => {
     const { user, reached, reader } = guarded();
     expect(user.checkRoute(own)).toBeUndefined();
-    const browser = await user.browse({} as never, "own");
+    const browser = await user.browse(fake({}), "own");
     if (!("read" in browser)) throw new Error(browser.text);
     await user.watch("own", "#", { received: vi.fn(), failed: vi.fn() });
-    const subscribing = user.subscribe({} as never, "own", { deliver: vi.fn(), cancelled: vi.fn() }, {} as never);
+    const subscribing = user.subscribe(fake({}), "own", { deliver: vi.fn(), cancelled: vi.fn() }, fake({}));
     user.update(rightsOn("^other$"));
     await Promise.all([
       subscribing,
       browser.read(1),
-      browser.remove?.({} as never, vi.fn()),
-      browser.removeLooping?.({} as never, /* isDiscard */ true),
+      browser.remove?.(fake({}), vi.fn()),
+      browser.removeLooping?.(fake({}), /* isDiscard */ true),
     ]);
     expect(await publish(user)).toBe("denied");
     expect(reached).not.toHaveBeenCalled();
@@ -219,17 +246,17 @@ it.for([
   [{ "max-connections": 3, "max-channels": 5 }, undefined, undefined],
   [{ "max-connections": 2 }, undefined, "too-many-of-user"],
   [{ "max-connections": 0 }, undefined, "too-many-of-user"],
-  [{ "max-channels": 4 }, undefined, "too-many-channels"],
+  [{ "max-channels": 4, "max-connections": undefined }, undefined, "too-many-channels"],
   [{ "max-connections": 3 }, { name: "too-many-connections" }, "too-many-connections"],
 ] as const)(
   "a user's limits %j count all gateways, beside the virtual host's refusal %j",
   async ([limits, ofHost, refusal]) => {
-    const items = ["ada", "bob"].map((user) => ({ user, connections: 1, channels: 2 }));
-    const usage = new Usage({ shared: async () => ({ items }) } as never);
-    usage.add("ada", { channels: 2 } as never);
-    const checks = usage.limitsOf(() => ({ name: "ada", limits }) as never, {
+    const items = ["ada", "bob"].map((user) => ({ user, connections: 1, channels: 2, source: "" }));
+    const usage = new Usage(fake({ shared: async () => ({ items }), share: undefined }));
+    usage.add("ada", fake({ channels: 2 }));
+    const checks = usage.limitsOf(() => fake({ name: "ada", limits }), {
       countElsewhere: vi.fn(),
-      checkConnection: () => ofHost as never,
+      checkConnection: () => fake(ofHost),
     });
     await checks.countElsewhere();
     expect((checks.checkConnection() ?? checks.checkChannel?.())?.name).toBe(refusal);
@@ -241,13 +268,18 @@ describe("a stored user", () => {
   const ADA = { name: "ada", passwordHash: "", tags: ["management"], permissions: [ALL] };
 
   /** Logs in as `record`, which has become `current` when the virtual host is open. */
-  async function enter(record: object, current: object | undefined, enforcer: string) {
-    const store = { find: async () => record, cached: () => current, enforcer };
+  async function enter(record: object, current: object | undefined, enforcer: UserStore["enforcer"]) {
+    const store = { find: async () => real(record), cached: () => current && real(current), enforcer };
     const hosts = { open: async () => ({ resource: { virtualHost: {} } }) };
-    const user = await new UsersAuthenticator({ users: {} } as never, store as never, hosts as never).authenticate({
-      user: "ada",
-      isCertified: true,
-    } as never);
+    const user = await new UsersAuthenticator(fake({ users: {} }), fake(store), fake(hosts)).authenticate(
+      fake({
+        user: "ada",
+        isCertified: true,
+        password: "",
+        aliases: undefined,
+        allowsStale: undefined,
+      }),
+    );
     if ("refused" in user) throw new Error(user.refused);
     return await user.enter?.("/");
   }
@@ -273,10 +305,10 @@ describe("a stored user", () => {
   });
 
   function storeOf(user: object) {
-    const entries = new Map([["u.YWRh", { value: JSON.stringify(user), revision: 1 }]]);
+    const entries = new Map([["u.YWRh", { key: "u.YWRh", value: Buffer.from(JSON.stringify(user)), revision: 1 }]]);
     const root = { users: { entries }, sync: vi.fn(), appliedEverywhere: vi.fn() };
     const remove = vi.fn().mockResolvedValueOnce("conflict").mockResolvedValue(3);
-    return { root, store: new UserStore({ remove } as never, root as never, "gateway", async () => []) };
+    return { root, store: new UserStore(fake({ remove }), fake(root), "gateway", async () => []) };
   }
 
   it("is deleted on every gateway despite a conflict", async () => {
@@ -308,21 +340,34 @@ it.for([
   [undefined, "EXTERNAL", false],
 ] as const)("with the mechanisms %j, a login by %s is checked: %s", ([mechanisms, mechanism, isChecked]) => {
   const login = { authenticate: vi.fn(() => ({ refused: "wrong" })), failed: vi.fn() };
-  const services = { mechanisms, limits: DEFAULT_LIMITS, authenticator: {} };
-  const handshake = new Handshake({
-    services,
-    login,
-    certificateUser: {},
-    outbox: { method: vi.fn() },
-    pauseLogin: vi.fn(),
-    warn: vi.fn(),
-  } as never);
+  const services = {
+    mechanisms,
+    limits: DEFAULT_LIMITS,
+    authenticator: {},
+    profile: undefined,
+    clusterName: "",
+    product: "",
+    version: "",
+    anonymousAsGuest: undefined,
+  };
+  const handshake = new Handshake(
+    fake({
+      services,
+      login,
+      certificateUser: {},
+      outbox: { method: vi.fn() },
+      pauseLogin: vi.fn(),
+      warn: vi.fn(),
+      offersExternal: false,
+      remote: "",
+    }),
+  );
   onTestFinished(() => handshake.end());
   handshake.start();
   const startOk = () =>
-    handshake.startOk({ mechanism, clientProperties: [], response: Buffer.from("\0ada\0secret") } as never);
+    handshake.startOk(fake({ mechanism, clientProperties: [], response: Buffer.from("\0ada\0secret") }));
   void startOk();
   expect([login.authenticate.mock.calls.length, login.failed.mock.calls.length]).toEqual(isChecked ? [1, 0] : [0, 1]);
-  for (const next of [startOk(), handshake.tuneOk(DEFAULT_LIMITS), handshake.open({} as never)])
+  for (const next of [startOk(), handshake.tuneOk(DEFAULT_LIMITS), handshake.open(fake({ virtualHost: "" }))])
     expect(next).toMatchObject({ name: "unexpected-method" });
 });

@@ -116,9 +116,12 @@ it.for<[string, PlainTable, number, number]>([
   ["x-modulus-hash", {}, 540, 200],
   ["x-consistent-hash", { "hash-header": "h" }, 540, 200],
   ["x-consistent-hash", { "hash-header": 1 }, 540, 406],
-  ...["message_id", "correlation_id", "timestamp"].map(
-    (name) => ["x-consistent-hash", { "hash-property": name }, 540, 200] as never,
-  ),
+  ...["message_id", "correlation_id", "timestamp"].map((name): [string, PlainTable, number, number] => [
+    "x-consistent-hash",
+    { "hash-property": name },
+    540,
+    200,
+  ]),
   ["x-consistent-hash", { "hash-property": "type" }, 540, 406],
   ["x-consistent-hash", { "hash-header": "h", "hash-property": "timestamp" }, 540, 406],
   ["x-delayed-message", { "x-delayed-type": "headers" }, 540, 200],

@@ -1,7 +1,9 @@
 // What a dead letter looks like, where it goes, and when its original may be removed.
+
 import { decodeProperties, encodeProperties, fromPlain, type PlainTable, toPlain } from "@amqp/codec";
 import type { DeadLetterPolicy, QueuePolicy, Topology } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import type { DeathReason, PropertyCodec } from "../../../core/src/ports/message.ts";
 import { DeadLetterPublisher } from "../../../core/src/queue/owner/dead-letter-publisher.ts";
@@ -119,19 +121,23 @@ describe.concurrent("publishing a dead letter", () => {
 
   /** The queue `q`, whose dead letters get these outcomes in turn. Its owner ends when they are used up. */
   function publisherOf(outcomes: PublishOutcome[], policy: QueuePolicy = {}, hasTarget = true) {
-    const queue = { name: "q", policy: { deadLetter: { exchange: "dlx" }, ...policy } };
+    const queue = { name: "q", policy: real({ deadLetter: { exchange: "dlx" }, ...policy }), level: undefined };
     const published: { keys: string[]; excluded: string[]; headers: object }[] = [];
     const topology = {
       sync: async () => undefined,
       queue: () => queue,
-      exchange: (name: string) => (name === "dlx" ? { state: "ready" } : undefined),
+      exchange: (name: string) => (name === "dlx" ? { state: "ready" as const } : undefined),
+      root: "amqp",
     };
     const routing = {
       fits: () => true,
       takes: () => hasTarget,
       queuesFor: () => ["a"],
-      toRoute: (exchange: string, key: string) => ({ kind: "route", subject: `${exchange}/${key}` }),
-      publishToAll(routes: { subject: string }[], { sink, excluded = new Set(), accepted, properties }: Publish) {
+      toRoute: (exchange: string, key: string) => ({ kind: "route" as const, subject: `${exchange}/${key}` }),
+      publishToAll(
+        routes: readonly { subject: string }[],
+        { sink, excluded = new Set(), accepted, properties }: Publish,
+      ) {
         const keys = routes.map(({ subject }) => subject);
         published.push({ keys, excluded: [...excluded], headers: headersOf({ properties }) });
         accepted?.(["done"], []);
@@ -139,8 +145,8 @@ describe.concurrent("publishing a dead letter", () => {
       },
     };
     const log = new Lines();
-    const codec = { toDeadLetter } as PropertyCodec;
-    const letters = new DeadLetterPublisher(topology as never as Topology, routing as never as Routing, codec, log);
+    const codec = fake<PropertyCodec>({ toDeadLetter: (...given) => real(toDeadLetter(...given)) });
+    const letters = new DeadLetterPublisher(fake<Topology>(topology), fake<Routing>(routing), codec, log);
     let parked = 0;
     const isHeld = () => Math.max(published.length, parked) < outcomes.length;
     const send = async (
@@ -168,7 +174,10 @@ describe.concurrent("publishing a dead letter", () => {
     [["rejected"], { overflow: "reject-publish" }, true, 0],
     [["rejected"], KEEPING, false, 1],
     [["rejected", "stored"], KEEPING, true, 1],
-    ...FAILURES.flatMap((outcome) => [[[outcome], {}, false, 0] as never, [[outcome, "stored"], {}, true, 0] as never]),
+    ...FAILURES.flatMap((outcome): [PublishOutcome[], QueuePolicy, boolean, number][] => [
+      [[outcome], {}, false, 0],
+      [[outcome, "stored"], {}, true, 0],
+    ]),
   ])("after the outcomes %j, with %j, the original may be removed: %s", async (row, { expect }) => {
     const [outcomes, policy, isRemovable, parked] = row;
     const { send, published } = publisherOf(outcomes, policy);
@@ -222,7 +231,7 @@ describe.concurrent("publishing a dead letter", () => {
 
   it("sends what reject-publish-dlx has refused, with the reason maxlen", async ({ expect }) => {
     const { letters, queue, published } = publisherOf(["stored"]);
-    await letters.overflowed(queue as never, { exchange: "i=2En", routingKey: "k" } as never, {
+    await letters.overflowed(fake(queue), fake({ exchange: "i=2En", routingKey: "k" }), {
       ...messageOf(),
       body: [],
     });

@@ -1,8 +1,10 @@
 // Policies against arguments: every key, for every type of queue, and the changes that a virtual host accepts.
+
 import { fromPlain } from "@amqp/codec";
 import type { Policy, Queue } from "@amqp/topology";
 import { parseAge } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { applyChange, checkSettingsChange } from "../../../core/src/policies/changes.ts";
 import { effectiveOfExchange, effectiveOfQueue } from "../../../core/src/policies/effective.ts";
 import { allMatches, compilePattern } from "../../../core/src/policies/patterns.ts";
@@ -26,8 +28,8 @@ function declare(type: string, args: Table) {
 }
 
 function effective(type: string, args: Table, own?: Table, operator?: Table) {
-  const [policies, operatorPolicies] = [own, operator].map((each) => (each ? [policyOf(each)] : []));
-  return effectiveOfQueue(declare(type, args), { policies, operatorPolicies } as never).policy ?? {};
+  const [policies = [], operatorPolicies = []] = [own, operator].map((each) => (each ? [policyOf(each)] : []));
+  return effectiveOfQueue(declare(type, args), fake({ policies, operatorPolicies })).policy ?? {};
 }
 
 describe.each([
@@ -87,7 +89,12 @@ it.for<[string, Table, Table | undefined, object]>([
   ["classic", { "x-overflow": DROP }, { overflow: REJECT }, { overflow: DROP }],
   ["classic", {}, { "delivery-limit": 1, [STRATEGY]: "at-least-once" }, {}],
   ["classic", {}, { "max-age": "1D", "max-length-bytes": 5 }, {}],
-  ["classic", { "x-max-priority": 3, "x-single-active-consumer": true }, {}, { maxPriority: 3, isSingleActive: true }],
+  [
+    "classic",
+    { "x-max-priority": 3, "x-single-active-consumer": true },
+    {},
+    { maxPriority: 3, isSingleActive: true as const },
+  ],
   ["quorum", {}, undefined, { deliveryLimit: 20 }],
   ["quorum", { "x-delivery-limit": -1 }, undefined, {}],
   ["quorum", {}, { "delivery-limit": -1 }, {}],
@@ -329,7 +336,10 @@ it("refuses the syntax of PCRE that JavaScript would misread, and gives up on a 
 });
 
 it("gives a priority level the settings of single messages, under a name that no client can use", () => {
-  const kept = { ttl: 1, deliveryLimit: 1, deadLetter: { exchange: "x" }, overflow: "reject-publish" };
-  const policy = { ...kept, expires: 1, isSingleActive: true, maxLength: 1, maxBytes: 1, maxPriority: 1 };
-  expect([levelPolicy({ policy } as Queue), levelName({ id: 7 } as Queue, 3)]).toEqual([kept, "priority-3=097"]);
+  const kept = { ttl: 1, deliveryLimit: 1, deadLetter: { exchange: "x" }, overflow: "reject-publish" } as const;
+  const policy = { ...kept, expires: 1, isSingleActive: true as const, maxLength: 1, maxBytes: 1, maxPriority: 1 };
+  expect([levelPolicy(fake<Queue>({ policy })), levelName(fake<Queue>({ id: 7 }), 3)]).toEqual([
+    kept,
+    "priority-3=097",
+  ]);
 });

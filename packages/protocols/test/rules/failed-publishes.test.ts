@@ -2,8 +2,10 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
+import type { CommitOutcome, Delivery } from "@amqp/core/ports";
 import { refuse } from "@amqp/core/ports";
 import { describe, expect, it, vi } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { Confirms } from "../../src/amqp10/links/confirms.ts";
 import { Consumer } from "../../src/amqp10/links/consumer.ts";
 import { Publisher } from "../../src/amqp10/links/publisher.ts";
@@ -20,7 +22,10 @@ describe("tx.commit", () => {
   /** Commits a publish and an acknowledgement. The failure and the channel's state apply when NATS has answered. */
   async function commit({ failure, refusal, isOpen = true }: { failure?: string; refusal?: object; isOpen?: boolean }) {
     const transaction = {
-      take: () => ({ publishes: [{}], settlements: [{ tag: 1, multiple: true, outcome: "complete" }] }),
+      take: () => ({
+        publishes: [{ fields: {}, content: {} }],
+        settlements: [{ tag: 1, multiple: true, outcome: "complete" as const }],
+      }),
     };
     const published = async (): Promise<void> => {
       await nextTurn();
@@ -36,7 +41,7 @@ describe("tx.commit", () => {
       unacked: { takeUpTo: vi.fn(() => []) },
       reply: vi.fn(),
     };
-    const answer = await Reflect.apply(TX["tx.commit"], undefined, [channel]);
+    const answer = await TX["tx.commit"](fake(channel), {});
     expect(channel.unacked.takeUpTo).not.toHaveBeenCalled();
     expect(channel.reply).not.toHaveBeenCalled();
     return answer;
@@ -47,7 +52,7 @@ describe("tx.commit", () => {
   });
 
   it("settles nothing if a publish is invalid, or the channel has closed", async () => {
-    const refusal = refuse("queue-full");
+    const refusal = real(refuse("queue-full"));
     expect(await commit({ refusal })).toBe(refusal);
     expect(await commit({ isOpen: false })).toBeUndefined();
   });
@@ -55,12 +60,12 @@ describe("tx.commit", () => {
 
 describe("an AMQP 1.0 transfer", () => {
   function answered(outcome: (typeof FAILURES)[number] | "stored", fields: object) {
-    const link = { detach: vi.fn() };
-    const connection = { traffic: {}, failTransaction: vi.fn(), fail: vi.fn(), publishBlocked: vi.fn() };
+    const link = { detach: vi.fn(), peer: undefined };
+    const connection = { traffic: { confirmed: 0 }, failTransaction: vi.fn(), fail: vi.fn(), publishBlocked: vi.fn() };
     const error = { condition: "amqp:internal-error" };
-    const confirms = new Confirms(link as never, { full: error, refused: error, denied: error }, connection as never);
-    const delivery = { link, settled: false, settle: vi.fn(), ...fields };
-    confirms.published(confirms.expect(delivery as never), outcome);
+    const confirms = new Confirms(fake(link), { full: error, refused: error, denied: error }, fake(connection));
+    const delivery = { link, settled: false, settle: vi.fn(), state: undefined, ...fields };
+    confirms.published(confirms.expect(fake(delivery)), outcome);
     return { ...link, ...connection, ...delivery };
   }
 
@@ -90,7 +95,7 @@ describe("an AMQP 1.0 transfer", () => {
 });
 
 /** Returns a virtual host that answers its commits and publishes with `outcomes` in turn. */
-function hostWith(outcomes: readonly string[]) {
+function hostWith(outcomes: readonly CommitOutcome[]) {
   const left = [...outcomes];
   const publish = (
     _route: unknown,
@@ -99,7 +104,15 @@ function hostWith(outcomes: readonly string[]) {
     sink: { published(...args: unknown[]): void },
     tag: number,
   ) => sink.published(tag, left.shift());
-  return { ...quietVerbs(), routable: () => true, commit: async () => left.shift(), publish, publishToAll: publish };
+  return {
+    rights: undefined,
+    profile: undefined,
+    ...quietVerbs(),
+    routable: () => true,
+    commit: async () => left.shift() ?? expect.unreachable(),
+    publish,
+    publishToAll: publish,
+  };
 }
 
 it.for([
@@ -116,16 +129,20 @@ it.for([
 ] as const)("a shovel whose two messages are answered %j acknowledges %j", async ([outcomes, acknowledged]) => {
   const stored = vi.fn();
   const [{ status }] = await Promise.allSettled([
-    new Relay(hostWith(outcomes) as never, {} as never).store([MESSAGE, MESSAGE], stored),
+    new Relay(fake(hostWith(outcomes)), fake({ traffic: undefined, countPublish: undefined })).store(
+      [MESSAGE, MESSAGE],
+      stored,
+    ),
   ]);
   expect(stored.mock.calls.flat()).toEqual(acknowledged);
   expect(status).toBe(acknowledged.length === 2 ? "fulfilled" : "rejected");
 });
 
 describe("management", () => {
-  const manage = (host: object) => new Management(host as never, undefined, {} as never);
+  const manage = (host: object) =>
+    new Management(fake(host), undefined, fake({ signal: undefined, traffic: undefined, countPublish: undefined }));
 
-  it.for(["unknown", "refused", "full"])("fails a publish that is answered %s", async (outcome) => {
+  it.for(["unknown", "refused", "full"] as const)("fails a publish that is answered %s", async (outcome) => {
     await expect(manage(hostWith([outcome])).publish({ routingKey: "q", body: MESSAGE.body })).rejects.toThrow(
       "was not stored",
     );
@@ -135,8 +152,18 @@ describe("management", () => {
     ["is refused", async () => refuse("no-queue", { queue: "q" })],
     ["fails", () => Promise.reject(new Error("away"))],
   ] as const)("returns the messages of a get that %s halfway", async ([, second]) => {
-    const delivery = { ...MESSAGE, settle: vi.fn() };
-    const host = { get: vi.fn().mockResolvedValueOnce({ delivery }).mockImplementation(second), requeue: vi.fn() };
+    const delivery = fake<Delivery>({
+      redelivered: false,
+      time: 0,
+      format: "amqp-0-9-1" as const,
+      ...MESSAGE,
+      settle: vi.fn(),
+    });
+    const host = {
+      get: vi.fn().mockResolvedValueOnce({ delivery, messages: 0 }).mockImplementation(second),
+      requeue: vi.fn(),
+      inspector: {},
+    };
     await Promise.allSettled([manage(host).get("q", 2, "acknowledge")]);
     expect(host.requeue).toHaveBeenCalledWith([delivery]);
     expect(delivery.settle).not.toHaveBeenCalled();
@@ -152,9 +179,22 @@ it.for([
 ] as const)(
   "a move whose two messages are answered %j removes %i and returns %i",
   async ([outcomes, moved, returned]) => {
-    const deliveries = [1, 2].map((sequence) => ({ ...MESSAGE, sequence, settle: vi.fn() }));
+    const deliveries = [1, 2].map((sequence) =>
+      fake<Delivery>({
+        time: 0,
+        redelivered: false,
+        format: "amqp-0-9-1" as const,
+        isDeadLetter: undefined,
+        hiddenKeys: undefined,
+        ...MESSAGE,
+        sequence,
+        settle: vi.fn(),
+      }),
+    );
     const ready = [...deliveries];
     const host = {
+      isStreamQueue: undefined,
+      queuesReached: undefined,
       ...hostWith(outcomes),
       describeQueue: () => ({}),
       checkQueue: async () => ({ messages: 2 }),
@@ -162,7 +202,7 @@ it.for([
       get: async () => ({ delivery: ready.shift() }),
       requeue: vi.fn(),
     };
-    const explorer = new Management(host as never, undefined, {} as never).explore("q");
+    const explorer = new Management(fake(host), undefined, fake({ traffic: undefined })).explore("q");
     const [{ status }] = await Promise.allSettled([explorer.move({}, { kind: "queue", name: "other" })]);
     expect(status).toBe(returned === 0 ? "fulfilled" : "rejected");
     expect(host.requeue.mock.calls).toEqual([[deliveries.slice(moved)]]);
@@ -171,10 +211,10 @@ it.for([
 
 it("a rollback forgets a transaction's settlements and frees its memory", () => {
   const inbound = { announced: vi.fn().mockReturnValue({}), assembled: vi.fn() };
-  const transaction = new Transaction(inbound as never);
+  const transaction = new Transaction(fake(inbound));
   transaction.settle({ tag: 1, multiple: true, outcome: "complete" });
   transaction.settle({ tag: 3, multiple: false, outcome: "complete" });
-  expect(transaction.publish({} as never, { ...MESSAGE, body: [] } as never)?.text).toContain("too large");
+  expect(transaction.publish(fake({}), fake({ ...MESSAGE, body: [] }))?.text).toContain("too large");
   const settled = () => [1, 2, 3].filter((tag) => transaction.hasSettled(tag));
   expect(settled()).toEqual([1, 3]);
   transaction.take();
@@ -184,26 +224,59 @@ it("a rollback forgets a transaction's settlements and frees its memory", () => 
 
 it("an AMQP 1.0 transfer is released if the topology cannot be read", async () => {
   const virtualHost = { ...hostWith(["stored"]), isCurrent: false, sync: () => Promise.reject(new Error("away")) };
-  const connection = { virtualHost, client: {}, traffic: {}, input: { hold: () => vi.fn() }, finish: vi.fn() };
-  const delivery = { message: encodeMessage({ body: MESSAGE.body }), messageFormat: 0, size: 1, settle: vi.fn() };
-  new Publisher({} as never, connection as never, { type: "queue", queue: "q" }).delivery(delivery as never);
+  const connection = {
+    virtualHost,
+    client: {},
+    traffic: {},
+    input: { hold: () => vi.fn() },
+    finish: vi.fn(),
+    user: "",
+    messageSize: 1e6,
+    isMarking: false,
+  };
+  const delivery = {
+    message: encodeMessage({ body: MESSAGE.body }),
+    messageFormat: 0,
+    size: 1,
+    settle: vi.fn(),
+    state: undefined,
+  };
+  new Publisher(fake({ session: {} }), fake(connection), { type: "queue", queue: "q" }).delivery(fake(delivery));
   await connection.finish.mock.lastCall?.[0];
   expect(delivery.settle.mock.calls).toEqual([[{ type: "released" }]]);
 });
 
 describe("an AMQP 1.0 delivery", () => {
   function consumerOn(virtualHost: object) {
-    const link = { session: {}, presettled: true, credit: 0, send: vi.fn().mockReturnValue({}), detach: vi.fn() };
+    const link = {
+      session: { channel: 0 },
+      presettled: true,
+      credit: 0,
+      send: vi.fn().mockReturnValue({}),
+      detach: vi.fn(),
+      name: "",
+      peer: undefined,
+    };
     const connection = {
       virtualHost,
-      client: {},
-      traffic: {},
+      client: { id: "" },
+      traffic: { deliveredConsumeAutoAck: 0 },
       delivered: vi.fn(),
       failTransaction: vi.fn(),
-      transactions: { settle: () => ({ condition: "unknown-id" }) },
+      transactions: { settle: () => ({ condition: "unknown-id", description: undefined }) },
     };
-    const delivery = { ...MESSAGE, format: "amqp-0-9-1", isPending: true, settle: vi.fn() };
-    return { link, delivery, consumer: new Consumer(link as never, connection as never, () => "q") };
+    const delivery = {
+      deliveryCount: 0,
+      redelivered: false,
+      time: 0,
+      isDeadLetter: undefined,
+      formerFailures: undefined,
+      ...MESSAGE,
+      format: "amqp-0-9-1" as const,
+      isPending: true,
+      settle: vi.fn(),
+    };
+    return { link, delivery, consumer: new Consumer(fake(link), fake(connection), () => "q") };
   }
 
   it.for([
@@ -213,8 +286,12 @@ describe("an AMQP 1.0 delivery", () => {
   ] as const)(
     "that is sent settled (lease held: %s, restored: %s) ends with %s",
     async ([holdsLease, isRestored, outcome]) => {
-      const { consumer, link, delivery } = consumerOn({ holdsLease, leaseRestored: async () => isRestored });
-      consumer.deliver(delivery as never);
+      const { consumer, link, delivery } = consumerOn({
+        holdsLease,
+        leaseRestored: async () => isRestored,
+        profile: undefined,
+      });
+      consumer.deliver(fake(delivery));
       expect(delivery.settle).not.toHaveBeenCalled();
       link.send.mock.lastCall?.[3].onWritten();
       await nextTurn();
@@ -223,14 +300,16 @@ describe("an AMQP 1.0 delivery", () => {
   );
 
   it("returns if it cannot be sent, or is settled in an unknown transaction", () => {
-    const { consumer, link, delivery } = consumerOn({});
+    const { consumer, link, delivery } = consumerOn({ profile: undefined });
     link.send.mockReturnValue(undefined);
-    consumer.deliver(delivery as never);
-    consumer.outcome({
-      deliveries: [{ context: delivery }],
-      settled: true,
-      state: { type: "transactional-state" },
-    } as never);
+    consumer.deliver(fake(delivery));
+    consumer.outcome(
+      fake({
+        deliveries: [{ context: delivery }],
+        settled: true,
+        state: { type: "transactional-state", outcome: undefined, txnId: Buffer.of() },
+      }),
+    );
     expect(delivery.settle.mock.calls).toEqual([["release"], ["requeue"]]);
     expect(link.detach).toHaveBeenCalledOnce();
   });

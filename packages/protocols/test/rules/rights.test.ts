@@ -1,12 +1,16 @@
 // The rights that each operation of a virtual host needs under the RabbitMQ profile.
+
 import { setTimeout as sleep } from "node:timers/promises";
+import type { LocalVirtualHost } from "@amqp/core";
+import type { Client, QueueSpec, Route } from "@amqp/core/ports";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { GuardedVirtualHost } from "../../src/auth/users/guarded-virtual-host.ts";
 import { Rights } from "../../src/auth/users/rights.ts";
 import type { User } from "../../src/auth/users/user.ts";
 
 /** Arguments that the guard only passes on. */
-const any = {} as never;
+const client = fake<Client>({});
 const ALL = ["configure", "write", "read"].flatMap((right) =>
   ["q", "x", "y", "amq.default"].map((name) => `${right} ${name}`),
 );
@@ -28,11 +32,12 @@ function guardOf(rights: Rights, existing?: string) {
     exchangeType: () => existing,
     describeQueue: () => existing,
   };
+  // Cast: the proxy has every method, so that it records any call that the guard lets through.
   const host = new Proxy(fixed, {
     get: (known, name: keyof typeof fixed) =>
       name in known ? known[name] : () => calls.push(name) && { done: 1, async cancel() {}, close() {} },
   }) as never;
-  return { calls, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: any }, rights) };
+  return { calls, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: fake({}) }, rights) };
 }
 
 type Operation = (guard: GuardedVirtualHost) => unknown;
@@ -43,49 +48,57 @@ async function isPermitted(operation: Operation, rights: Rights, existing?: stri
   return calls.length > 0;
 }
 
-const route = (exchange: string, more = {}) => ({ exchange, exchangeKind: "topic", routingKey: "k", ...more }) as never;
+const route = (exchange: string, more = {}) =>
+  fake<Route>({ exchange, exchangeKind: "topic", routingKey: "k", isDelaying: undefined, subject: "", ...more });
 const sink = { published() {} };
 const binding = { queue: "q", exchange: "x", key: "k", arguments: "" };
 const exchangeBinding = { destination: "y", source: "x", key: "k", arguments: "" };
-const deadLettering = (exchange: string) => ({ name: "q", policy: { deadLetter: { exchange } } }) as never;
+const deadLettering = (exchange: string) => fake<QueueSpec>({ name: "q", policy: { deadLetter: { exchange } } });
 const subscriber = { deliver() {}, cancelled() {} };
 
 const OPERATIONS = {
-  "declaring an exchange": ["configure x", (guard) => guard.declareExchange({ name: "x" } as never)],
+  "declaring an exchange": ["configure x", (guard) => guard.declareExchange(fake({ name: "x", alternate: undefined }))],
   "declaring an exchange with an alternate": [
     "configure x, write y, read x",
-    (guard) => guard.declareExchange({ name: "x", alternate: "y" } as never),
+    (guard) => guard.declareExchange(fake({ name: "x", alternate: "y" })),
   ],
-  "deleting an exchange": ["configure x", (guard) => guard.deleteExchange("x", any)],
-  "declaring a queue": ["configure q", (guard) => guard.declareQueue(any, { name: "q" } as never)],
+  "deleting an exchange": ["configure x", (guard) => guard.deleteExchange("x", fake({}))],
+  "declaring a queue": ["configure q", (guard) => guard.declareQueue(client, fake({ name: "q", policy: undefined }))],
   "declaring a queue with dead letters": [
     "configure q, write x, read q",
-    (guard) => guard.declareQueue(any, deadLettering("x")),
+    (guard) => guard.declareQueue(client, deadLettering("x")),
   ],
   "declaring a queue with dead letters for the default exchange": [
     "configure q, write amq.default, read q",
-    (guard) => guard.declareQueue(any, deadLettering("")),
+    (guard) => guard.declareQueue(client, deadLettering("")),
   ],
-  "deleting a queue": ["configure q", (guard) => guard.deleteQueue(any, "q", any)],
-  purging: ["read q", (guard) => guard.purgeQueue(any, "q")],
-  binding: ["write q, read x", (guard) => guard.bind(any, [binding])],
-  unbinding: ["write q, read x", (guard) => guard.unbind(any, binding)],
-  "binding an exchange": ["write y, read x", (guard) => guard.changeExchangeBinding(any, exchangeBinding)],
-  publishing: ["write x", (guard) => guard.publish(route("x"), any, any, sink, 0)],
-  "sending to a queue": ["write amq.default", (guard) => guard.publish(route(""), any, any, sink, 0)],
+  "deleting a queue": ["configure q", (guard) => guard.deleteQueue(client, "q", fake({}))],
+  purging: ["read q", (guard) => guard.purgeQueue(client, "q")],
+  binding: ["write q, read x", (guard) => guard.bind(client, [binding])],
+  unbinding: ["write q, read x", (guard) => guard.unbind(client, binding)],
+  "binding an exchange": ["write y, read x", (guard) => guard.changeExchangeBinding("bind", exchangeBinding)],
+  publishing: ["write x", (guard) => guard.publish(route("x"), Buffer.of(), [], sink, 0)],
+  "sending to a queue": ["write amq.default", (guard) => guard.publish(route(""), Buffer.of(), [], sink, 0)],
   "publishing on several routes": [
     "write x, write y",
-    (guard) => guard.publishToAll([route("x"), route("y")], any, any, sink, 0),
+    (guard) => guard.publishToAll([route("x"), route("y")], Buffer.of(), [], sink, 0),
   ],
   committing: [
     "write x, write y",
-    (guard) => guard.commit([{ route: route("x") }, { route: route("y") }] as never, []),
+    (guard) =>
+      guard.commit(
+        fake([
+          { route: route("x"), others: undefined },
+          { route: route("y"), others: undefined },
+        ]),
+        [],
+      ),
   ],
-  getting: ["read q", (guard) => guard.get(any, "q", any)],
-  consuming: ["read q", (guard) => guard.subscribe(any, "q", subscriber, any)],
-  browsing: ["read q", (guard) => guard.browse(any, "q")],
-  "watching an exchange": ["read x", (guard) => guard.watch("x", "k", any)],
-  "listing delayed messages": ["read x", (guard) => guard.readDelayed({ kind: "exchange", name: "x" } as never)],
+  getting: ["read q", (guard) => guard.get(client, "q", fake({}))],
+  consuming: ["read q", (guard) => guard.subscribe(client, "q", subscriber, fake({}))],
+  browsing: ["read q", (guard) => guard.browse(client, "q")],
+  "watching an exchange": ["read x", (guard) => guard.watch("x", "k", fake({}))],
+  "listing delayed messages": ["read x", (guard) => guard.readDelayed(fake({ kind: "exchange", name: "x" }))],
 } satisfies Record<string, [string, Operation]>;
 
 const operationOf = (name: keyof typeof OPERATIONS): Operation => OPERATIONS[name][1];
@@ -106,7 +119,7 @@ it.for(Object.entries(OPERATIONS).map(([name, row]) => [name, ...row] as const))
 );
 
 it.for<[string, Operation]>([
-  ["q", (guard) => guard.checkQueue(any, "q")],
+  ["q", (guard) => guard.checkQueue(client, "q")],
   ["x", (guard) => guard.checkExchange("x")],
 ])("a passive declaration of %s needs any one right on it", async ([name, operation]) => {
   const enough = await where(ALL, (grant) => isPermitted(operation, rightsOf([grant])));
@@ -119,13 +132,13 @@ it("checks a dead-letter or alternate exchange only when its source is created",
 });
 
 it("checks a server-named queue by a name of its form", async () => {
-  const operation: Operation = (guard) => guard.declareQueue(any, { name: "" } as never);
+  const operation: Operation = (guard) => guard.declareQueue(client, fake({ name: "", policy: undefined }));
   expect(await isPermitted(operation, rightsOf(["configure amq\\.gen-.+"]))).toBe(true);
   expect(await isPermitted(operation, rightsOf(ALL))).toBe(false);
 });
 
 it.for<[string, Operation]>([
-  ["changing settings", (guard) => guard.changeSettings(any)],
+  ["changing settings", (guard) => guard.changeSettings(fake({}))],
   ["purging delayed messages", (guard) => guard.purgeDelayed()],
 ])("%s needs the tag administrator", async ([, operation]) => {
   const tags = ["management", "policymaker", "monitoring", "administrator"];
@@ -185,14 +198,14 @@ describe("a change of rights", () => {
 
   const READERS = {
     consuming: (guard, ended) =>
-      guard.subscribe(any, "q", { ...subscriber, withdrawn: ({ text }) => ended(text) }, any),
+      guard.subscribe(client, "q", { ...subscriber, withdrawn: ({ text }) => ended(text) }, fake({})),
     browsing: async (guard, ended) => {
-      const browser = await guard.browse(any, "q");
+      const browser = await guard.browse(client, "q");
       if ("withdrawn" in browser) void browser.withdrawn?.then(({ text }) => ended(text));
       return browser;
     },
     "watching an exchange": (guard, ended) =>
-      guard.watch("x", "k", { failed: ({ message }: Error) => ended(message) } as never),
+      guard.watch("x", "k", fake({ failed: ({ message }: Error) => ended(message) })),
   } satisfies Record<string, (guard: GuardedVirtualHost, ended: (text: string) => void) => Promise<unknown>>;
 
   it.for(Object.entries(READERS))("ends %s while that lasts", async ([, open]) => {
@@ -212,7 +225,7 @@ describe("a change of rights", () => {
 
 it("makes the bindings before the first forbidden one", async () => {
   const { guard } = guardOf(rightsOf(["write q", "read x"]));
-  expect(await guard.bind(any, [binding, { ...binding, exchange: "y" }])).toMatchObject({
+  expect(await guard.bind(client, [binding, { ...binding, exchange: "y" }])).toMatchObject({
     done: 1,
     refusal: { text: "read access to exchange 'y' in vhost 'v' refused for user 'u.1'" },
   });
@@ -226,20 +239,23 @@ describe("without a lease", () => {
   function lapsedGuard(leaseTimeoutMs: number) {
     const restored = Promise.withResolvers<boolean>();
     const lease = { isHeld: false, checks: 0, restore: () => restored.resolve(true) };
-    const host = {
+    const host = fake<LocalVirtualHost>({
       get holdsLease() {
         lease.checks++;
         return lease.isHeld;
       },
       leaseRestored: () => restored.promise,
-      deleteExchange: () => undefined,
-    } as never;
-    return { lease, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: any }, rightsOf(ALL)) };
+      deleteExchange: async () => undefined,
+    });
+    return {
+      lease,
+      guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs, usage: fake({}) }, rightsOf(ALL)),
+    };
   }
 
   it("an operation waits for the next one, and does not poll", async () => {
     const { lease, guard } = lapsedGuard(60_000);
-    const deleted = guard.deleteExchange("x", any);
+    const deleted = guard.deleteExchange("x", fake({}));
     const { checks } = lease;
     await sleep(100);
     expect(lease.checks).toBe(checks);
@@ -249,6 +265,6 @@ describe("without a lease", () => {
   });
 
   it("an operation fails if none comes in time", async () => {
-    await expect(lapsedGuard(20).guard.deleteExchange("x", any)).rejects.toThrow("rights are unknown");
+    await expect(lapsedGuard(20).guard.deleteExchange("x", fake({}))).rejects.toThrow("rights are unknown");
   });
 });

@@ -1,9 +1,11 @@
 // The rules of routing that need no server: headers, hashes, delays, priorities, room under a limit, and the outcome of copies.
+
 import { encodeProperties, fromPlain, type PlainTable, type Properties } from "@amqp/codec";
 import { encodeMessage } from "@amqp/codec10";
 import type { Queue, RoutedPlace, Topology } from "@amqp/topology";
 import type { ExchangeKind } from "@amqp/translator";
 import { describe, expect, it } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import { Admission, type Load, rejectsPublishes } from "../../../core/src/routing/admission.ts";
 import { Levels } from "../../../core/src/routing/levels.ts";
@@ -54,14 +56,16 @@ describe("a headers exchange", () => {
   });
 });
 
-it.for<[ExchangeKind, string, PlainTable, boolean]>([
+type BindingRow = [ExchangeKind, string, PlainTable, boolean];
+
+it.for<BindingRow>([
   ["headers", "", {}, true],
-  ...["all", "any", "all-with-x", "any-with-x"].map((mode) => ["headers", "", { "x-match": mode }, true] as never),
+  ...["all", "any", "all-with-x", "any-with-x"].map((mode): BindingRow => ["headers", "", { "x-match": mode }, true]),
   ["headers", "", { "x-match": "some" }, false],
   ["topic", "", { "x-match": "some" }, true],
   ["x-modulus-hash", "", {}, true],
-  ...["1", "+12", "1000000"].map((key) => ["x-consistent-hash", key, {}, true] as never),
-  ...["", "0", "-1", "1.5", " 1", "1000001"].map((key) => ["x-consistent-hash", key, {}, false] as never),
+  ...["1", "+12", "1000000"].map((key): BindingRow => ["x-consistent-hash", key, {}, true]),
+  ...["", "0", "-1", "1.5", " 1", "1000001"].map((key): BindingRow => ["x-consistent-hash", key, {}, false]),
 ])("a %s exchange accepts the binding key %j with %j: %s", ([kind, key, args, isValid]) => {
   expect(bindingError(kind, binding("q", key, args)) === undefined).toBe(isValid);
 });
@@ -125,12 +129,12 @@ describe("a delayed exchange", () => {
 
 describe("priorities", () => {
   function levelsOf(queue: object, refusal?: string) {
-    const queues = new Map([["q", { name: "q", id: 7, ...queue } as Queue]]);
+    const queues = new Map([["q", fake<Queue>({ name: "q", id: 7, policy: undefined, level: undefined, ...queue })]]);
     const log = new Lines();
     const levels = new Levels(
-      { queue: (name: string) => queues.get(name) } as Topology,
+      fake<Topology>({ queue: (name: string) => queues.get(name) }),
       async ({ priority, queueId }) => {
-        if (refusal === undefined) queues.set(`priority-${priority}=09${queueId}`, {} as Queue);
+        if (refusal === undefined) queues.set(`priority-${priority}=09${queueId}`, fake<Queue>({}));
         return refusal;
       },
       log,
@@ -162,7 +166,7 @@ describe("priorities", () => {
   it("declares the level again for a new queue of the same name, and after its loss", async () => {
     const { queues, targets } = levelsOf({ type: "quorum" });
     await targets(1);
-    queues.set("q", { name: "q", id: 8, type: "quorum" } as Queue);
+    queues.set("q", fake<Queue>({ name: "q", id: 8, type: "quorum", policy: undefined, level: undefined }));
     expect(await targets(1)).toEqual(["priority-1=098", "gone"]);
     queues.delete("priority-1=098");
     await targets(1);
@@ -180,7 +184,7 @@ describe("reject-publish", () => {
   async function offer(limit: Load, sizes: readonly number[], isAll = true) {
     const room = { ...limit };
     let [arrivals, reservations] = [0, 0];
-    const admission = new Admission({} as Queue, {
+    const admission = new Admission(fake<Queue>({}), {
       reserve: async () => ({ room: { ...room }, isAll: isAll || ++reservations > 1 }),
       flushed: async () => undefined,
       arrivals: () => (isAll ? sizes.length : arrivals),
@@ -222,8 +226,8 @@ describe("reject-publish", () => {
     [{ overflow: "reject-publish" }, false],
     [undefined, false],
   ] as const)("applies to a queue with %j: %s", ([policy, expected]) => {
-    expect(rejectsPublishes({ state: "ready", policy } as Queue)).toBe(expected);
-    expect(rejectsPublishes({ state: "deleting", policy } as Queue)).toBe(false);
+    expect(rejectsPublishes(fake<Queue>({ state: "ready", policy: policy && real(policy) }))).toBe(expected);
+    expect(rejectsPublishes(fake<Queue>({ state: "deleting", policy: policy && real(policy) }))).toBe(false);
   });
 });
 

@@ -1,6 +1,8 @@
 // Which signatures the configured keys accept. An HMAC needs a key that was configured as a shared secret.
+
 import { createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { withSigningKeys } from "../../src/auth/signing-keys.ts";
 import { type OAuthOptions, tokenReader } from "../../src/auth/users/oauth.ts";
 import { type Signing, signing, token } from "../auth/issuer.ts";
@@ -11,7 +13,7 @@ const oct = { kty: "oct", k: Buffer.from("secret").toString("base64url") };
 const signingKeys = { shared: oct, pinned: { ...oct, alg: "HS512" }, public: { ...pair.jwk, alg: undefined } };
 
 function hmac(kid: string | undefined, secret: string = "secret", alg: string = "HS256"): Signing {
-  return { kid, alg, key: createSecretKey(secret, "utf8") } as never;
+  return fake({ kid: kid as string, alg, key: createSecretKey(secret, "utf8") });
 }
 
 it.each<[string, boolean, Signing, Partial<OAuthOptions>?]>([

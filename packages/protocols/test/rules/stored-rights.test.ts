@@ -1,17 +1,19 @@
 // A token that only names a stored user: whose record applies, and when the login expires.
+
 import { expect, it } from "vitest";
+import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { AuthenticatedUser, LoginRefused } from "../../src/auth/authenticator.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
 import type { ReadToken } from "../../src/auth/users/oauth.ts";
 import { toScopes } from "../../src/auth/users/scopes.ts";
 import type { User } from "../../src/auth/users/user.ts";
 
-const ADA: User = {
+const ADA = real<User>({
   name: "ada",
   passwordHash: "",
   tags: ["management"],
   permissions: [{ vhost: "shop", configure: "", write: "", read: ".*" }],
-};
+});
 
 /** A token is `NAME.EXPIRY.VHOST`, with an administrator's scopes in that virtual host. */
 const read: ReadToken = async (token) => {
@@ -22,10 +24,10 @@ const read: ReadToken = async (token) => {
 
 async function logIn(password: string): Promise<Partial<AuthenticatedUser & LoginRefused>> {
   const find = (name: string): User | undefined => (name === ADA.name ? ADA : undefined);
-  const store = { find, cached: find, enforcer: "gateway" } as never;
-  const hosts = { open: () => ({ resource: { virtualHost: {} } }) } as never;
+  const store = { find: async (name: string) => find(name), cached: find, enforcer: "gateway" } as const;
+  const hosts = { open: async () => ({ resource: { virtualHost: {} } }) };
   const tokens = { read, isExclusive: true, hasStoredRights: true };
-  const authenticator = new UsersAuthenticator({ users: {} } as never, store, hosts, tokens);
+  const authenticator = new UsersAuthenticator(fake({ users: {} }), fake(store), fake(hosts), tokens);
   return await authenticator.authenticate({ mechanism: "PLAIN", user: "ada", password, peer: "" });
 }
 

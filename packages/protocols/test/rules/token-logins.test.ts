@@ -1,30 +1,34 @@
 // Who is admitted when tokens log in beside stored users, or instead of them.
+
 import { expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
 import { readUser } from "../../src/auth/users/user.ts";
 
-const STORED = { ...readUser("stored", { password: "secret" }), permissions: "all" };
+const STORED = { ...readUser("stored", { password: "secret" }), permissions: "all" as const };
 
 /** A token is `USER.VHOST.SIGNATURE`. */
 async function read(token: string) {
-  const [name, vhost, signature] = token.split(".");
+  const [name = "", vhost = "", signature] = token.split(".");
   const permissions = [{ vhost, configure: ".*", write: ".*", read: ".*" }];
   return signature === "valid"
-    ? { record: { name, tags: [], permissions }, expiresAt: 7 }
+    ? { record: { name, tags: [], permissions, revokedVhosts: undefined, scopes: undefined }, expiresAt: 7 }
     : { refused: "bad signature" };
 }
 
 function logIn(password: string, rules: object = {}) {
   const cached = (name: string) => (name === STORED.name ? STORED : undefined);
-  const store = { cached, find: cached, enforcer: "gateway" };
+  const store = { cached, find: async (name: string) => cached(name), enforcer: "gateway" as const };
   const hosts = { open: async () => ({ resource: { virtualHost: {} }, leave: () => undefined }) };
   const authenticator = new UsersAuthenticator(
-    { users: {} } as never,
-    store as never,
-    hosts as never,
-    { read, ...rules } as never,
+    fake({ users: {} }),
+    fake(store),
+    fake(hosts),
+    fake({ read, isExclusive: undefined, hasStoredRights: undefined, ...rules }),
   );
-  return authenticator.authenticate({ user: STORED.name, password } as never);
+  return authenticator.authenticate(
+    fake({ user: STORED.name, password, isCertified: undefined, aliases: undefined, allowsStale: undefined }),
+  );
 }
 
 it.for([

@@ -1,14 +1,16 @@
 // The credit of a socket: how many deliveries may be under way, whatever the order of what happens.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { ReadPauses, SocketCredit } from "../../src/server/flow-control.ts";
 import type { Transport } from "../../src/server/transport.ts";
 
 it("a burst pauses reading for one turn, and ends no other pause", async () => {
   const calls: string[] = [];
   const transport = { pause: () => calls.push("pause"), resume: () => calls.push("resume") };
-  const pauses = new ReadPauses(transport as unknown as Transport);
+  const pauses = new ReadPauses(fake<Transport>(transport));
   pauses.received(200 * 1024);
   expect(calls).toEqual([]);
   pauses.received(64 * 1024);

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
 import { refuse } from "../../../core/src/refusals.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
 import type { Protocol, ProtocolConnection, Services } from "../../src/server/protocol.ts";
@@ -19,7 +20,7 @@ function accept(): { readonly connection: ProtocolConnection; readonly heard: st
     }),
   });
   const port = byProtocolHeader({ amqp091: protocol("0-9-1"), amqp10: protocol("1.0") });
-  return { connection: port.accept({} as Transport, { limits: DEFAULT_LIMITS } as Services), heard };
+  return { connection: port.accept(fake<Transport>({}), fake<Services>({ limits: DEFAULT_LIMITS })), heard };
 }
 
 describe("the first eight octets", () => {

@@ -1,5 +1,6 @@
 import { type Delivery, refuse } from "@amqp/core/ports";
 import { expect, it } from "vitest";
+import { fake } from "../../../../../e2e/harness/fake.ts";
 import { AckProof } from "../../../src/amqp091/channel/ack-proof.ts";
 
 const COUNTS = { name: "work", messages: 1, consumers: 0 };
@@ -15,6 +16,6 @@ it.for([
   ["refuses after the acknowledgement of a void delivery", [{ lapse: "void" }, {}], {}, refuse("stood-still")],
 ] as const)("a passive declare %s", ([, deliveries, state, expected]) => {
   const proof = new AckProof();
-  for (const delivery of deliveries) proof.settled({ queue: "work", ...delivery } as Delivery);
+  for (const delivery of deliveries) proof.settled(fake<Delivery>({ queue: "work", lapse: undefined, ...delivery }));
   expect(proof.check({ ...COUNTS, ...state })).toMatchObject(expected);
 });

@@ -1,6 +1,8 @@
 // The order of direct replies and the confirms of their channel.
+
 import { encodeProperties, FrameType, frame, methodFrame } from "@amqp/codec";
 import { expect, it } from "vitest";
+import { fake } from "../../../../../e2e/harness/fake.ts";
 import { REPLY_TO, type Subscriber } from "../../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "../rig.ts";
 
@@ -35,8 +37,8 @@ async function call({ confirms = true } = {}) {
     frame(FrameType.HEADER, 1, Buffer.concat([header, encodeProperties({ replyTo: REPLY_TO })])),
   );
   const reply = (routingKey: string, bytes = 1): void => {
-    const content = { properties: encodeProperties({}), format: "amqp-0-9-1", body: Buffer.alloc(bytes) };
-    subscriber?.deliver({ exchange: "", routingKey, redelivered: false, ...content } as never);
+    const content = { properties: encodeProperties({}), format: "amqp-0-9-1" as const, body: Buffer.alloc(bytes) };
+    subscriber?.deliver(fake({ exchange: "", routingKey, redelivered: false, ...content }));
   };
   /** What followed consume-ok, with each reply as its routing key. */
   const received = async (): Promise<string[]> => {

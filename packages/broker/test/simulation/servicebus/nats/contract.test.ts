@@ -1,8 +1,10 @@
 // What the simulation of Service Bus assumes about NATS. Each row runs through `Store`, on the model and on a real nats-server.
+
 import { type Delivery, Fetch } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { quietLog } from "../../../../../../e2e/harness/fake.ts";
 import { startNats } from "../../../../../../e2e/harness/nats-server.ts";
 import { type NewMessage, replacing } from "../../../../../servicebus/src/nats/batches.ts";
 import { Store } from "../../../../../servicebus/src/nats/store.ts";
@@ -42,7 +44,7 @@ const schedule = (id: string, inMs: number) =>
 
 async function open(dial: () => Promise<NatsConnection>) {
   const quiet = () => undefined;
-  const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
+  const log = quietLog;
   const store = new Store({
     publishing: await dial(),
     delivering: await dial(),
