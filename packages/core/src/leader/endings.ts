@@ -4,7 +4,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import { Lifetime } from "@amqp/util";
-import { reportLostLetters } from "../queue/lost-letters.ts";
+import { reportLostLetters } from "../ports/lost-letters.ts";
 import { NotLeading } from "../replicas/leader-election.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
 import { countDeaths } from "../storage/handovers.ts";

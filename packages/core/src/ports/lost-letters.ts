@@ -1,7 +1,7 @@
 /** Accounts for the dead letters that a deletion or a purge removes before they are stored. */
 import type { Log } from "../logger.ts";
-import type { DiscardRecorder } from "../ports/discards.ts";
-import { shownName } from "../ports/shown-name.ts";
+import type { DiscardRecorder } from "./discards.ts";
+import { shownName } from "./shown-name.ts";
 
 export function reportLostLetters(
   { log, discards }: { readonly log: Log; readonly discards?: DiscardRecorder },
