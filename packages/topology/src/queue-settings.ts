@@ -1,6 +1,6 @@
 /**
  * Every setting of a queue, declared once. The reader of records, the arguments, the validation of policies, their merge with the
- * arguments, and the check for the RabbitMQ profile are all derived from this table.
+ * arguments, the comparison of a redeclaration, and the check for the RabbitMQ profile are all derived from this table.
  */
 import { toWord } from "@amqp/translator";
 import { parseAge } from "./age.ts";
@@ -26,6 +26,8 @@ export interface QueueSetting {
   readonly key: string;
   readonly value: SettingValue;
   readonly queues: readonly QueueRecord["type"][];
+  /** The types whose redeclaration must repeat its argument under the RabbitMQ profile; by default all of `queues`. */
+  readonly comparedIn?: readonly QueueRecord["type"][];
   /** Which applies if both an argument and a policy have it; absent if no policy can. */
   readonly merge?: "lower" | "argument" | "policy";
   readonly isOperatorKey?: true;
@@ -121,6 +123,7 @@ export const QUEUE_SETTINGS = {
     key: "consumer-timeout",
     value: { type: "integer", min: 1, max: 315_360_000_000 },
     queues: ["classic", "quorum"],
+    comparedIn: ["quorum"],
     merge: "lower",
   },
   retryType: {

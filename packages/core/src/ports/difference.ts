@@ -1,6 +1,8 @@
 /**
  * Describes how a declaration differs from the existing queue or exchange (406), in RabbitMQ's words.
  */
+
+import { queueSettings } from "@amqp/topology";
 import { type Profile, serves } from "./behaviours.ts";
 
 type Compared = readonly [argument: string, wanted: string | boolean, present: string | boolean];
@@ -22,24 +24,28 @@ export function firstDifference(pairs: readonly Compared[]): Difference | undefi
   return undefined;
 }
 
-const OF_BOTH =
-  "dead-letter-exchange|dead-letter-routing-key|expires|max-length|message-ttl|overflow|single-active-consumer";
-const OF_ALL = "max-length-bytes|queue-leader-locator";
-/** The arguments that RabbitMQ compares, by the type of the queue or exchange. */
-const COMPARED: Readonly<Record<string, RegExp>> = {
-  classic: new RegExp(`^x-(${OF_ALL}|${OF_BOTH}|max-priority|queue-(mode|version|master-locator))$`),
-  quorum: new RegExp(
-    `^x-(${OF_ALL}|${OF_BOTH}|dead-letter-strategy|quorum-initial-group-size|delivery-limit|consumer-timeout|delayed-retry-.*)$`,
-  ),
-  stream: new RegExp(`^x-(${OF_ALL}|max-age|stream-.*|initial-cluster-size)$`),
+/** The arguments that RabbitMQ compares besides a queue's settings, by the type of the queue or exchange. Those of queues have no effect here. */
+const ALSO_COMPARED: Readonly<Record<string, RegExp>> = {
+  classic: /^x-queue-(leader-locator|mode|version|master-locator)$/,
+  quorum: /^x-(queue-leader-locator|quorum-initial-group-size)$/,
+  stream: /^x-(queue-leader-locator|stream-.*|initial-cluster-size)$/,
   "x-federation-upstream": /^(alternate-exchange|x-max-hops)$/,
 };
+
+function isCompared(argument: string, type: string): boolean {
+  return (
+    (ALSO_COMPARED[type] ?? /^alternate-exchange$/).test(argument) ||
+    queueSettings().some(
+      ([, { key, queues, comparedIn = queues }]) => argument === `x-${key}` && comparedIn.some((each) => each === type),
+    )
+  );
+}
 
 /** The pair of canonical arguments for {@link firstDifference}. `type` is that of the queue or exchange. */
 export function comparedArguments(wanted: string, present: string, type: string, profile?: Profile): Compared {
   if (!serves(profile, "lenient-redeclaration") || wanted === present) return ["arguments", wanted, present];
-  const pattern = COMPARED[type] ?? /^alternate-exchange$/;
-  const compared = (args: string): string => JSON.stringify(readEntries(args).filter(([name]) => pattern.test(name)));
+  const compared = (args: string): string =>
+    JSON.stringify(readEntries(args).filter(([name]) => isCompared(name, type)));
   return ["arguments", compared(wanted), compared(present)];
 }
 
