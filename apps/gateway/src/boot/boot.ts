@@ -42,6 +42,7 @@ import { readVersion } from "../version.ts";
 import { announceIdentity, openIdentity } from "./development-identity.ts";
 import { storeFeatures, withFeaturesOfAccounts, withStoredFeatures } from "./features.ts";
 import { healthOptions } from "./health.ts";
+import { usedHeapBytes } from "./heap.ts";
 import type { History, HistoryLink } from "./history.ts";
 import { checkPeers } from "./ignored-settings.ts";
 import { openPorts, type Ports, probePorts, type Served } from "./ports.ts";
@@ -380,6 +381,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     replicatesClassicQueues: config.replicatesClassicQueues,
     checkpointsQuorumQueues: config.checkpointsQuorumQueues,
     keepsClassicConsumers: config.keepsClassicConsumers,
+    usedHeapBytes,
     plainPublishes: config.plainPublishes === true,
     natsTimeout,
     unconfirmed,

@@ -21,7 +21,18 @@ const HEAP_POLLS = 20;
 /** A larger young generation is collected less often, and keeps the buffers of more delivered messages. */
 const MAX_YOUNG_BYTES: number = 64 * 1024 * 1024;
 
+let isTuned = false;
+
+/**
+ * The most that the next full collection may find alive; 0 without {@link tuneHeap}, in a process that belongs to another program. The
+ * size after the previous collection would be too small, because a heap can grow fourfold in between.
+ */
+export function usedHeapBytes(): number {
+  return isTuned ? getHeapStatistics().used_heap_size : 0;
+}
+
 export function tuneHeap(): void {
+  isTuned = true;
   if (Number.parseInt(process.versions.node, 10) >= MIN_NODE_FOR_BUFFER_ACCOUNTING) reduceFullCollections();
   returnMemoryWhenIdle();
 }

@@ -154,6 +154,7 @@ export async function openStorage(
     renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
     checkpointsQuorumQueues: options.checkpointsQuorumQueues,
     keepsClassicConsumers: options.keepsClassicConsumers,
+    usedHeapBytes: options.usedHeapBytes,
     replicatesClassicQueues: options.replicatesClassicQueues,
     visits,
     tracer: options.tracer,

@@ -68,6 +68,8 @@ export interface BrokerOptions {
   readonly replicatesClassicQueues?: boolean | undefined;
   /** Under the RabbitMQ profile, classic queues keep a consumer in NATS's memory beside their checkpoints. By default they have none. */
   readonly keepsClassicConsumers?: boolean | undefined;
+  /** Returns the used size of the process's heap. Above 375 MiB, the lease grows with it to outlast garbage collections. */
+  readonly usedHeapBytes?: (() => number) | undefined;
   /** Under the RabbitMQ profile, quorum queues get checkpoints, as classic queues do, instead of replicated consumers. */
   readonly checkpointsQuorumQueues?: boolean | undefined;
   /** Refuses queues with replicated consumers, and Service Bus queues and subscriptions, beyond this number in all virtual hosts. No limit by default. */

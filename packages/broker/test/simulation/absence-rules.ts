@@ -41,6 +41,27 @@ const rulesIn = (vhost: string): Record<string, () => Promise<void>> => ({
     await expectKept(resident);
   },
 
+  "heap-ignored: a gateway with a large heap keeps its lease through a long garbage collection": async () => {
+    const { site, home, resident } = await prepare(vhost);
+    const hasLapsed = async (heapMib: number) => {
+      site.heapMib = () => heapMib;
+      await sleep(2_000);
+      await home.freeze(5_000);
+      await sleep(1_000);
+      return site.faults.some(({ kind }) => kind === "lease-lapsed");
+    };
+    deepStrictEqual([await hasLapsed(1_000), await hasLapsed(100)], [false, true]);
+    await expectKept(resident);
+  },
+
+  "absence: the queues of a crashed gateway with a large heap end within 15 seconds": async () => {
+    const { site, home, resident } = await prepare(vhost);
+    site.heapMib = () => 8_000;
+    await sleep(2_000);
+    home.kill();
+    ok(await until(() => resident.remaining.length === 0, 15_000), `${resident.remaining} remain`);
+  },
+
   "outage-counts: a gateway that returns late from a common outage keeps its clients' queues": async () => {
     const { site, home, resident } = await prepare(vhost);
     home.link.disconnect(26_000);

@@ -9,6 +9,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "expiry-kills": [["replicas/verdicts.ts", 'state === "expired" && isDeadBy(watch, renewal)', 'state === "expired"']],
   "outage-counts": [["replicas/lease-watch.ts", "this.time.since(seenAt)", "performance.now() - seenAt"]],
   "silence-forgotten": [["host/answers.ts", "replica.leases.watch.report()", "[]"]],
+  "heap-ignored": [["host/replica.ts", "options.usedHeapBytes?.()", "0"]],
   "start-unproved": [["replicas/first-start.ts", "!mayDelete", "true"]],
   "lease-overdue": [["replicas/lease-watch.ts", "this.#expire(key, renewal)", "undefined"]],
   "deletion-unfinished": [["leader/leader.ts", "untilDone(task, finish)", "task"]],

@@ -15,6 +15,8 @@ const FAULTS_FOR_MS = 15_000;
 const RECOVERY_MS = 16_000;
 /** By then the lease of a dead gateway has expired, and its deliveries have returned. */
 const REQUEUE_MS = 8_000;
+/** A large heap extends a lease from 3 to at most 10 seconds. */
+const HEAP_LEASE_EXTENSION_MS = 7_000;
 const CLEANUP_MS = 90_000;
 /** A request that a close has overtaken is answered by then. */
 const IN_FLIGHT_MS = 300;
@@ -133,6 +135,9 @@ export async function randomRun() {
   if (random.chance(0.4)) site.bodyBytes = () => random.pick([0, 0, 2_000, 50_000]);
   // Longer than a run: it makes the queues watch their heads, and nothing may be dropped.
   if (random.chance(0.2)) site.expiration = () => random.pick([undefined, 1_000_000]);
+  const hasLargeHeaps = random.chance(0.2);
+  if (hasLargeHeaps) site.heapMib = () => random.pick([50, 600, 4_000]);
+  const longerLeaseMs = hasLargeHeaps ? HEAP_LEASE_EXTENSION_MS : 0;
   if (random.chance(0.15)) void sleep(random.next() * FAULTS_FOR_MS).then(() => storeBallast(site));
   for (let count = random.integer(1, 3); count > 0; count--) await site.start();
   const offered = ROLES.filter(
@@ -155,7 +160,10 @@ export async function randomRun() {
   const lives = playQueueLives(site, random.pick([...site.histories.keys()]), () => isOver);
   await injure(site);
   isOver = true;
-  await Promise.all([until(() => stalled.size === 0, RECOVERY_MS).then(() => sleep(500)), sleep(REQUEUE_MS)]);
+  await Promise.all([
+    until(() => stalled.size === 0, RECOVERY_MS).then(() => sleep(500)),
+    sleep(REQUEUE_MS + longerLeaseMs),
+  ]);
   for (const { queue } of stalled) return violate(`${queue} delivers nothing ${RECOVERY_MS} ms after the faults`);
   await Promise.all(actors.map((actor) => actor.finish()));
   for (const resident of await Promise.all(residents)) await resident.leave();

@@ -94,6 +94,7 @@ export class Gateway {
       bucket: bucketOf(nats, link),
       rpc: rpcOf(nats, link),
       replies,
+      usedHeapBytes: () => this.#site.heapMib() * 2 ** 20,
       budgets: newBudgets(),
       sorter: new Sorter(jetstream, log),
       headerScan: new HeaderScan(jetstream),
@@ -172,6 +173,8 @@ export class Site {
   settings: Settings;
   /** The size to which the next message's body is padded. */
   bodyBytes = () => 0;
+  /** The size of a gateway's heap at the next renewal of a lease. */
+  heapMib = () => 0;
   /** The next message's own time to live, in milliseconds. */
   expiration: () => number | undefined = () => undefined;
   #lastNumber = 0;

@@ -60,6 +60,8 @@ export interface ReplicaOptions {
   readonly replicatesClassicQueues?: boolean | undefined;
   /** See `BrokerOptions.keepsClassicConsumers`. */
   readonly keepsClassicConsumers?: boolean | undefined;
+  /** See `BrokerOptions.usedHeapBytes`. */
+  readonly usedHeapBytes?: (() => number) | undefined;
   /** See `BrokerOptions.checkpointsQuorumQueues`. */
   readonly checkpointsQuorumQueues?: boolean | undefined;
   /** Set for a tenant: the watch of the whole bucket, which has seen its leases before it was opened. */

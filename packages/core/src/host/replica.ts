@@ -136,7 +136,8 @@ export class Replica {
     const { topology, watched } = await openTopology(options, () => replica?.context.election.requireLease());
     if (options.trim !== undefined) options.witness?.follow(topology);
     const { profile, names } = resolveProfileSettings(options, topology);
-    const { leases = renewedLeases(bucket, () => leaseFor(topology, jetstream.isClustered)) } = options;
+    const neededTtl = (): number => leaseFor(topology, jetstream.isClustered, options.usedHeapBytes?.());
+    const { leases = renewedLeases(bucket, neededTtl) } = options;
     const leaseNames = serves(profile, "live-policies") ? PROFILE_NAMES : names;
     const checkpoints = serves(profile, "durable-checkpoints") && options.replicatesClassicQueues !== true;
     const reader = checkpoints && options.keepsClassicConsumers !== true;

@@ -4,7 +4,7 @@
 export const LEASE_TTL_MS = 3_000;
 /** The interval at which `Lease` renews, also while the lease is extended. */
 export const RENEWAL_INTERVAL_MS: number = LEASE_TTL_MS / 3;
-/** A lease is extended up to this while renewals are slow, or the gateway is large. */
+/** A lease is extended up to this while renewals are slow, or a cluster has many queues. */
 export const EXTENDED_LEASE_TTL_MS: number = 5 * LEASE_TTL_MS;
 /** The limit for a gateway with tens of thousands of queues. */
 export const LONGEST_LEASE_TTL_MS: number = 2 * EXTENDED_LEASE_TTL_MS;
@@ -28,6 +28,8 @@ export const FIRST_START_TIMEOUT_MS: number = LONGEST_LEASE_TTL_MS + EXPIRY_DELA
 
 /** The silence after which a gateway is dead. Leaves five of the guaranteed 15 seconds for the proof, and the deletion of its queues. */
 export const DEAD_AFTER_MS = 10_000;
+/** A large heap extends the lease up to this. A longer lease would delay the guaranteed deletion of a dead gateway's queues. */
+export const MAX_HEAP_LEASE_TTL_MS: number = DEAD_AFTER_MS;
 /** How long after a gateway's end the last deliveries to its clients are uncertain. */
 export const UNCERTAIN_DELIVERIES_MS: number = LONGEST_LEASE_TTL_MS;
 /** How long a gateway without a lease is remembered, and may be expected to return with its clients. */

@@ -15,6 +15,7 @@ import {
   EXTENDED_LEASE_TTL_MS,
   LEASE_TTL_MS,
   LONGEST_LEASE_TTL_MS,
+  MAX_HEAP_LEASE_TTL_MS,
   MAX_RETAKE_DELAY_MS,
 } from "../ports/lease-times.ts";
 import { SettingsMismatch } from "../ports/profile.ts";
@@ -55,6 +56,8 @@ export interface Wishes {
  * thousands of other queues, a lease should outlast an election, since each queue needs a takeover after a lapse.
  */
 const LEASE_PER_QUEUE_MS = { replicated: 8, other: 1.5 } as const;
+/** A full garbage collection stops the process for 1.2 ms for each MiB of live objects, and for several times that on a busy machine. */
+const LEASE_PER_HEAP_MIB_MS = 8;
 /** Appended to the `names` of a lease. Releases without queue owners compare that field, and so refuse to join. */
 const WITH_OWNERS = " (a later release)";
 /** How many former ids a lease names. */
@@ -106,8 +109,13 @@ export interface Leases {
   renewalOf(lease: ReplicaRecord): number | undefined;
 }
 
-/** The lease that the queues of all virtual hosts need, in milliseconds. */
-export function leaseFor(topology: Topology, isClustered: boolean): number {
+/** The lease that the heap and the queues of all virtual hosts need, in milliseconds. */
+export function leaseFor(topology: Topology, isClustered: boolean, heapBytes: number = 0): number {
+  const forHeap = Math.min(MAX_HEAP_LEASE_TTL_MS, Math.round(heapBytes / 2 ** 20) * LEASE_PER_HEAP_MIB_MS);
+  return Math.max(forHeap, leaseForQueues(topology, isClustered));
+}
+
+function leaseForQueues(topology: Topology, isClustered: boolean): number {
   const tenants = [...topology.tenants().values()];
   const { minQueues, ttlPerQueueMs } = LARGE_GATEWAY;
   const beyond = tenants.reduce((sum, tenant) => sum + [...tenant.queues()].length, topology.size.queues - minQueues);
