@@ -39,7 +39,6 @@ export {
   type StreamState,
   splitConsumerName,
 } from "./ports/jetstream.ts";
-export { DEPARTURE_RETENTION_MS, FAILOVER_TIMEOUT_MS, LONGEST_LEASE_TTL_MS } from "./ports/lease-times.ts";
 export {
   checkSize,
   type DeadLetter,
@@ -156,6 +155,7 @@ export { Traffic, type TrafficCounts } from "./traffic.ts";
 export { ALARM_AFTER_MS, type Alarm, type AlarmLabels, AlarmWatch, followAlarms } from "./util/alarms.ts";
 export { watchClock } from "./util/clock-watch.ts";
 export { type JsonFile, parseJsonFile, parseJsonValue } from "./util/json-file.ts";
+export { DEPARTURE_RETENTION_MS, FAILOVER_TIMEOUT_MS, LONGEST_LEASE_TTL_MS } from "./util/lease-times.ts";
 export { logWait } from "./util/log-wait.ts";
 export { type Flow, type FlowReport, flowOf, type Metered, readFlow } from "./util/meter.ts";
 export { PauseWatch } from "./util/pause-watch.ts";

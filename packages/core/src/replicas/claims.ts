@@ -6,7 +6,7 @@
  */
 import type { Topology } from "@amqp/topology";
 import type { Log } from "../logger.ts";
-import { CONTEST_TIMEOUT_MS } from "../ports/lease-times.ts";
+import { CONTEST_TIMEOUT_MS } from "../util/lease-times.ts";
 import { uniqueId } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";
 

@@ -2,7 +2,7 @@
 
 import { BucketSilent, type Queue, type Topology } from "@amqp/topology";
 import { atMostUntil } from "@amqp/util";
-import { FIRST_START_TIMEOUT_MS } from "../ports/lease-times.ts";
+import { FIRST_START_TIMEOUT_MS } from "../util/lease-times.ts";
 import { isVisitor, type Leases } from "./replica-lease.ts";
 import { haveAllStopped, type WatchedLeases } from "./verdicts.ts";
 

@@ -6,7 +6,7 @@
 
 import { type Bucket, decodeRecord, type Entry, type RawRecord } from "@amqp/topology";
 import type { Log } from "../logger.ts";
-import { DEPARTURE_RETENTION_MS, EXPIRY_DELAY_MS, LEASE_TTL_MS } from "../ports/lease-times.ts";
+import { DEPARTURE_RETENTION_MS, EXPIRY_DELAY_MS, LEASE_TTL_MS } from "../util/lease-times.ts";
 import type { Silence } from "./questions.ts";
 import { formerIds } from "./replica-lease.ts";
 import type { Replicas } from "./replicas.ts";

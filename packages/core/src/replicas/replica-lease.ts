@@ -11,15 +11,15 @@ import { type Bucket, type Fleet, Lease, type ReplicaRecord, replicaKey, type To
 import type { NameRule } from "@amqp/translator";
 import { Lifetime, settledOr } from "@amqp/util";
 import type { Log } from "../logger.ts";
+import { SettingsMismatch } from "../ports/profile.ts";
+import { countsAsReplicated } from "../ports/queue-storage.ts";
 import {
   EXTENDED_LEASE_TTL_MS,
   LEASE_TTL_MS,
   LONGEST_LEASE_TTL_MS,
   MAX_HEAP_LEASE_TTL_MS,
   MAX_RETAKE_DELAY_MS,
-} from "../ports/lease-times.ts";
-import { SettingsMismatch } from "../ports/profile.ts";
-import { countsAsReplicated } from "../ports/queue-storage.ts";
+} from "../util/lease-times.ts";
 import { PauseWatch } from "../util/pause-watch.ts";
 
 /** Beside tens of thousands of queues, garbage collections stop the process for seconds, and a lapse costs it minutes. */

@@ -5,8 +5,8 @@
 import type { Owner, Queue, ReplicaRecord, Topology } from "@amqp/topology";
 import { settledOr, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
-import { DEPARTURE_RETENTION_MS, RETURN_TIMEOUT_MS, UNCERTAIN_DELIVERIES_MS } from "../ports/lease-times.ts";
 import { shownName } from "../ports/shown-name.ts";
+import { DEPARTURE_RETENTION_MS, RETURN_TIMEOUT_MS, UNCERTAIN_DELIVERIES_MS } from "../util/lease-times.ts";
 import { CallStamps } from "./late-calls.ts";
 import type { Answer, Details, Question, Uncertainty } from "./questions.ts";
 import { formerIds, isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";

@@ -2,7 +2,7 @@
  * Measures the time in which this process was in touch with the bucket, by the monotonic clock. The time stops by itself unless it is
  * confirmed again and again, so an outage, an election or a pause of the process does not count even if nothing reports it.
  */
-import { CONFIRMED_FOR_MS } from "../ports/lease-times.ts";
+import { CONFIRMED_FOR_MS } from "../util/lease-times.ts";
 
 const MAX_SPANS = 64;
 

@@ -2,7 +2,7 @@
 
 import type { Topology } from "@amqp/topology";
 import { sleep } from "@amqp/util";
-import { SILENT_PEER_TIMEOUT_MS } from "../ports/lease-times.ts";
+import { SILENT_PEER_TIMEOUT_MS } from "../util/lease-times.ts";
 import type { Replicas } from "./replicas.ts";
 
 /** Whether another gateway leaves a call unanswered, and renews its lease meanwhile. A dead gateway's lease only waits to expire. */

@@ -10,7 +10,7 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import { type Bucket, BucketSilent, Lease, type ReplicaRecord, type Topology } from "@amqp/topology";
 import { atMostUntil, Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
-import { PARENT_TIMEOUT_MS, TENANT_LEASE_TTL_MS } from "../ports/lease-times.ts";
+import { PARENT_TIMEOUT_MS, TENANT_LEASE_TTL_MS } from "../util/lease-times.ts";
 import { type HeldLease, type Leases, type ReplicaLease, renewedLeases } from "./replica-lease.ts";
 
 const SWEEP_INTERVAL_MS = 1_000;

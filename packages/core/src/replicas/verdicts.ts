@@ -7,8 +7,8 @@
  * A gateway in doubt loses its queues and deliveries to others, but may still return with its clients.
  */
 import type { Lifetime } from "@amqp/util";
-import { DEAD_AFTER_MS } from "../ports/lease-times.ts";
 import type { UseVerdicts, Verdict } from "../ports/verdict.ts";
+import { DEAD_AFTER_MS } from "../util/lease-times.ts";
 import type { LeaseWatch, Renewal } from "./lease-watch.ts";
 import type { Replicas } from "./replicas.ts";
 

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
-import { LEASE_TTL_MS } from "../ports/lease-times.ts";
+import { LEASE_TTL_MS } from "./lease-times.ts";
 
 const CHECK_INTERVAL_MS = 250;
 const MIN_LOGGED_MS = 1_000;

@@ -1,7 +1,7 @@
 // The relations between the times that depend on the lease.
 import { type Bucket, Lease } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
-import * as times from "../../src/ports/lease-times.ts";
+import * as times from "../../src/util/lease-times.ts";
 
 const { LEASE_TTL_MS, RENEWAL_INTERVAL_MS, CONFIRMED_FOR_MS, LONGEST_LEASE_TTL_MS, DEAD_AFTER_MS } = times;
 const expiry = (ttlMs: number) => ttlMs + times.EXPIRY_DELAY_MS;
