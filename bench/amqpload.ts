@@ -59,6 +59,7 @@ export class Amqpload {
     const said = JSON.parse(line) as Record<string, number> &
       Partial<Record<"confirm_us" | "deliver_us", Sample["delivery"]>>;
     const processes = Object.keys(said).filter((key) => /^pid\d$/.test(key));
+    // Cast: the load generator reports each process under its own key.
     const parts = processes.map((key) => said[key] as unknown as { cpu: number; rss0_kb: number; rss_kb: number });
     return {
       perSecond: said.per_s ?? 0,

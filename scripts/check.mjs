@@ -40,6 +40,7 @@ export async function check(env, ...groups) {
 export async function lint(pass) {
   await pass("biome", "pnpm", "exec", "biome", "check", "--error-on-warnings", ".");
   await pass("import rules", "node", "scripts/lint-imports.mjs", "apps", "packages", "bench", "e2e", "scripts");
+  await pass("casts in tests", "node", "scripts/lint-casts.mjs");
 }
 
 /** @param {Pass} pass */

@@ -4,7 +4,7 @@ import type { Gateway } from "./gateway.ts";
 export interface Reply {
   readonly status: number;
   readonly headers: Headers;
-  // biome-ignore lint/suspicious/noExplicitAny: it is what the test says it is
+  // biome-ignore lint/suspicious/noExplicitAny: each test knows the shape of its route's JSON
   readonly body: any;
 }
 
@@ -34,7 +34,7 @@ export class Http {
     return { status: response.status, headers: response.headers, body: text === "" ? undefined : JSON.parse(text) };
   }
 
-  // biome-ignore lint/suspicious/noExplicitAny: as above
+  // biome-ignore lint/suspicious/noExplicitAny: each test knows the shape of its route's JSON
   async get(path: string): Promise<any> {
     const { status, body } = await this.ask("GET", path);
     if (status !== 200) throw new Error(`${path}: ${status} ${JSON.stringify(body)}`);

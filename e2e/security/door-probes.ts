@@ -53,8 +53,8 @@ export function amqp10(to: Endpoint, { user, password }: Partial<Credentials>, o
 }
 
 export function webSocket10(to: Endpoint, credentials: Credentials): Promise<boolean> {
-  const dial = create_container().websocket_connect(WebSocket as never);
-  return amqp10(to, credentials, { connection_details: dial(`ws://${to.host}:${to.port}/`, ["amqp"] as never, {}) });
+  const dial = create_container().websocket_connect(WebSocket);
+  return amqp10(to, credentials, { connection_details: dial(`ws://${to.host}:${to.port}/`, ["amqp"], {}) });
 }
 
 /** Puts a token, if there is a key, and attaches a receiver to the queue `orders`. */

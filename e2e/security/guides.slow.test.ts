@@ -264,8 +264,10 @@ describe("OAuth 2", () => {
     ]);
     const gateway = await start(TOKENS + lines.join("\n"));
     const admitted: string[] = [];
+    // Cast: the last token names no key, on purpose.
+    const noKeyId = undefined as never;
     for (const audience of [...Object.keys(providers), "other", ["trusted", "fixed"]])
-      for (const signer of [served, fixed, { ...fixed, kid: undefined as never }])
+      for (const signer of [served, fixed, { ...fixed, kid: noKeyId }])
         if (await admits(gateway, await bearer(signer, audience))) admitted.push(`${audience} ${signer.kid}`);
     expect(admitted).toEqual(["trusted served", "fixed fixed", "fixed undefined"]);
     expect(await admits(gateway, "secret")).toBe(false);
@@ -292,6 +294,7 @@ describe("OAuth 2", () => {
   });
 
   const SECRET = "a secret of the issuer";
+  // Cast: a shared secret has no public key.
   const hmac = (secret: string): Signing => ({ kid: "k", alg: "HS256", key: createSecretKey(secret, "utf8") }) as never;
 
   /** Its tokens are signed with a secret in advanced.config. */

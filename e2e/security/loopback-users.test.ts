@@ -114,8 +114,8 @@ describe("a client that a reverse proxy on this machine names", () => {
     for (const [headers, isLocal] of NAMED) expect([headers, await isAdmitted(headers)]).toEqual([headers, isLocal]);
   };
   const overWebSocket = (port: number, login: object) => (headers: Record<string, string>) => {
-    const dial = rhea.create_container().websocket_connect(WebSocket as never);
-    const connection_details = dial(`ws://127.0.0.1:${port}/`, ["amqp"] as never, { headers });
+    const dial = rhea.create_container().websocket_connect(WebSocket);
+    const connection_details = dial(`ws://127.0.0.1:${port}/`, ["amqp"], { headers });
     return amqp10({ host: "127.0.0.1", port }, login, { connection_details });
   };
 

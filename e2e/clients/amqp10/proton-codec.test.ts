@@ -34,7 +34,7 @@ type Tree = readonly [type: string, content: string | readonly Tree[]];
 function tree(value: Value): Tree {
   const type = typeOf(value);
   const native = typeof value !== "object" || value === null || !("type" in value);
-  const it = (native ? { value } : value) as unknown as { value: never; descriptor: Value };
+  const it = (native ? { value } : value) as { value: never; descriptor: Value };
   const hex = (octets: Uint8Array) => Buffer.from(octets).toString("hex");
   switch (type) {
     case "described":

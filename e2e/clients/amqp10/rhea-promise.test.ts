@@ -8,7 +8,7 @@ it("awaits what it sends, receives it, and learns why a link is refused", async 
   const [channel, queue, { host, port }] = [await openChannel(), queueName(), target()];
   await channel.assertQueue(queue);
   const login = { host, port, username: "guest", password: "guest", reconnect: false } as const;
-  const connection = new Connection({ ...login, transport: "tcp" } as never);
+  const connection = new Connection({ ...login, transport: "tcp" });
   await connection.open();
   const sender = await connection.createAwaitableSender({ target: { address: `/queues/${queue}` } });
   expect(sender).toBeInstanceOf(AwaitableSender);

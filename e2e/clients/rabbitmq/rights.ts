@@ -104,6 +104,7 @@ export function rightsProgramOf(seed: number, length: number): readonly RightsSt
   });
   const call = (user: string, method: keyof ConfirmChannel, ...args: unknown[]): RightsStep =>
     classic(user, `${String(method)} ${JSON.stringify(args)}`, (channel) =>
+      // Cast: a table gives the method's name and arguments.
       Reflect.apply(channel[method] as () => Promise<unknown>, channel, args),
     );
   const publishing = (user: string): RightsStep => {

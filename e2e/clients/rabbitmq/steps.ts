@@ -51,6 +51,7 @@ export class Client {
   /** Resolves to the step's result, or to the reply code that closed one of its channels. */
   async run([name, ...args]: Step): Promise<unknown> {
     this.#code = undefined;
+    // Cast: a table gives the method's name and arguments.
     const result = await Reflect.apply(this[name], this, args).catch(
       (error: unknown) => this.#code ?? Promise.reject(error),
     );
@@ -61,6 +62,7 @@ export class Client {
   /** A method of amqplib's channel whose result is only success or an error. */
   async call(method: keyof Channel, ...args: unknown[]): Promise<void> {
     const channel = await this.#channel();
+    // Cast: a table gives the method's name and arguments.
     await Reflect.apply(channel[method] as () => unknown, channel, args);
   }
 
@@ -161,6 +163,7 @@ export class Client {
   async transact(messages: readonly Message[], queue: string, acks: boolean, commits: boolean): Promise<unknown> {
     const channel = this.#watch(await this.#connection.createChannel());
     const tx = (method: number) =>
+      // Cast: amqplib's types omit `rpc`.
       (channel as never as { rpc(...args: unknown[]): Promise<void> }).rpc(method, {}, method + 1);
     const returned: object[] = [];
     channel.on("return", (message) => returned.push(describe(message)));

@@ -19,6 +19,7 @@ describe.skipIf(withoutBrowser !== undefined)("diagrams", () => {
     const page = await browser.newPage();
     await page.addScriptTag({ path: library });
     const svg = await page.evaluate(async (text) => {
+      // Cast: a script in the page defines this global.
       const { mermaid } = globalThis as unknown as { mermaid: Mermaid };
       return (await mermaid.render("diagram", text)).svg;
     }, code);

@@ -27,7 +27,7 @@ it("deliveries that failed are counted, and not those that were released, whoeve
   const counts: unknown[] = [];
   const failed = { delivery_failed: true, undeliverable_here: false };
   for (const [place, how] of ["release", "release", "fail", "release", "fail", "detach", "accept"].entries()) {
-    const { receiver, deliveries, messages } = await openReceiver(connections[place % 2] as never, {
+    const { receiver, deliveries, messages } = await openReceiver(connections[place % 2] ?? expect.unreachable(), {
       source: "counted",
       ...ONE,
     });

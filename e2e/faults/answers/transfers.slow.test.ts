@@ -91,6 +91,7 @@ it("basic.get without acknowledgement keeps the message if the gateway closes th
   const got = channel.get("plain", { noAck: true });
   await until(() => tap.heldCount > 0);
   // A malformed frame.
+  // Cast: amqplib's types omit the socket.
   (channel.connection as unknown as { stream: Socket }).stream.write(Buffer.alloc(8, 0));
   await expect(got).rejects.toThrow();
   tap.release();

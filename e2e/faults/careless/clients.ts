@@ -47,6 +47,7 @@ export async function amqp091(
   const connection = (await connect(url)).on("error", () => undefined);
   const open = async () => (await connection.createConfirmChannel()).on("error", () => undefined);
   const channel = await open();
+  // Cast: amqplib's types omit the socket.
   const { stream } = connection.connection as unknown as { readonly stream: Socket };
   return {
     leave: () => void stream.destroy(),

@@ -163,6 +163,7 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
   });
   await channel.assertQueue(stream, { arguments: { "x-queue-type": "stream" } });
   const transactional = await connection.createChannel();
+  // Cast: amqplib's types omit `rpc`.
   const call = (id: number) => (transactional as unknown as Rpc).rpc(id, {}, id + 1);
   await call(TX_SELECT);
   const connection10 = rhea.create_container().connect({ host: "127.0.0.1", port, reconnect: false });

@@ -264,6 +264,7 @@ it.each(["_Q_", "_DELAY"])("a running gateway notices that the stream AMQP%s has
   await delay(1);
   const older = site.snapshot();
   await delay(2);
+  // Cast: amqplib's types omit the connection's events.
   const closed = once(channel.connection as unknown as NodeJS.EventEmitter, "close");
   const name = readdirSync(site.streamFile("")).find((each) => each.includes(kind)) ?? "";
   await site.restart(() => {

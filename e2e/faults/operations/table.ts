@@ -319,6 +319,7 @@ function definition(
       each.http("PUT", path(each.name), (typeof bodies === "function" ? bodies(each.name) : bodies)[index]);
   const read = async (each: Clients) => {
     const found = await each.get(path(each.name));
+    // Cast: each caller knows the shape of its own JSON.
     return found === undefined ? "missing" : value(found as never);
   };
   const common = { read, later: put(1), kept: /^later$/ };

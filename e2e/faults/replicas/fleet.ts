@@ -61,6 +61,7 @@ export class Fleet {
   /** As a client that crashes. */
   drop(connection: ChannelModel): void {
     this.#connections.delete(connection);
+    // Cast: amqplib's types omit the socket.
     (connection.connection as unknown as { readonly stream: Socket }).stream.resetAndDestroy();
   }
 }

@@ -70,8 +70,8 @@ it.each(["TCP", "WebSocket"])(
   "what a client of AMQP 1.0 accepts before the close is done: over %s",
   async (transport) => {
     const { stopped, rest } = await pair();
-    const dial = create_container().websocket_connect(WebSocket as never);
-    const details = dial(`ws://127.0.0.1:${stopped.port}`, ["amqp"] as never, {});
+    const dial = create_container().websocket_connect(WebSocket);
+    const details = dial(`ws://127.0.0.1:${stopped.port}`, ["amqp"], {});
     const connection = await connectTo(stopped.port, transport === "TCP" ? {} : { connection_details: details });
     const receiving = { source: "/queues/work", autoaccept: false, credit_window: 0 };
     const { receiver, deliveries } = await openReceiver(connection, receiving);

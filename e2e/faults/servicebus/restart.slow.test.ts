@@ -38,7 +38,7 @@ it("keeps messages, deferred and scheduled ones, through a crash", async () => {
   const { port } = await startGateway({ env, dataDir });
   const again = connect(connectionString(port));
   const deleting = again.createReceiver("orders", { receiveMode: "receiveAndDelete" });
-  const [found] = await deleting.receiveDeferredMessages(deferred.sequenceNumber as never);
+  const [found] = await deleting.receiveDeferredMessages(deferred.sequenceNumber ?? expect.unreachable());
   expect(found?.body).toBe("deferred");
   const bodies: unknown[] = [];
   while (bodies.length < 3) bodies.push(...(await deleting.receiveMessages(3)).map(({ body }) => body));

@@ -22,6 +22,7 @@ interface CloseError extends Error {
 
 /** Does something that the broker must refuse; resolves with how it did. */
 export async function refusalOf(channel: Channel, action: (channel: Channel) => unknown): Promise<Refusal> {
+  // Cast: amqplib's types omit the connection's events.
   const connection = channel.connection as unknown as EventEmitter;
   const refused = new Promise<Refusal>((resolve, reject) => {
     channel.once("error", (error: CloseError) => resolve(toRefusal("channel", error)));

@@ -26,6 +26,7 @@ export async function connect(): Promise<ChannelModel> {
 /** Drops the connection's socket without a word, as a crashed client does. */
 export function dropSocket(connection: ChannelModel): void {
   connections.delete(connection);
+  // Cast: amqplib's types omit the socket.
   (connection.connection as unknown as { readonly stream: Socket }).stream.resetAndDestroy();
 }
 

@@ -79,6 +79,7 @@ export async function openReceiver(connection: Connection, options: object | str
 async function opened(link: Sender | Receiver, role: "sender" | "receiver"): Promise<void> {
   const closed = new Promise((resolve) => link.once(`${role}_close`, resolve)); // it may come in the same turn
   await once(link, `${role}_open`);
+  // Cast: rhea's types omit the attach frame.
   const { remote } = link as unknown as { readonly remote: { readonly attach: Record<string, { value?: unknown }> } };
   if (remote.attach[role === "sender" ? "target" : "source"]?.value !== null) return;
   await closed;

@@ -13,11 +13,11 @@ export async function openManagement(
   connection: Connection,
 ): Promise<(...request: Parameters<typeof requestOf>) => Promise<Response>> {
   const pair = { name: "management-link-pair", properties: { paired: true } };
-  const sender = connection.open_sender({ ...pair, target: "/management", snd_settle_mode: 1 } as never);
+  const sender = connection.open_sender({ ...pair, target: "/management", snd_settle_mode: 1 });
   // rhea takes links of one name in one session for one link.
   const session = connection.create_session();
   session.begin();
-  const receiver = session.open_receiver({ ...pair, source: "/management" } as never);
+  const receiver = session.open_receiver({ ...pair, source: "/management" });
   await Promise.all([once(sender, "sendable"), once(receiver, "receiver_open")]);
   return async (method, path, body) => {
     const request = requestOf(method, path, body);

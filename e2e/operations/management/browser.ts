@@ -82,6 +82,7 @@ export async function faultsOf(page: Page): Promise<readonly string[]> {
   if (await page.evaluate(() => !("axe" in globalThis))) await page.evaluate(axe.source);
   // To describe and transfer every element that passes takes longer than the rules do.
   const violations = await page.evaluate(async () => {
+    // Cast: a script in the page defines this global.
     const results = await (globalThis as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"] });
     return results.violations;
   });

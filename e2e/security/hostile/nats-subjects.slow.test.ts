@@ -104,6 +104,7 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
       block: fc.option(headerBlocks, { freq: 2 }),
     });
     for (const { to, payload, reply, block } of fc.sample(messages, MESSAGES_PER_SUBSCRIPTION)) {
+      // Cast: the client cannot encode malformed headers.
       const headers = block === null ? {} : { headers: { encode: () => Buffer.from(block) } as unknown as MsgHdrs };
       sender.publish(to, payload, { ...headers, ...(reply && { reply }) });
     }

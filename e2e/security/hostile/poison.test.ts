@@ -64,6 +64,7 @@ describe("a dead letter is sent", () => {
     const sender = await openSender(await connectTo(gateway.port), `/queues/${queue}`);
     const octets = Buffer.from(`${section}005375a00178`, "hex");
     const accepted = once(sender, "accepted");
+    // Cast: rhea sends raw bytes if a format is given.
     sender.send(octets as unknown as Message, undefined, 0);
     await accepted;
     expect((await rejected(queue, letters)).body.toString()).toBe("x");

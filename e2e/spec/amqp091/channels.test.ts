@@ -25,6 +25,7 @@ describe("a connection", () => {
 
   it("advertises its capabilities", async () => {
     const { connection } = await connect();
+    // Cast: amqplib types all server properties as strings.
     const { capabilities } = connection.serverProperties as unknown as {
       capabilities: Partial<Record<string, boolean>>;
     };
@@ -58,7 +59,7 @@ describe("a channel", () => {
     const connection = await connect();
     for (let i = 0; i < 20; i++) {
       const channel = await openChannel(connection);
-      expect((channel as unknown as { ch: number }).ch).toBe(1);
+      expect(channel).toHaveProperty("ch", 1);
       await channel.close();
     }
   });
@@ -79,7 +80,7 @@ describe("a channel", () => {
     expect(refusal.scope).toBe("channel");
     await newQueue(other);
     const reused = await openChannel(connection);
-    expect((reused as unknown as { ch: number }).ch).toBe(1);
+    expect(reused).toHaveProperty("ch", 1);
     await newQueue(reused);
   });
 

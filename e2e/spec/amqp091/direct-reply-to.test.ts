@@ -74,6 +74,7 @@ describe("direct reply-to", () => {
       request = await server.get(queue, { noAck: true });
       return request !== false;
     });
+    // Cast: the compiler does not see the assignment in the callback.
     const { replyTo = "" } = (request as unknown as ConsumeMessage).properties as { replyTo?: string };
     expect(await server.checkQueue(replyTo)).toMatchObject({ messageCount: 0, consumerCount: 1 });
     server.sendToQueue(replyTo, Buffer.from("first"));

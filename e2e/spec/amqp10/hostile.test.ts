@@ -158,6 +158,7 @@ async function openPair(): Promise<{ readonly sender: Sender; readonly messages:
   const connection = await connectTo(gateway.port);
   const session = connection.create_session();
   session.begin();
+  // Cast: a session opens links as a connection does.
   const { messages } = await openReceiver(session as unknown as typeof connection, {
     name: "pair",
     source: "/management",
@@ -188,6 +189,7 @@ it("requests to /management wait until their responses are read", async () => {
   const connection = await connectTo(gateway.port);
   const session = connection.create_session(); // rhea takes links of one name in one session for one link
   session.begin();
+  // Cast: a session opens links as a connection does.
   const { receiver, messages } = await openReceiver(session as unknown as typeof connection, {
     name: "pair",
     source: "/management",

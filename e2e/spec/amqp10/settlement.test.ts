@@ -103,6 +103,7 @@ describe("an outcome", () => {
     const connection = await connect10();
     const { deliveries } = await openReceiver(connection, { source: queue, ...ALL });
     await until(() => deliveries.length === 1);
+    // Cast: rhea's types omit the socket.
     (connection as unknown as { readonly socket: { destroy(): void } }).socket.destroy();
     const { messages } = await openReceiver(await connect10(), queue);
     await until(() => messages.length === 1);
@@ -171,7 +172,7 @@ describe("credit", () => {
       receiver.add_credit(credit);
       await drained;
       expect(texts.length).toBe(expected);
-      expect((receiver as unknown as { readonly credit: number }).credit).toBe(0);
+      expect(receiver).toHaveProperty("credit", 0);
     }
   });
 });

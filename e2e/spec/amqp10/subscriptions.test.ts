@@ -71,6 +71,7 @@ async function unsubscribe(connection: Connection, name: string, capabilities: r
   const opening = openReceiver(connection, { name, desired_capabilities: capabilities, credit_window: 0 });
   const receiver = connection.find_receiver((link: { readonly name: string }) => link.name === name);
   // rhea writes the attach at the end of this turn.
+  // Cast: rhea's types omit the attach frame.
   Object.assign((receiver as unknown as { local: { attach: object } }).local.attach, { source: null });
   const opened = await opening;
   await close(opened);
@@ -143,7 +144,7 @@ describe("a subscription whose expiry-policy is", () => {
       const connection = await connect(1);
       const source = { address: "news", expiry_policy, capabilities };
       const first = await openReceiver(connection, { name: "s", source });
-      expect((first.receiver as unknown as { source: object }).source).toMatchObject({ expiry_policy });
+      expect(first.receiver.source).toMatchObject({ expiry_policy });
       await detach(first);
       await say("meanwhile");
       const session = expiry_policy === "session-end" ? connection : connection.create_session();
@@ -164,7 +165,7 @@ describe("a subscription whose expiry-policy is", () => {
 describe("a durable subscription", () => {
   it("keeps messages while its client is away, on any gateway, until it is closed", async () => {
     const first = await subscribe(await connect(0), "sub", DURABLE);
-    const { source } = first.receiver as unknown as { readonly source: object };
+    const { source } = first.receiver;
     expect(source).toMatchObject({ expiry_policy: "never", capabilities: ["topic"], distribution_mode: "copy" });
     await detach(first);
     await say("while away");
@@ -266,7 +267,7 @@ describe("a selector", () => {
     const connection = await connect(1);
     const source = { address: "news", capabilities: ["topic"], filter: filters.selector("number > 95") };
     const { receiver, texts } = await openReceiver(connection, { name: "s", source, credit_window: 0 });
-    expect((receiver as unknown as { source: { filter: object } }).source.filter).toHaveProperty("jms-selector");
+    expect(receiver.source.filter).toHaveProperty("jms-selector");
     await select(Array.from({ length: 100 }, (_, n) => `${n}`));
     receiver.add_credit(2);
     await expect.poll(() => texts).toEqual(["96", "97"]);

@@ -221,6 +221,7 @@ it("removes line breaks from names, and refuses a settled tag and a recovery in 
   channel.nack(message, true);
   await expect.poll(() => channel.codes).toEqual([406]);
   // amqplib's recover() always requeues.
+  // Cast: amqplib's types omit `rpc`.
   const raw = (await open()) as unknown as { rpc(method: number, fields: object, reply: number): Promise<unknown> };
   await expect(raw.rpc((60 << 16) | 110, { requeue: false }, (60 << 16) | 111)).rejects.toThrow(/540.*requeue=false/);
 });

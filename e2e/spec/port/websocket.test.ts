@@ -37,8 +37,8 @@ it("carries AMQP 0-9-1", async () => {
 });
 
 it.each(["amqp", "AMQPWSB10"])("carries AMQP 1.0 as %s", async (subprotocol) => {
-  const dial = create_container().websocket_connect(WebSocketOfNode as never);
-  const details = dial(`ws://127.0.0.1:${gateway.port}/$servicebus/websocket`, [subprotocol] as never, {});
+  const dial = create_container().websocket_connect(WebSocketOfNode);
+  const details = dial(`ws://127.0.0.1:${gateway.port}/$servicebus/websocket`, [subprotocol], {});
   const connection = await connectTo(gateway.port, { connection_details: details });
   const received = await openReceiver(connection, { source: { address: "/queues/none" } }).catch((error) => error);
   expect(String(received.condition ?? received)).toContain("not-found");
@@ -48,9 +48,10 @@ it.each(["amqp", "AMQPWSB10"])("carries AMQP 1.0 as %s", async (subprotocol) => 
 
 it("accepts the links that an AMQP 1.0 client attaches together with its open", async () => {
   const container = create_container();
-  const dial = container.websocket_connect(WebSocketOfNode as never);
-  const details = dial(`ws://127.0.0.1:${gateway.port}/`, ["amqp"] as never, {});
+  const dial = container.websocket_connect(WebSocketOfNode);
+  const details = dial(`ws://127.0.0.1:${gateway.port}/`, ["amqp"], {});
   const login = { username: "guest", password: "guest", reconnect: false };
+  // Cast: rhea's option types reject its own WebSocket details.
   const connection = container.connect({ ...login, connection_details: details } as never);
   const senders = Array.from({ length: 500 }, () => connection.open_sender("/exchanges/amq.direct/key"));
   await new Promise((resolve, reject) => {
@@ -72,7 +73,7 @@ it.skipIf(missingOpenssl() !== undefined)("carries Azure's SDK", async () => {
   const login = "SharedAccessKeyName=RootManageSharedAccessKey;SharedAccessKey=SAS_KEY_VALUE";
   const client = connect(`Endpoint=sb://localhost:${port};${login}`, {
     webSocketOptions: {
-      webSocket: WebSocketOfNode as never,
+      webSocket: WebSocketOfNode,
       webSocketConstructorOptions: { ca: readFileSync(authority.ca) },
     },
   });

@@ -22,12 +22,12 @@ async function declare(channel: ConfirmChannel, options: Options.AssertQueue): P
 
 /** The next message, which may take its time. */
 async function next(channel: ConfirmChannel, queue: string, noAck = true): Promise<Message> {
-  let message: Message | false = false;
+  let message = false as Message | false;
   await until(async () => {
     message = await channel.get(queue, { noAck });
     return message !== false;
   });
-  return message as unknown as Message;
+  return message as Message;
 }
 
 const headersOf = (message: Message) => message.properties.headers as Record<string, unknown>;
@@ -189,18 +189,18 @@ describe("a dead letter", () => {
     channel.sendToQueue(work, Buffer.from("x"), { expiration: "60000", CC: ["copy"] });
     const first = { queue: work, reason: "rejected", "original-expiration": "60000", "routing-keys": [work, "copy"] };
     for (let count = 0; count < 3; count++) {
-      let message: Message | false = false;
+      let message = false as Message | false;
       await until(async () => {
         message = await channel.get(work);
         return message !== false;
       });
-      const deaths = headersOf(message as unknown as Message)["x-death"];
+      const deaths = headersOf(message as Message)["x-death"];
       if (count > 0)
         expect(deaths).toMatchObject([
           { queue: wait, count },
           { ...first, count },
         ]);
-      channel.nack(message as unknown as Message, false, false);
+      channel.nack(message as Message, false, false);
     }
   });
 

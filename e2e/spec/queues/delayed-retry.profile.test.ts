@@ -108,7 +108,7 @@ it("a policy sets the delay on every gateway, and its maximum limits it", async 
   });
   const [one, other] = (await Promise.all(
     [first, second].map(async ({ port }) => await channelOf(await login(port, { user: "guest", password: "guest" }))),
-  )) as unknown as [ConfirmChannel, ConfirmChannel];
+  )) as unknown as [ConfirmChannel, ConfirmChannel]; // Cast: the list has one channel for each of two gateways.
   const put = async (definition: object): Promise<number> =>
     (await new Http(managementUrl(second)).ask("PUT", "policies/%2F/retry", { pattern: "^jobs$", definition })).status;
   await one.assertQueue("jobs", { arguments: { "x-queue-type": "quorum", "x-delayed-retry-max": 300 } });

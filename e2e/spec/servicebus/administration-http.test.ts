@@ -31,6 +31,7 @@ beforeAll(async () => {
   // This one insists on TLS.
   const ca = readFileSync(authority.ca, "utf8");
   const before = new Before(connectionString(port).replace("127.0.0.1", "localhost"), { tlsOptions: { ca } } as object);
+  // Cast: the two SDK versions declare separate classes.
   clients.push(["7.9", before as unknown as ServiceBusAdministrationClient]);
 });
 

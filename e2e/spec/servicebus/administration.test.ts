@@ -189,6 +189,7 @@ describe("a change", () => {
   });
 
   it("stays after a restart, beside the file and until the file changes", async () => {
+    // Cast: the entries are raw JSON, which the gateway validates.
     const start = (...queues: readonly object[]): Promise<Replica> => openReplica(nats.url, queues as never);
     await (await start({ Name: "filed" }, { Name: "refiled" })).close();
     await administration.create("queue", "own", {});

@@ -85,6 +85,7 @@ it("keeps the parameters of rules with their types, and the action of a default 
     "recent",
     {
       sqlExpression: "sys.EnqueuedTimeUtc > @since AND size / @half = 4 AND region = @region",
+      // Cast: the SDK's types omit dates.
       sqlParameters: { "@since": new Date(0) as never, "@half": 2, "@region": "eu" },
     },
     { sqlExpression: "SET n = @n", sqlParameters: { "@n": 2.5 } },

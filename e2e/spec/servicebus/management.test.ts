@@ -157,7 +157,7 @@ describe("$management", () => {
 
   it("answers an unknown operation with 501, and names the missing field of others", async () => {
     const options = { host: "127.0.0.1", port, username: "RootManageSharedAccessKey", reconnect: false };
-    const connection = new Connection({ ...options, transport: "tcp" } as never);
+    const connection = new Connection({ ...options, transport: "tcp" });
     await connection.open();
     const answers: RheaMessage[] = [];
     const onMessage = ({ message }: { message?: RheaMessage | undefined }): void => {

@@ -169,14 +169,16 @@ describe("a queue with sessions", () => {
     stranger.destroy();
 
     expect(await session.getSessionState()).toBe("the holder's");
-    expect(await session.receiveDeferredMessages(message?.sequenceNumber as never)).toMatchObject([{ body: 1 }]);
+    expect(await session.receiveDeferredMessages(message?.sequenceNumber ?? expect.unreachable())).toMatchObject([
+      { body: 1 },
+    ]);
   });
 
   it("has a deferred message locked with the session, for as long as that is held", async () => {
     await send("deferred", [["a", 1]]);
     const first = await client.acceptSession("deferred", "a");
     const [message] = await receive(first, 1);
-    const number = message?.sequenceNumber as never;
+    const number = message?.sequenceNumber ?? expect.unreachable();
     await first.deferMessage(message as ServiceBusReceivedMessage);
     expect(await first.receiveDeferredMessages(number)).toMatchObject([{ body: 1 }]);
     await first.close();
@@ -198,7 +200,7 @@ describe("a queue with sessions", () => {
       deadLetterReason: "why",
       deadLetterErrorDescription: "because",
     });
-    const [found] = await session.receiveDeferredMessages(deferred?.sequenceNumber as never);
+    const [found] = await session.receiveDeferredMessages(deferred?.sequenceNumber ?? expect.unreachable());
     await session.completeMessage(found as ServiceBusReceivedMessage);
     const [letter] = await client.createReceiver("dead", { subQueueType: "deadLetter" }).receiveMessages(1, WAIT);
     expect(letter).toMatchObject({ body: "dead", sessionId: "a", deadLetterReason: "why" });

@@ -175,6 +175,7 @@ describe("a topic", () => {
     }
     const endless = { applicationProperties: { endless: Number.POSITIVE_INFINITY } };
     await expect(manager.createRule("endless", endless)).rejects.toThrow("endless is Infinity");
+    // Cast: the input is invalid on purpose.
     await expect(manager.createRule("label", { subject: 5 as never })).rejects.toThrow("label is not a string");
     const listed: string[] = [];
     const administration = new ServiceBusAdministrationClient(connectionString(port));

@@ -198,8 +198,9 @@ function putRule(topic: string, type: string, text: string): Promise<Response> {
 /** The value in the subscription's only rule, as the rule manager lists it. */
 async function listed(topic: string): Promise<string> {
   const { rules } = await manage(client, `${topic}/Subscriptions/s`, "enumerate-rules", { skip: 0, top: 1 });
+  // Cast: the answer's layout is known only at run time.
   const [{ value: entry }] = rules as unknown as [{ value: Entries }];
-  const [filter] = (lookup(entry, "rule-description") as Described).value as unknown as [Described];
+  const [filter] = (lookup(entry, "rule-description") as Described).value as [Described];
   const { value: properties } = (filter.value as readonly Value[]).at(-1) as { value: Entries };
   return hexOf(lookup(properties, "x") ?? null);
 }

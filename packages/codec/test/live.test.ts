@@ -31,6 +31,7 @@ it("decodes pushed chunks", () => {
 
 it("reports another protocol once, and refuses text", () => {
   const decoder = new TraceDecoder({ maxFrameSize: 4096 });
+  // Cast: the input is invalid on purpose.
   expect(() => decoder.push("AMQP" as never)).toThrow("set no encoding");
   expect(decoder.push(Buffer.from("GET / HTTP/1.1"))).toMatchObject([{ kind: "malformed" }]);
   expect([...decoder.push(BYTES), ...decoder.end()]).toEqual([]);

@@ -58,6 +58,7 @@ describe("the tables are the specification", () => {
           ...(content && { content }),
           fields: fields(rows),
         };
+        // Cast: the row is built from the specification.
         expected[`${name}.${method}`] = row as unknown as MethodSpec;
       }
     }

@@ -218,6 +218,7 @@ describe("plain objects", () => {
     expect(() => fromPlain({ a: 2n ** 63n })).toThrow(CodecError);
     expect(() => fromPlain({ a: new Date(-1000) })).toThrow(CodecError);
     expect(() => fromPlain({ a: new Date(Number.NaN) })).toThrow(CodecError);
+    // Cast: the input is invalid on purpose.
     expect(() => fromPlain({ a: (() => 1) as unknown as string })).toThrow(CodecError);
     const loop: { self?: PlainTable } & PlainTable = {};
     loop.self = loop;

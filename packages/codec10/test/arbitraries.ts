@@ -242,7 +242,7 @@ export function composite<N extends CompositeName>(name: N): fc.Arbitrary<Input<
     model[field] = contents(type);
     if (absent === "required") requiredKeys.push(field);
   }
-  return fc.record(model, { requiredKeys }) as unknown as fc.Arbitrary<Input<N>>;
+  return fc.record(model, { requiredKeys }) as fc.Arbitrary<Input<N>>;
 }
 
 /** The names of all composite types. */

@@ -175,8 +175,8 @@ describe.each(NAMES)("%s", (name) => {
       if (absent !== "required") continue;
       fc.assert(
         fc.property(composite(name), (input) => {
-          const { [field as never]: _, ...rest } = input as Record<string, unknown>;
-          expect(() => encodeFrame(0, rest as unknown as PerformativeInput)).toThrow(`${name} without`);
+          const { [field]: _, ...rest } = input as Record<string, unknown>;
+          expect(() => encodeFrame(0, rest as PerformativeInput)).toThrow(`${name} without`);
           const code = DESCRIBED[name].code;
           const list = Buffer.concat([
             hex("0053"),

@@ -140,6 +140,7 @@ describe("laws", () => {
         ) as PrimitiveName;
         const values = items.map(({ value }) => value);
         const contents = values.map((value) => (typeOf(value) in PRIMITIVES && isTyped(value) ? value.value : value));
+        // Cast: the type of the contents depends on the row.
         const array = decodeValue(encodeValue(arrayOf(type, contents as never[]))) as Typed<"array">;
         expect(elements(array.value)).toEqual(values);
       }),
@@ -157,6 +158,7 @@ test("arrays of lists, maps, arrays and long texts", () => {
   const inner = arrayOf("string", ["a", long]);
   expect(elements(arrayOf("array", [inner.value]).value)).toEqual([inner]);
   expect(elements(inner.value)).toEqual(["a", long]);
+  // Cast: the input is invalid on purpose.
   expect(() => arrayOf("string", [5 as unknown as string])).toThrow(CodecError);
 });
 

@@ -45,6 +45,7 @@ describe("the lease check", () => {
 
   it("is followed by the octets of the write, before anything else runs", async () => {
     const connection = await server.connect();
+    // Cast: the NATS client keeps its socket private.
     const { socket } = (connection as unknown as { protocol: { transport: { socket: Sent } } }).protocol.transport;
     const left: number[] = [];
     const leaseCheck = (): void => {

@@ -21,6 +21,7 @@ async function ctl(line: string): Promise<unknown> {
 
 /** Runs the whole program in this process, and returns its errors and its exit code. The query makes Node.js evaluate it again. */
 async function runProgram(line: string): Promise<[errors: string, exitCode: unknown]> {
+  // Cast: the real function never returns.
   const exit = vi.spyOn(process, "exit").mockReturnValue(undefined as never);
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const spies = [

@@ -134,6 +134,7 @@ async function openServiceBus(access: Access): Promise<Session> {
   const retryOptions = { maxRetries: 0, retryDelayInMs: 100, timeoutInMs: 60_000 };
   const client = new ServiceBusClient(connectionString(access, APP_KEY), { retryOptions });
   // The SDK does not report a lost connection to a send in flight, which would wait for its timeout.
+  // Cast: the SDK keeps its connection private.
   const { connection } = (client as unknown as { _connectionContext: { connection: EventEmitter } })._connectionContext;
   connection.on("disconnected", fail).on("connection_close", fail);
   const sender = client.createSender(ENTITY);

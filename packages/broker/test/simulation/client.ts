@@ -57,6 +57,7 @@ export class Client {
     this.#client = this.#host.openClient({
       traffic: new Traffic(),
       close: () => void this.lose(),
+      // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
     } as unknown as DescribedConnection);
     gateway.connections.add(this);
   }

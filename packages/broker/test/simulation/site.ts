@@ -98,6 +98,7 @@ export class Gateway {
       budgets: newBudgets(),
       sorter: new Sorter(jetstream, log),
       headerScan: new HeaderScan(jetstream),
+      // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
       log,
       lost: (error) => violate(`the topology is lost: ${error.message}`),
@@ -117,6 +118,7 @@ export class Gateway {
         virtualHost: whole,
         rpc: () => rpcOf(nats, link),
         replies: () => replies,
+        // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
       } as unknown as Storage;
       const shared = {
         leases: tenantLeases.within(namespace.keyPrefix),

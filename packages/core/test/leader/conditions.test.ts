@@ -1,8 +1,9 @@
 // The leader deletes a queue or a consumer only on proof, and flags the messages that a restored consumer repeats.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Queue } from "@amqp/topology";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
+import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { Cleanup } from "../../src/leader/cleanup.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
@@ -70,7 +71,7 @@ describe("the broker's deletion of a queue", () => {
   const owned = { exclusive: { connection: "owner", replica: "" } };
   const consumed = { autoDelete: true, consumed: true };
 
-  it.for<[string, boolean, object, (queues: Queues) => Promise<void>]>([
+  it.for<[string, boolean, Parts<Queue>, (queues: Queues) => Promise<void>]>([
     ["its owner has left", true, owned, (queues) => queues.deleteOwned("owner", ["q"])],
     ["a former owner of its name has left", false, owned, (queues) => queues.deleteOwned("former", ["q"])],
     ["it has expired", true, {}, (queues) => queues.expire(fake(QUEUE), () => PROOF)],

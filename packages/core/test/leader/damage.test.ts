@@ -2,7 +2,7 @@
 
 import type { Queue } from "@amqp/topology";
 import { assert, describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
+import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { ConsumerRestorer, flagRedelivered, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
 import { MAX_PLACEMENTS } from "../../src/leader/memory-consumers.ts";
 import { Repair } from "../../src/leader/repair.ts";
@@ -15,7 +15,7 @@ const FLEET = { revision: 1, suspect: undefined, unbounded: undefined, handovers
 const server = { name: "a", id: "run" };
 
 describe("the repair", () => {
-  function stage(fields: object, change: object | null, stored: readonly number[] = []) {
+  function stage(fields: Parts<Queue>, change: Parts<ConsumerState> | null, stored: readonly number[] = []) {
     const context = leaderWith(stored, fields);
     const state =
       change === null
@@ -46,7 +46,7 @@ describe("the repair", () => {
     };
   }
 
-  it.for<[object, object | null, number[], string[]]>([
+  it.for<[Parts<Queue>, Parts<ConsumerState> | null, number[], string[]]>([
     [{}, {}, [5], []],
     [{}, null, [], [MISSING]],
     [{ type: "stream" }, null, [], []],
@@ -70,7 +70,7 @@ describe("the repair", () => {
     }
   });
 
-  it.for<[object, object | null, number]>([
+  it.for<[Parts<Queue>, Parts<ConsumerState> | null, number]>([
     [{ epoch: "e" }, null, 1],
     [{ epoch: "e", reader: "e" }, null, 0],
     [{ epoch: "e", state: "deleting" }, null, 0],
@@ -106,7 +106,7 @@ describe("the repair", () => {
     expect(damages).toEqual([LOST_FILTER]);
   });
 
-  it.for<[object, object, number[], boolean]>([
+  it.for<[Parts<Queue>, object, number[], boolean]>([
     [{}, {}, [1], true],
     [{}, {}, [], false],
     [{}, SOUND, [1], false],
@@ -124,7 +124,7 @@ describe("the repair", () => {
     },
   );
 
-  it.for<[object, object | null, number]>([
+  it.for<[Parts<Queue>, Parts<ConsumerState> | null, number]>([
     [{}, {}, 1],
     [{}, null, 0],
     [{ isConverting: true }, null, 1],
@@ -175,7 +175,7 @@ describe("the repair", () => {
 });
 
 describe("the restorer", () => {
-  function stage(fields: object, replicas: object = {}) {
+  function stage(fields: Parts<Queue>, replicas: object = {}) {
     const context = leaderWith([], { epoch: "e", suspect: 0, ...fields });
     extend(context, "replicas", { wantCheckpoints: true, ...replicas });
     const create = vi.fn(async (_: object, made: object) => ({ made, server: undefined }));
@@ -190,7 +190,7 @@ describe("the restorer", () => {
     };
   }
 
-  it.for<[object, object, number]>([
+  it.for<[Parts<Queue>, object, number]>([
     [{}, {}, 0],
     [{ isConverting: true }, {}, 20],
     [{}, { wantCheckpoints: undefined }, 20],

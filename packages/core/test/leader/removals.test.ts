@@ -1,8 +1,9 @@
 // The writes to records that remove messages from a queue: skips, exclusions and shortened bindings.
 
 import { natsNow } from "@amqp/jetstream/util";
+import type { Queue } from "@amqp/topology";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
+import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { canExclude, exclude, recordSettled } from "../../src/leader/exclusion.ts";
 import { Rebinds } from "../../src/leader/rebinds.ts";
 import { BacklogSkip } from "../../src/leader/skip.ts";
@@ -10,7 +11,7 @@ import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 import { extend, leaderWith } from "./context.ts";
 
 /** Returns a leader whose queue has so many bindings that its messages are counted by a scan. */
-function scanning(stored: readonly number[], fields: object = {}) {
+function scanning(stored: readonly number[], fields: Parts<Queue> = {}) {
   const context = leaderWith(stored, fields);
   extend(context, "topology", { bindingsOf: () => new Array<object>(1e6), filters: () => ["own"], holds: () => true });
   const list = vi.fn(async (_: unknown, above: number) =>

@@ -52,6 +52,7 @@ it.each(CHANGES)("%s that waits for NATS is not made when it may not be any more
 
 it.each(CHANGES)("%s leaves in the turn in which it was permitted, before anything else runs", async (_, change) => {
   const js = await start();
+  // Cast: the NATS client keeps its socket private.
   const { socket } = (opened.delivering as unknown as { protocol: { transport: { socket: Sent } } }).protocol.transport;
   let written = 0;
   await change(js, () => {

@@ -10,6 +10,7 @@ it.for([false, true])(
     const server = await startNats();
     onTestFinished(() => server.stop());
     const connection = ignoreLateErrors(await server.connect());
+    // Cast: the NATS client keeps its socket private.
     const { protocol } = connection as unknown as { protocol: { transport: { socket: Socket }; flushPending(): void } };
     if (isReconnected) {
       void setImmediate().then(() => connection.reconnect());

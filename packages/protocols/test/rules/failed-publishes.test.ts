@@ -2,10 +2,10 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
-import type { CommitOutcome, Delivery } from "@amqp/core/ports";
+import type { CommitOutcome, Delivery, VirtualHost } from "@amqp/core/ports";
 import { refuse } from "@amqp/core/ports";
 import { describe, expect, it, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
+import { fake, type Parts, real } from "../../../../e2e/harness/fake.ts";
 import { Confirms } from "../../src/amqp10/links/confirms.ts";
 import { Consumer } from "../../src/amqp10/links/consumer.ts";
 import { Publisher } from "../../src/amqp10/links/publisher.ts";
@@ -139,7 +139,7 @@ it.for([
 });
 
 describe("management", () => {
-  const manage = (host: object) =>
+  const manage = (host: Parts<VirtualHost>) =>
     new Management(fake(host), undefined, fake({ signal: undefined, traffic: undefined, countPublish: undefined }));
 
   it.for(["unknown", "refused", "full"] as const)("fails a publish that is answered %s", async (outcome) => {
@@ -247,7 +247,7 @@ it("an AMQP 1.0 transfer is released if the topology cannot be read", async () =
 });
 
 describe("an AMQP 1.0 delivery", () => {
-  function consumerOn(virtualHost: object) {
+  function consumerOn(virtualHost: Parts<VirtualHost>) {
     const link = {
       session: { channel: 0 },
       presettled: true,

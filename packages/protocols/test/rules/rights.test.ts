@@ -32,10 +32,10 @@ function guardOf(rights: Rights, existing?: string) {
     exchangeType: () => existing,
     describeQueue: () => existing,
   };
-  // Cast: the proxy has every method, so that it records any call that the guard lets through.
   const host = new Proxy(fixed, {
     get: (known, name: keyof typeof fixed) =>
       name in known ? known[name] : () => calls.push(name) && { done: 1, async cancel() {}, close() {} },
+    // Cast: the proxy has every method, and records any call that the guard lets through.
   }) as never;
   return { calls, guard: new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: fake({}) }, rights) };
 }

@@ -14,6 +14,7 @@ const SUBJECTS = ["amqp.x.a", "amqp.x.b", "amqp.x.a.b", "amqp.y.a"];
 const FILTERS = [...SUBJECTS, "amqp.x.*", "amqp.x.>", "amqp.*.a", "amqp.none"];
 const atOnce = async (work: () => unknown) => work();
 const connection = { read: atOnce, write: atOnce };
+// Cast: the model stands for both connections of a link.
 const link = { publishing: connection, delivering: connection, clock: new StreamClock() } as unknown as Link;
 const leased = () => undefined;
 

@@ -23,6 +23,7 @@ const NO_BODY = new Uint8Array(0);
 const NO_SIDE_STREAMS = {
   queueIds: async () => [],
   ofDelays: () => ({ exists: async () => false }),
+  // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
 } as unknown as SideStreams;
 
 function openPull(

@@ -43,6 +43,7 @@ export function readsBehindLeaf(nats: Nats, { delivering }: Link) {
   const connection = {
     client: { info: {}, request: (_: string, query: string) => delivering.read(() => answerDirectly(query)) },
     request: (_: string, query: string) => delivering.read(() => JSON.stringify(answerAsLeader(query))),
+    // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
   } as unknown as RequestConnection;
 
   return async (find: Find) => {

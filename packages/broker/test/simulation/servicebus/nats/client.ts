@@ -70,6 +70,7 @@ export class ModelClient {
   }
 
   get connection() {
+    // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
     return this as unknown as NatsConnection;
   }
 
