@@ -52,12 +52,12 @@ const RETRIED = [
   "e2e/operations/management/page.slow.test.ts",
   "e2e/docs/readme/diagrams.slow.test.ts",
   // Deployment tools.
-  "e2e/operations/ops/{image,tools}.slow.test.ts",
+  "e2e/operations/deployment/{image,tools}.slow.test.ts",
   // Timing and resource guards.
   "bench/guard.slow.test.ts",
   "e2e/security/attack-flood.slow.test.ts",
   // Commands of the documentation.
-  "e2e/operations/ops/runbook.slow.test.ts",
+  "e2e/operations/monitoring/runbook.slow.test.ts",
   "e2e/docs/readme/commands.slow.test.ts",
 ];
 
@@ -97,7 +97,7 @@ function notQuick(): string[] {
 
 /** Long files start first, so that no worker is left with one at the end. */
 const LONG =
-  /(torture|overload|partitions|doors|differential|page|ops.image|ops.health|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
+  /(torture|overload|partitions|doors|differential|page|deployment.image|monitoring.health|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -261,7 +261,7 @@ const repository = zone(
   exempt("packages/{protocols,servicebus,broker}/test", deepImport),
   exempt("apps/gateway/test", deepImport),
   exempt("e2e/docs/readme/tables.test.ts", deepImport),
-  exempt("e2e/faults/answers/queue-clock.ts", deepImport),
+  exempt("e2e/faults/races/queue-clock.ts", deepImport),
   exempt("e2e/faults/cluster/damaged.slow.test.ts", deepImport),
   exempt("e2e/faults/environments/aging.mjs", deepImport),
   exempt("e2e/harness/each-file.ts", deepImport),

@@ -4,14 +4,14 @@ import { readFileSync } from "node:fs";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { Peer } from "../../e2e/faults/answers/peer.ts";
 import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
 import { Http, managementUrl } from "../../e2e/harness/http.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
+import { opsPort, scrape } from "../../e2e/harness/ops.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
+import { Peer } from "../../e2e/harness/peer.ts";
 import { connectionString, connect as connectSdk, entityFile } from "../../e2e/harness/servicebus/namespace.ts";
-import { opsPort, scrape } from "../../e2e/operations/ops/ops.ts";
 import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic.ts";
 
 afterAll(releaseAll);

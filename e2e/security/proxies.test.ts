@@ -6,7 +6,7 @@ import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { needs } from "../harness/platform.ts";
 import { startProxy } from "../harness/proxy.ts";
-import { missingHaproxy, startHaproxy } from "../operations/ops/haproxy.ts";
+import { missingHaproxy, startHaproxy } from "../operations/deployment/haproxy.ts";
 import { Authority, missingOpenssl } from "./authority.ts";
 
 afterAll(releaseAll);

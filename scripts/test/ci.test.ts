@@ -89,7 +89,7 @@ describe("the quick selection", () => {
     ["packages/core/src/streams/tail.ts", "side-streams"],
     ["packages/codec10/src/frames.ts", "amqp10"],
     ["apps/console/src/page.tsx", "operations/management"],
-    ["deploy/docker/build.sh", "operations/ops"],
+    ["deploy/docker/build.sh", "operations/deployment"],
     ["README.md", undefined],
   ])("finds the filters for %s in CONTRIBUTING.md", (file, first) => {
     expect(filtersFor([file], readFileSync(new URL("CONTRIBUTING.md", root), "utf8"))[0]).toBe(first);

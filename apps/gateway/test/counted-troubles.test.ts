@@ -1,4 +1,4 @@
-// The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/ops/remedies.slow.test.ts.
+// The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/monitoring/remedies.slow.test.ts.
 
 import { TaskStatus } from "@amqp/jetstream/util";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";

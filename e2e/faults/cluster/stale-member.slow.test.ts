@@ -5,8 +5,8 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import { channelOn, server } from "../environments/site.ts";
 
 const STREAMS = ["AMQP", "KV_amqp"];

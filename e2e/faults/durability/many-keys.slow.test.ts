@@ -5,8 +5,8 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 afterAll(releaseAll);
 

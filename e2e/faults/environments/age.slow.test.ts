@@ -10,7 +10,7 @@ import { until } from "../../harness/patience.ts";
 import { signal } from "../../harness/probed.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
-import { openChannel } from "../answers/stage.ts";
+import { openChannel } from "../../harness/stage.ts";
 
 const REPOSITORY = fileURLToPath(new URL("../../../", import.meta.url));
 const ROUNDS = 200;

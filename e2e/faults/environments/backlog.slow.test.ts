@@ -9,7 +9,7 @@ import { BIN } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { Podman, whyNoPodman } from "../../harness/podman.ts";
-import { openChannel } from "../answers/stage.ts";
+import { openChannel } from "../../harness/stage.ts";
 
 const QUEUES = Array.from({ length: 100 }, (_, index) => `q${index}`);
 const MESSAGES = 90;

@@ -19,7 +19,7 @@ import {
   receiveOne,
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
-import { openChannel } from "../answers/stage.ts";
+import { openChannel } from "../../harness/stage.ts";
 
 const HALF_HOUR_MS = 1_800_000;
 

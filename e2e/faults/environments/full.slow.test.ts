@@ -15,12 +15,12 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import { runScenario } from "./scenario.ts";
 import { account, burst, channelOn, consume, GUEST, gateway, logOf, MIB, server } from "./site.ts";
 

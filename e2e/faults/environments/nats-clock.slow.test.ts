@@ -10,11 +10,11 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { BIN, startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
-import { openChannel } from "../answers/stage.ts";
+import { openChannel } from "../../harness/stage.ts";
 import { Fleet, publish, Taker } from "../replicas/fleet.ts";
 
 afterEach(releaseAll);

@@ -8,11 +8,11 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { opsPort, scrape } from "../../harness/ops.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../../operations/cli/run.ts";
-import { opsPort, scrape } from "../../operations/ops/ops.ts";
 
 const GUEST = { user: "guest", password: "guest", vhost: "/" };
 const LARGE = Buffer.alloc(900_000);

@@ -10,12 +10,12 @@ import { freePort } from "../../harness/free-ports.ts";
 import { startBehindLeaf } from "../../harness/leaf.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { documented } from "../../security/documented.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import { runScenario, type ScenarioLogin } from "../environments/scenario.ts";
 import { burst, channelOn, GUEST, gateway, logOf, server } from "../environments/site.ts";
 

@@ -1,8 +1,8 @@
 // Length limits with drop-head, while requests to NATS are held back.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import * as site from "../environments/site.ts";
 
 /** A gateway behind a tap, with the queue `q` of ten messages. */

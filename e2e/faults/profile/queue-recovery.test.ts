@@ -4,9 +4,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { openNats } from "../../harness/nats-client.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import { burst, channelOn, gateway, server } from "../environments/site.ts";
 
 async function site(settings: Record<string, string> = {}) {

@@ -2,8 +2,8 @@
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 import { account, burst, channelOn, gateway, server } from "../environments/site.ts";
 
 async function start(conf = "") {

@@ -7,9 +7,9 @@ import { bootGateway } from "../../harness/booted.ts";
 import { app, DocumentedNats } from "../../harness/documented-nats.ts";
 import { failToStart } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 /** A correct change waits for the other gateway; a faulty one gets this long to overtake it. */
 const OVERTAKE_MS = 300;

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { openReplica, type Replica, startReplica } from "../../harness/servicebus/replica.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const BACKLOG_BYTES = 10_000_000;
 

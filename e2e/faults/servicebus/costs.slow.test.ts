@@ -2,12 +2,12 @@
 import { expect, it, onTestFinished } from "vitest";
 import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
 import { putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, type entityFile, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { openReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const named = (length: number) => Array.from({ length }, (_, index) => ({ Name: `e${index}` }));
 

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConsumeMessage } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const QUEUES = [
   { Name: "jobs" },

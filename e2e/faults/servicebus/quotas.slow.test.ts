@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import {
   connect,
   connectionString,
@@ -10,7 +11,6 @@ import {
   receiveOne,
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const Properties = { MaxSizeInMegabytes: 1 };
 const QUOTA_EXCEEDED = { code: "QuotaExceeded" };

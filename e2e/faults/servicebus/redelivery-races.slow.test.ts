@@ -4,10 +4,10 @@ import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/servi
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const READS = /STREAM\.MSG\.GET\.AMQP_SB/;
 

@@ -2,11 +2,11 @@
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { type Replica, startReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 let taps: readonly [NatsTap, NatsTap];
 let holder: Replica;

@@ -2,10 +2,10 @@
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 async function start() {
   const nats = await startNats();

@@ -5,6 +5,7 @@ import type { BootedGateway } from "../../harness/booted.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import {
   connect,
@@ -13,7 +14,6 @@ import {
   ruleNames,
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
-import { NatsTap } from "../answers/nats-tap.ts";
 
 const TOMORROW = new Date(Date.now() + 86_400_000);
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n);

@@ -9,13 +9,13 @@ import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { scrape } from "../../harness/ops.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { start } from "../cli/run.ts";
-import { scrape } from "../ops/ops.ts";
 
 const QUORUM = { "x-queue-type": "quorum" };
 const LOGIN_10 = { username: "admin", password: "secret", hostname: "vhost:shop" };

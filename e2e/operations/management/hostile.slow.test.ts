@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { opsPort } from "../../harness/ops.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { opsPort } from "../ops/ops.ts";
 
 let gateway: Gateway;
 let http: Http;

@@ -8,10 +8,10 @@ import { declareDelayed, publishDelayed } from "../../harness/delays.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { scrape } from "../../harness/ops.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { start } from "../cli/run.ts";
-import { scrape } from "../ops/ops.ts";
 
 let gateway: BootedGateway;
 let opsPort: number;

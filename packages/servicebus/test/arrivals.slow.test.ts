@@ -1,8 +1,8 @@
 // The reports of new session messages, while another NATS client deletes messages.
 import { expect, it, onTestFinished } from "vitest";
-import { NatsTap } from "../../../e2e/faults/answers/nats-tap.ts";
 import { openNats } from "../../../e2e/harness/nats-client.ts";
 import { startNats } from "../../../e2e/harness/nats-server.ts";
+import { NatsTap } from "../../../e2e/harness/nats-tap.ts";
 import { until } from "../../../e2e/harness/patience.ts";
 import { Lines } from "../../core/test/nats/harness.ts";
 import { Store } from "../src/nats/store.ts";

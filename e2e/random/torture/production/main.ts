@@ -15,7 +15,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { BIN, type Gateway } from "../../../harness/gateway.ts";
 import { endProcess, releaseAll, temporaryFolder } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";
-import { LOGIN_FILES, Production } from "../../../operations/ops/production.ts";
+import { LOGIN_FILES, Production } from "../../../operations/deployment/production.ts";
 import { prepareCommand } from "../command.ts";
 import { now } from "../history.ts";
 import { type Access, APP_KEY, declare, PROTOCOLS } from "./clients.ts";

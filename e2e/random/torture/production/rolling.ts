@@ -10,7 +10,7 @@ import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { connect } from "amqplib";
 import { own, releaseAll } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";
-import { Production } from "../../../operations/ops/production.ts";
+import { Production } from "../../../operations/deployment/production.ts";
 import { prepareCommand } from "../command.ts";
 import { APP_KEY, declare, open } from "./clients.ts";
 

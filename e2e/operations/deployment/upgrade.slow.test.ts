@@ -1,0 +1,151 @@
+// A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes by
+// /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
+// AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they are this build too.
+import { setTimeout as sleep } from "node:timers/promises";
+import { findFreePort } from "@amqp/broker/internal";
+import { Connection } from "rabbitmq-client";
+import { afterAll, expect, it } from "vitest";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { channelOf, login, publish as publishText } from "../../harness/amqplib/logins.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { startNats } from "../../harness/nats-server.ts";
+import { ask } from "../../harness/ops.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { missingHaproxy, startHaproxy } from "./haproxy.ts";
+
+afterAll(releaseAll);
+
+/** Publishes at a time. */
+const PUBLISHERS = 20;
+/** Messages that are confirmed between two steps of the upgrade. */
+const BETWEEN = 500;
+
+const isConversion = ({ msg }: { msg: string }) => msg.includes("converted the consumers of");
+
+it.skipIf(missingHaproxy())("loses no message while two gateways are replaced under load", async () => {
+  const nats = await startNats();
+  // The balancer knows the addresses of all four from the start, as it knows a service's names.
+  const places = await Promise.all(
+    Array.from({ length: 4 }, async () => ({
+      port: await findFreePort("127.0.0.1"),
+      ops: await findFreePort("127.0.0.1"),
+    })),
+  );
+  const start = async ({ port, ops }: (typeof places)[number], file: string = BIN): Promise<Gateway> => {
+    const args = ["--port", `${port}`, "--ops-port", `${ops}`, "--trusted-proxies", "127.0.0.1"];
+    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args, program: [process.execPath, file] });
+    await expect.poll(async () => (await ask(ops, "/readyz")).status).toBe(200);
+    return gateway;
+  };
+  const gateways = await Promise.all(places.slice(0, 2).map((place) => start(place, process.env.AMQP_UPGRADE_FROM)));
+  const port = await startHaproxy([
+    "option httpchk GET /readyz",
+    "default-server check inter 100 send-proxy-v2",
+    ...places.map(({ port, ops }) => `server gateway-${port} 127.0.0.1:${port} port ${ops}`),
+  ]);
+  const connectAs = (): Connection => {
+    const connection = new Connection({ url: `amqp://guest:guest@127.0.0.1:${port}`, retryLow: 20, retryHigh: 500 });
+    connection.on("error", () => undefined);
+    return connection;
+  };
+
+  const [publishing, consuming] = [connectAs(), connectAs()];
+  const queue = "orders";
+  await publishing.queueDeclare({ queue, durable: true });
+  const received = new Set<string>();
+  const subscription = { queue, queueOptions: { durable: true }, qos: { prefetchCount: 50 } };
+  const consumer = consuming.createConsumer(subscription, async ({ body }) => {
+    received.add(String(body));
+  });
+  consumer.on("error", () => undefined);
+
+  const confirmed = new Set<string>();
+  let isOver = false;
+  const publisher = publishing.createPublisher({ confirm: true });
+  const publish = async (name: number): Promise<void> => {
+    for (let number = 0; !isOver; number++) {
+      const text = `${name}.${number}`;
+      // What is not confirmed is sent again, as any publisher has to.
+      while (!confirmed.has(text)) {
+        await publisher.send({ routingKey: queue, durable: true }, text).then(
+          () => confirmed.add(text),
+          () => sleep(20),
+        );
+      }
+    }
+  };
+  const publishers = Array.from({ length: PUBLISHERS }, (_, name) => publish(name));
+  const more = async (): Promise<void> => {
+    const before = confirmed.size;
+    await expect.poll(() => confirmed.size).toBeGreaterThan(before + BETWEEN);
+  };
+
+  await more();
+  const successors: Gateway[] = [];
+  for (const [number, place] of places.slice(2).entries()) {
+    successors.push(await start(place));
+    await gateways[number]?.stop();
+    expect(await gateways[number]?.exited).toEqual({ code: 0, signal: null });
+    await more();
+  }
+  // Beside a release without queue owners, the first new gateway keeps its connections waiting.
+  if (successors[0]?.lines.some(({ msg }) => msg.startsWith("the last gateway of an earlier release")))
+    await expect(start(places[0] as (typeof places)[number], process.env.AMQP_UPGRADE_FROM)).rejects.toThrow(
+      /a later release/,
+    );
+  isOver = true;
+  await Promise.all(publishers);
+  await expect.poll(() => [...confirmed].filter((text) => !received.has(text)).slice(0, 5)).toEqual([]);
+
+  await consumer.close();
+  await publisher.close();
+  await Promise.all([publishing.close(), consuming.close()]);
+  await Promise.all(successors.map((gateway) => gateway.stop()));
+  await nats.stop();
+});
+
+it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for([
+  ["classic", "after a stop"],
+  ["classic", "without a stop"],
+  ["quorum", "without a stop"],
+])("%s queues move to the reader, and back to the release %s", async ([type, way]) => {
+  const nats = await startNats();
+  const connection = await nats.connect();
+  const hasConsumer = async () =>
+    !("error" in (await connection.request("$JS.API.CONSUMER.INFO.AMQP.work")).json<object>());
+  const start = (file = BIN, env = {}) =>
+    startGateway({
+      env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", ...env },
+      program: [process.execPath, file],
+    });
+  const open = async ({ port }: Gateway) => channelOf(await login(port, { user: "guest", password: "guest" }));
+  /** Acknowledges the second message, which leaves a gap. */
+  const settleSecond = async (through: Gateway) => {
+    const channel = await open(through);
+    await channel.get("work");
+    await channel.get("work", { noAck: true });
+    await channel.checkQueue("work");
+    await channel.close();
+  };
+  let gateway = await start(process.env.AMQP_UPGRADE_FROM);
+  const replace = async (next: Gateway) => {
+    await gateway.stop();
+    gateway = next;
+  };
+  const channel = await open(gateway);
+  await channel.assertQueue("work", { arguments: { "x-queue-type": type } });
+  for (const text of "abcde") await publishText(channel, "", "work", text);
+  await settleSecond(gateway);
+  await replace(await start(BIN, { AMQP_QUORUM_QUEUES: "checkpoints" }));
+  await expect.poll(hasConsumer).toBe(false);
+  await settleSecond(gateway);
+  if (way === "after a stop") await gateway.stop();
+  else {
+    const [{ lines }, seen] = [gateway, gateway.lines.length];
+    await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
+    await until(() => [...lines.slice(seen), ...gateway.lines].some(isConversion));
+  }
+  await replace(await start(process.env.AMQP_UPGRADE_FROM));
+  expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);
+});
