@@ -156,7 +156,7 @@ export const receiveSessions: SdkWork = async (client, { gateway, ledger, stop }
         await (randomInt(10) === 0 ? receiver.abandonMessage(message) : complete(receiver, message, entry));
       }
       // Its lock expires.
-      if (randomInt(10) === 0) await sleep(Math.max(0, Number(sessionLockedUntilUtc) - Date.now()));
+      if (!stop.aborted && randomInt(10) === 0) await sleep(Math.max(0, Number(sessionLockedUntilUtc) - Date.now()));
     } finally {
       leave();
     }
