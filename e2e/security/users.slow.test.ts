@@ -13,7 +13,7 @@ import { startNats } from "../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { connectTo, openSender, send } from "../harness/rhea/links.ts";
 import { openManagement } from "../harness/rhea/management-links.ts";
-import { start } from "../operations/cli/run.ts";
+import { runCommand } from "../operations/cli/run.ts";
 
 afterAll(releaseAll);
 
@@ -43,7 +43,7 @@ it("the tutorial's two commands give a reader that cannot publish or delete over
   expect(more).toEqual([]);
   const gateway = await startGateway({ args: serve.map((word) => (word === "15672" ? "0" : word)) });
   const { port, dataDir } = gateway;
-  expect(await start(load, { AMQP_DATA_DIR: dataDir }).end).toMatchObject({ code: 0, err: "" });
+  expect(await runCommand(load, { AMQP_DATA_DIR: dataDir })).toMatchObject({ code: 0, err: "" });
   for (const user of ["admin", "guest"]) await expect(login(port, { user, password: "guest" })).rejects.toThrow("403");
   await publish(await channelOf(await login(port, admin)), "orders", "eu.paid", "kept");
 
@@ -74,7 +74,7 @@ it("the tutorial's two commands give a reader that cannot publish or delete over
 it("the documented commands manage a user on every worker", async () => {
   const gateway = await startGateway({ args: [...WITH_EXAMPLE, "--workers", "2"] });
   const run = async (args: string[] = []): Promise<string> => {
-    const ran = await start(args, { AMQP_DATA_DIR: gateway.dataDir }).end;
+    const ran = await runCommand(args, { AMQP_DATA_DIR: gateway.dataDir });
     expect(ran).toMatchObject({ code: 0, err: "" });
     return ran.out;
   };
@@ -104,7 +104,7 @@ it("messages and users stay when a password is set, turned off and set again", a
       const channel = await channelOf(await login(gateway.port, at === 1 ? admin : { user: "any", password: "any" }));
       expect((await channel.assertQueue("invoices")).messageCount).toBe(at);
       await publish(channel, "", "invoices", `start ${at}`);
-      if (at === 2) expect((await start(["user", "list", "--data-dir", dataDir]).end).err).toContain("has no users");
+      if (at === 2) expect((await runCommand(["user", "list", "--data-dir", dataDir])).err).toContain("has no users");
     } else {
       await expect(login(gateway.port, admin)).rejects.toThrow("403");
       expect(await drain(await channelOf(await login(gateway.port, reader)), "invoices")).toEqual([
@@ -137,7 +137,7 @@ it("stored users keep logins on, and the NATS port closed, until they are gone",
     await gateway.stop();
   }
   const last = await bootGateway({ dataDir, args: ["--auth", "users"] });
-  expect(await start(["user", "delete", "reader", "--data-dir", dataDir]).end).toMatchObject({ code: 0 });
+  expect(await runCommand(["user", "delete", "reader", "--data-dir", dataDir])).toMatchObject({ code: 0 });
   await last.stop();
   const { port, natsUrl, stop } = await bootGateway({ dataDir });
   await login(port, anybody);

@@ -11,7 +11,7 @@ import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connectionString } from "../../harness/servicebus/entity-file.ts";
-import { type Ran, start } from "./run.ts";
+import { type Ran, runCommand } from "./run.ts";
 
 // The default exceeds the flow control window of a snapshot, 8 MiB.
 const MIB = Number(process.env.BACKUP_TEST_MIB ?? 12);
@@ -27,7 +27,7 @@ const acknowledgedLater: string[] = [];
 const expected: string[] = [];
 
 const digest = (body: Buffer): string => createHash("sha256").update(body).digest("hex");
-const run = (...args: string[]): Promise<Ran> => start(args, { NATS_SERVER_BIN: process.env.NATS_SERVER_BIN }).end;
+const run = (...args: string[]): Promise<Ran> => runCommand(args, { NATS_SERVER_BIN: process.env.NATS_SERVER_BIN });
 const manifestOf = (path: string) => JSON.parse(readFileSync(join(path, "manifest.json"), "utf8")).manifest;
 const DONE = { code: 0, err: "" };
 const refused = (text: string): object => ({ code: 1, err: expect.stringContaining(text) });

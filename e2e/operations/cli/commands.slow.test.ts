@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { type Ran, start } from "./run.ts";
+import { type Ran, runCommand, start } from "./run.ts";
 
 /** What `rabbitmqctl export_definitions` wrote, without the hashes of passwords. */
 const exported = (name: string): string =>
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(releaseAll);
 
-const run = (...args: string[]): Promise<Ran> => start(args, { NATS_URL: gateway.natsUrl }).end;
+const run = (...args: string[]): Promise<Ran> => runCommand(args, { NATS_URL: gateway.natsUrl });
 
 /** Fails with what it said. */
 async function done(...args: string[]): Promise<string> {
@@ -163,7 +163,7 @@ describe("a visitor", () => {
     expect(out).toMatch(/^ok +NATS +nats-server/m);
     expect(out).toMatch(/^ok +permissions /m);
     expect(out).toMatch(new RegExp(`^ok +gateways +1 running: .*process ${gateway.pid}, topology leader`, "m"));
-    const nobody = await start(["check"], { NATS_URL: "nats://127.0.0.1:1" }).end;
+    const nobody = await runCommand(["check"], { NATS_URL: "nats://127.0.0.1:1" });
     expect(nobody).toMatchObject({ code: 1, out: expect.stringMatching(/^failed +NATS .*cannot be reached/) });
   });
 });
@@ -199,7 +199,7 @@ describe("the command line", () => {
     [["topology", "--data-dir", "/nowhere"], "no gateway with an embedded nats-server runs on /nowhere: start one"],
     [["definitions", "import", "nowhere.json"], "the definitions cannot be read"],
   ])("%j is answered in one line with a remedy", async (args, said) => {
-    const { code, out, err } = await start(args, { AMQP_NATS_PORT: "1" }).end;
+    const { code, out, err } = await runCommand(args, { AMQP_NATS_PORT: "1" });
     expect({ code, out }).toEqual({ code: 1, out: "" });
     expect(err).toContain(said);
     expect(err.trim().split("\n")).toHaveLength(1);
@@ -224,7 +224,7 @@ describe("the command line", () => {
   });
 
   it("finds the gateway that runs on a data folder, whatever ports it has", async () => {
-    const { code, out } = await start(["topology", "--data-dir", gateway.dataDir]).end;
+    const { code, out } = await runCommand(["topology", "--data-dir", gateway.dataDir]);
     expect({ code, out }).toEqual({ code: 0, out: (await run("topology")).out });
   });
 
@@ -236,12 +236,12 @@ describe("the command line", () => {
   });
 
   it("takes settings before the command as behind it, where they win", async () => {
-    const { out, err } = await start(["--names", "escaped", "--port=1", "config", "--port", "2"]).end;
+    const { out, err } = await runCommand(["--names", "escaped", "--port=1", "config", "--port", "2"]);
     expect(err).toBe("");
     expect(out).toMatch(/^names = "escaped" +# --names$/m);
     expect(out).toMatch(/^port = 2 +# --port$/m);
     const place = ["--log-level", "error", "--nats-url", gateway.natsUrl];
-    expect(await start([...place, "queue", "delete", "none"]).end).toEqual({
+    expect(await runCommand([...place, "queue", "delete", "none"])).toEqual({
       code: 0,
       out: "there is no queue none in vhost /\n",
       err: "",
@@ -250,7 +250,7 @@ describe("the command line", () => {
 
   it("warns of a variable that is misspelt", async () => {
     for (const command of ["config", "topology"]) {
-      const { err } = await start([command], { AMQP_NAME: "escaped", AMQP_NATS_PORT: "1" }).end;
+      const { err } = await runCommand([command], { AMQP_NAME: "escaped", AMQP_NATS_PORT: "1" });
       expect(err).toContain("warning: unknown setting AMQP_NAME in the environment: did you mean AMQP_NAMES?\n");
     }
   });

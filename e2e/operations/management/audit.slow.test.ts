@@ -12,7 +12,7 @@ import { connectTo } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 
 const POWERLESS = { name: "powerless", password: "secret", tags: ["management"], permissions: { "/": {} } };
 const [KEY, KEY_NAME] = ["b3duIGtleQ==", "operator"];
@@ -26,7 +26,7 @@ function file(content: object): string {
   return path;
 }
 
-const command = (...args: string[]) => start([...args, "--data-dir", gateway.dataDir]).end;
+const command = (...args: string[]) => runCommand([...args, "--data-dir", gateway.dataDir]);
 
 async function commandsInTurn(commands: readonly string[][]): Promise<void> {
   for (const args of commands) await command(...args);

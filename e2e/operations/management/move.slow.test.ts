@@ -5,7 +5,7 @@ import rhea from "rhea";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { type Ran, start } from "../cli/run.ts";
+import { type Ran, runCommand } from "../cli/run.ts";
 import { declareWork, poison, reject, type Site, startSite } from "./incident.ts";
 
 let site: Site;
@@ -80,7 +80,7 @@ it("groups dead letters, moves a selection, and leaves the others in order", asy
   });
   expect(await peek("mixed", "origin=a&offset=1&count=1")).toEqual(["a2"]);
   const env = { NATS_URL: gateway.natsUrl };
-  expect(await start(["queue", "move", "mixed", "--origin", "b"], env).end).toMatchObject({
+  expect(await runCommand(["queue", "move", "mixed", "--origin", "b"], env)).toMatchObject({
     code: 0,
     out: "moved 2 of 2 messages\n",
   });
@@ -91,7 +91,7 @@ it("groups dead letters, moves a selection, and leaves the others in order", asy
   const [, { sequence }] = await http.get("queues/%2F/mixed/peek");
   await http.ask("POST", "queues/%2F/mixed/discard", { sequences: [sequence] });
   expect(await peek("mixed")).toEqual(["a1", "a3", "alive"]);
-  expect(await start(["queue", "move", "mixed"], env).end).toMatchObject({
+  expect(await runCommand(["queue", "move", "mixed"], env)).toMatchObject({
     code: 1,
     err: expect.stringContaining("1 not moved: no x-death"),
   });
@@ -188,7 +188,7 @@ it("lets a moved dead letter pass the queues where it expired, and still ends a 
 
 it("says what `queue move` did not find or move", async () => {
   const run = (...args: string[]): Promise<Ran> =>
-    start(["queue", "move", ...args], { NATS_URL: site.gateway.natsUrl }).end;
+    runCommand(["queue", "move", ...args], { NATS_URL: site.gateway.natsUrl });
   await site.channel.assertQueue("plain");
   for (const body of ["1", "2"]) site.channel.sendToQueue("plain", Buffer.from(body));
   await site.channel.waitForConfirms();

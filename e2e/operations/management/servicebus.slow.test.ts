@@ -3,7 +3,7 @@ import type { ServiceBusClient } from "@azure/service-bus";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
-import { type Ran, start } from "../cli/run.ts";
+import { type Ran, runCommand } from "../cli/run.ts";
 import { poisonEntity, type Site, startSite } from "./incident.ts";
 
 let site: Site;
@@ -21,7 +21,7 @@ afterAll(async () => {
 });
 
 const at = (entity: string): string => `servicebus/${encodeURIComponent(entity)}`;
-const run = (...args: string[]): Promise<Ran> => start(args, { NATS_URL: site.gateway.natsUrl }).end;
+const run = (...args: string[]): Promise<Ran> => runCommand(args, { NATS_URL: site.gateway.natsUrl });
 
 it("sends a dead letter back as it was sent, past duplicate detection", async () => {
   const sent = {

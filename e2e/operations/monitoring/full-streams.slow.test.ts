@@ -17,7 +17,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 
 afterAll(releaseAll);
 
@@ -28,7 +28,7 @@ const STREAM_QUEUE = { arguments: { "x-queue-type": "stream" } };
 type Troubles = readonly { kind: string; account?: string; labels: { stream?: string } }[];
 
 const status = async (env: Record<string, string>): Promise<Troubles> =>
-  JSON.parse((await start(["status", "--json"], env).end).out).troubles;
+  JSON.parse((await runCommand(["status", "--json"], env)).out).troubles;
 const streamsWith = (wanted: string, troubles: Troubles): unknown[] =>
   troubles.flatMap(({ kind, labels }) => (kind === wanted ? labels.stream : [])).sort();
 const untilRefused = (send: () => Promise<unknown>): Promise<unknown> =>
@@ -54,7 +54,7 @@ it("names each full stream in status, the metrics and the page's route, until it
     await channelOn(booted),
     await channelOf(await login(booted.port, { ...GUEST, vhost: "shop" })),
   ];
-  expect((await start(["status"], { NATS_URL: booted.natsUrl }).end).out).toContain("connections: 2");
+  expect((await runCommand(["status"], { NATS_URL: booted.natsUrl })).out).toContain("connections: 2");
   await fill(shop, "work");
   await fill(root, "log", STREAM_QUEUE);
   await root.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });

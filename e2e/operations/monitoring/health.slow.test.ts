@@ -10,7 +10,7 @@ import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 import { faultsOf, screenshot } from "../management/browser.ts";
 import { expectAlerts, expectReported, openOverview, withoutTools } from "./reported.ts";
 
@@ -50,7 +50,7 @@ it.skipIf(withoutTools)(
     const [gateway, second] = [await startGateway({ env, args }), await startGateway({ env, args })];
     const http = new Http(managementUrl(gateway), "admin:secret");
     const status = async () => {
-      const { code, out } = await start(["status", "--json"], { NATS_URL: cluster.urls }).end;
+      const { code, out } = await runCommand(["status", "--json"], { NATS_URL: cluster.urls });
       return { code, ...JSON.parse(out) };
     };
     const troubles = async (): Promise<string> => JSON.stringify((await http.ask("GET", "status")).body);

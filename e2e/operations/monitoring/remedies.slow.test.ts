@@ -19,7 +19,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect as connectBus, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 
 interface Trouble {
   readonly kind: string;
@@ -265,7 +265,7 @@ it("a nack loop in a quorum queue: the printed command finds the message, and di
   );
   const peek = /`amqp-gateway (.*?)`/.exec(remedy)?.[1]?.split(" ") ?? [];
   const run = async (args: readonly string[]): Promise<string> =>
-    (await start(args, { NATS_URL: gateway.natsUrl }).end).out;
+    (await runCommand(args, { NATS_URL: gateway.natsUrl })).out;
   const [, sequence = ""] = /returns=\d+.*sequence=(\d+)\nbad\n$/.exec(await run(peek)) ?? [];
   expect(await run([...peek.with(1, "discard"), "--sequence", sequence])).toBe("discarded 1 of 1 messages\n");
   await ended();
@@ -374,7 +374,7 @@ it("large messages fill the storage: every view ranks their queue first, and con
       { name: "innocent.oldest", message_bytes: 10 },
     ]);
   await expect.poll(async () => (await scrape(opsPort)).get("amqp_queue_messages_bytes"), POLL).toBe(bytes + 2_010);
-  const run = async (...args: string[]): Promise<string> => (await start(args, { NATS_URL: leader.natsUrl }).end).out;
+  const run = async (...args: string[]): Promise<string> => (await runCommand(args, { NATS_URL: leader.natsUrl })).out;
   await expect.poll(() => run("status"), POLL).toMatch(remedy);
   await expect.poll(() => run("queue", "list", "--vhost", "shop"), POLL).toMatch(new RegExp(`videos .* ${bytes}`));
   await drain(channel, "videos");

@@ -7,7 +7,7 @@ import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
-import { start } from "../cli/run.ts";
+import { runCommand, start } from "../cli/run.ts";
 
 afterAll(releaseAll);
 
@@ -23,7 +23,7 @@ it.for(["0", "1"])("refuses queues and entities beyond the limit (a stream for e
   const entities = new ServiceBusAdministrationClient(connectionString(first.port), {
     retryOptions: { maxRetries: 0 },
   });
-  const check = async () => (await start(["check"], { NATS_URL: env.NATS_URL }).end).out;
+  const check = async () => (await runCommand(["check"], { NATS_URL: env.NATS_URL })).out;
   await (await channel()).assertQueue("kept");
   await entities.createTopic("events");
   await entities.createSubscription("events", "billing");

@@ -10,7 +10,7 @@ import { managementUrl } from "../../harness/http.ts";
 import { opsPort, type Samples, scrape } from "../../harness/ops.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 import { promtool, root } from "../deployment/tools.ts";
 import { launchBrowser, logIn, withoutBrowser } from "../management/browser.ts";
 
@@ -70,7 +70,7 @@ export async function expectReported(
   );
   for (const command of ["status", "check"])
     await expect
-      .poll(async () => (await start([command], { NATS_URL: natsUrl }).end).out.split("\n"), { interval: 1_000 })
+      .poll(async () => (await runCommand([command], { NATS_URL: natsUrl })).out.split("\n"), { interval: 1_000 })
       .toEqual(expect.arrayContaining(lines));
 
   for (const [kind, text] of expected)

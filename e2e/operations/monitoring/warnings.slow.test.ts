@@ -9,7 +9,7 @@ import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect as connectBus, connectionString } from "../../harness/servicebus/namespace.ts";
-import { start } from "../cli/run.ts";
+import { runCommand } from "../cli/run.ts";
 import { act, faultsOf, launchBrowser, logIn, openTab, screenshot, withoutBrowser } from "../management/browser.ts";
 
 const POLL = { interval: 250 };
@@ -39,7 +39,7 @@ async function deploy(settings: Readonly<Record<string, string>>) {
     (await http.get("status")).troubles
       .map(({ kind, text, remedy }: Record<string, string>) => `${kind}: ${text} ${remedy}`)
       .join("\n");
-  const run = (line: string) => start(line.split(" "), { NATS_URL: env.NATS_URL }).end;
+  const run = (line: string) => runCommand(line.split(" "), { NATS_URL: env.NATS_URL });
   return { leader, gateway, http, warnings, run, channel: await channelOf(await open(gateway, "shop")) };
 }
 
