@@ -24,7 +24,7 @@ function isBroken(from: string, link: string): boolean {
   return anchor !== undefined && (statSync(join(root, target)).isDirectory() || !anchorsOf(target).includes(anchor));
 }
 
-test.each([...documents, ...globSync(["{apps,packages}/*/README.md", "bench/README.md"], { cwd: root })])(
+test.each([...documents, ...globSync(["{apps,packages}/*/README.md", "{bench,e2e}/README.md"], { cwd: root })])(
   "the links of %s lead to a file and a heading",
   (path) => {
     const links = [...readProse(path).matchAll(/\]\(([^)\s]+)\)/gu)].map(([, link = ""]) => link);
