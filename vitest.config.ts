@@ -1,8 +1,9 @@
 import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { relative } from "node:path";
 import { defaultExclude, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { changedFiles, isFullRun, SAMPLE } from "./e2e/harness/full-run.ts";
+import { changedFiles, isFullRun, SAMPLE, takeTurns } from "./e2e/harness/full-run.ts";
 import { PATIENCE } from "./e2e/harness/patience.ts";
 import { readCosts } from "./scripts/costs.ts";
 import { filtersFor, selectFiles } from "./scripts/quick.ts";
@@ -61,11 +62,13 @@ const RETRIED = [
   "e2e/docs/readme/commands.slow.test.ts",
 ];
 
-/** The torture test needs most of the machine. It runs after the other files, beside those that only build and have a low priority. */
+/** The torture test needs most of the machine. It runs after the other files, beside those that only build or compute, and have a low priority. */
 const LAST = [
   "e2e/random/torture/torture.slow.test.ts",
   "scripts/test/{install,packages,totals}.slow.test.ts",
   "packages/*/test/pack.slow.test.ts",
+  "packages/broker/test/simulation/servicebus/simulation.slow.test.ts",
+  "e2e/operations/releases/names.slow.test.ts",
 ];
 
 /** The tests under sustained load, which only a full run can afford (e2e/harness/full-run.ts). */
@@ -78,31 +81,40 @@ const UNDER_LOAD = [
   "e2e/random/{model/bindings,soak/soak}",
   "e2e/security/{attack-flood,hostile/stalled}",
 ].map((name) => `${name}.slow.test.ts`);
-const leftOut = [
-  ...defaultExclude,
-  ...(isFullRun ? [] : UNDER_LOAD),
-  ...(process.env.AMQP_QUICK === "1" ? notQuick() : []),
-];
+
+/** Expensive files that check neither for loss nor for access. Each runs in every third sample, and when it has changed. */
+const ROTATED = [
+  "e2e/faults/environments/age",
+  "bench/scaling/size",
+  "e2e/operations/monitoring/incidents",
+  "e2e/docs/examples/starts",
+  "e2e/clients/frameworks/compiled",
+  "e2e/clients/rabbitmq/http-fields",
+  "e2e/operations/management/rabbitmqadmin",
+].map((name) => `${name}.slow.test.ts`);
+
+const changed = changedFiles();
+const isDue = takeTurns(3);
+const notSampled = isFullRun ? [] : [...UNDER_LOAD, ...ROTATED.filter((file) => !isDue() && !changed.includes(file))];
+const leftOut = [...defaultExclude, ...notSampled, ...(process.env.AMQP_QUICK === "1" ? notQuick() : [])];
 
 /** Lists the slow files for which `.ci/run --quick` has no time. */
 function notQuick(): string[] {
-  const underLoad = isFullRun ? [] : globSync(UNDER_LOAD);
+  const excluded = globSync(notSampled);
   const all = globSync(SLOW, { exclude: (path) => path.endsWith("node_modules") });
-  const files = all.filter((file) => !underLoad.includes(file)).sort();
-  const changed = changedFiles();
+  const files = all.filter((file) => !excluded.includes(file)).sort();
   const filters = filtersFor(changed, readFileSync("CONTRIBUTING.md", "utf8"));
   const selected = selectFiles({ files, costs: readCosts("."), changed, filters, sample: SAMPLE });
   return files.filter((file) => !selected.includes(file));
 }
 
-/** Long files start first, so that no worker is left with one at the end. */
-const LONG =
-  /(torture|overload|partitions|doors|differential|page|deployment.image|monitoring.health|attack-flood|incident|trim|cluster|alarms|servicebus.deposed-leader|durability.rollback)\.slow/;
-
+/** Long and unmeasured files start first, so that no worker is left with one at the end. */
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => (LONG.test(moduleId) ? 0 : 1);
-    return (await super.sort(files)).toSorted((one, other) => rank(one) - rank(other));
+    const costs = readCosts(import.meta.dirname);
+    const seconds = ({ moduleId }: TestSpecification): number =>
+      costs[relative(import.meta.dirname, moduleId)]?.[1] ?? Number.MAX_SAFE_INTEGER;
+    return (await super.sort(files)).toSorted((one, other) => seconds(other) - seconds(one));
   }
 }
 
@@ -111,7 +123,8 @@ const slow = {
   isolate: false,
   // As for the embedded server: on few cores, one thread saves nats-server a fifth of its CPU time.
   env: availableParallelism() > 2 ? {} : { GOMAXPROCS: "1" },
-  maxWorkers: Math.max(5, availableParallelism()),
+  // A slow file uses a third of a core on average.
+  maxWorkers: Math.max(6, availableParallelism()),
   sequence: { groupOrder: 1 },
 };
 

@@ -1,8 +1,8 @@
 /** Selects the slow test files of `.ci/run --quick`. */
 import type { Cost, Costs } from "./costs.ts";
 
-/** The slow tests' share of 20 minutes: 330 seconds of two cores, and of five workers. */
-export const BUDGET: Cost = [2 * 330, 5 * 330];
+/** The slow tests' share of 20 minutes: 330 seconds of two cores, and of six workers. */
+export const BUDGET: Cost = [2 * 330, 6 * 330];
 /** A file below both costs always runs. A file that only waits still occupies a worker. */
 const CHEAP: Cost = [10, 30];
 /** A longer file does not fill the budget, because it could run alone at the end. */

@@ -28,6 +28,9 @@ jobs:
       AMQP_FULL: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
       - uses: actions/checkout@v7
+        with:
+          # Some tests run only if the difference to the parent commit concerns them.
+          fetch-depth: 2
       - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -2,6 +2,7 @@
 import { connect } from "@nats-io/transport-node";
 import type { Message } from "amqplib";
 import { afterEach, expect, it } from "vitest";
+import { sample } from "../../e2e/harness/full-run.ts";
 import { startGateway } from "../../e2e/harness/gateway.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
@@ -62,23 +63,20 @@ it("a purge skips a long backlog while clients hold messages, which survive a cr
   expect(await takeKeys((await start()).url)).toEqual([...Array(100).fill("work.held"), "work.new"]);
 });
 
-it("a queue with 10,000 bindings gets exactly their messages, also after a restart", async () => {
-  const { start, gateway, channel } = await setUp();
-  await declareBound(channel, "audit", "#");
-  for (let index = 0; index < 10_000; index++) await channel.bindQueue("work", EXCHANGE, `user.${index}`);
-  const keys = ["user.0", "user.7", "user.9999", "user.10000"];
-  await publish(channel, keys.length, (index) => `${keys[index]}`);
-  await channel.unbindQueue("work", EXCHANGE, "user.7");
-  await channel.bindQueue("work", EXCHANGE, "user.10000");
-  await publish(channel, keys.length, (index) => `${keys[index]}`);
-  expect(await channel.checkQueue("work")).toMatchObject({ messageCount: 6 });
-  await gateway.stop();
-  expect(await takeKeys((await start()).url)).toEqual([
-    "user.0",
-    "user.7",
-    "user.9999",
-    "user.0",
-    "user.9999",
-    "user.10000",
-  ]);
-});
+it.for(sample([2_000, 3_000, 10_000], 1))(
+  "a queue with %i bindings gets exactly their messages, also after a restart",
+  async (count) => {
+    const [last, added] = [`user.${count - 1}`, `user.${count}`];
+    const { start, gateway, channel } = await setUp();
+    await declareBound(channel, "audit", "#");
+    for (let index = 0; index < count; index++) await channel.bindQueue("work", EXCHANGE, `user.${index}`);
+    const keys = ["user.0", "user.7", last, added];
+    await publish(channel, keys.length, (index) => `${keys[index]}`);
+    await channel.unbindQueue("work", EXCHANGE, "user.7");
+    await channel.bindQueue("work", EXCHANGE, added);
+    await publish(channel, keys.length, (index) => `${keys[index]}`);
+    expect(await channel.checkQueue("work")).toMatchObject({ messageCount: 6 });
+    await gateway.stop();
+    expect(await takeKeys((await start()).url)).toEqual(["user.0", "user.7", last, "user.0", last, added]);
+  },
+);

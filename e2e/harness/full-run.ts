@@ -1,4 +1,4 @@
-// `.ci/run` has 45 minutes on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
+// `.ci/run` has one hour on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
 // `npm run test:all` and the nightly job do.
 import { spawnSync } from "node:child_process";
 
@@ -14,6 +14,24 @@ export const SAMPLE: number = Number(process.env.AMQP_SAMPLE);
 /** The variants of an expensive test: all in a full run, and otherwise `count` consecutive ones from a start that `SAMPLE` selects. */
 export function sample<T>(variants: readonly T[], count: number): readonly T[] {
   return isFullRun ? variants : variants.filter((_, index) => (index + SAMPLE) % variants.length < count);
+}
+
+/**
+ * Lets tests take turns. Each call of the returned function stands for one test, which is due in one of `period` consecutive samples,
+ * and in a full run. No other test may depend on such a test.
+ */
+export function takeTurns(period: number): () => boolean {
+  let turn = SAMPLE;
+  return () => isFullRun || turn++ % period === 0;
+}
+
+/** The manifests, the scripts that build and pack, the deployment files, and their tests. */
+const PACKAGING =
+  /(^|\/)package\.json$|^\.?pnpm|^deploy\/|^scripts\/([^/]+$|test\/(install|packages)\.)|^e2e\/(clients\/recipes\/|.*\/image\.)/;
+
+/** Like {@link takeTurns}, but every test is due after a change of the packaging. */
+export function takePackagingTurns(period: number): () => boolean {
+  return takeTurns(changedFiles().some((file) => PACKAGING.test(file)) ? 1 : period);
 }
 
 /**

@@ -7,6 +7,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { app, DocumentedNats } from "../harness/documented-nats.ts";
+import { takeTurns } from "../harness/full-run.ts";
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { Http } from "../harness/http.ts";
 import { startNats } from "../harness/nats-server.ts";
@@ -160,6 +161,13 @@ const MODES: readonly Mode[] = [
   { name: "nats", logins: "required", setUp: async () => ({ env: (await DocumentedNats.start()).env, login: app }) },
 ];
 
+/**
+ * Each login mode gets every management route. Its combinations with Service Bus take turns, and otherwise get only the routes of
+ * Service Bus and of the users.
+ */
+const isDue = takeTurns(8);
+const ALWAYS_PROBED = /^\w+ (servicebus|users)/;
+
 const basic = ({ user, password }: probe.Credentials): string => `Basic ${btoa(`${user}:${password}`)}`;
 
 /** Fills a route with names that exist, so that a missing right is the only reason to refuse it. */
@@ -169,6 +177,7 @@ function toRequest(route: string): string {
 }
 
 describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, logins, emulatorKey, hasOwnKey }) => {
+  const probesAllRoutes = emulatorKey === undefined || isDue();
   let gateway: Gateway;
   let options: Awaited<ReturnType<Mode["setUp"]>> & { readonly login?: probe.Credentials };
   let secureContext: SecureContext;
@@ -297,6 +306,7 @@ describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, l
           expect.soft((await probe.http(to, `GET ${path}`)).status, path).toBe(200);
         for (const [needs, routes] of Object.entries(MANAGEMENT_ROUTES))
           for (const route of routes) {
+            if (!probesAllRoutes && !ALWAYS_PROBED.test(route)) continue;
             const request = toRequest(route);
             const status = async (as?: probe.Credentials): Promise<number> =>
               (await probe.http(to, request, as && basic(as))).status;

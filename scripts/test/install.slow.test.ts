@@ -8,12 +8,13 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { isFullRun } from "../../e2e/harness/full-run.ts";
+import { isFullRun, takePackagingTurns } from "../../e2e/harness/full-run.ts";
 import { output, root, run } from "../child.mjs";
 
 // Each test installs the build tools and builds all packages.
 vi.setConfig({ testTimeout: 900_000 });
 
+const isDue = takePackagingTurns(4);
 const checkout = fileURLToPath(root);
 const scratch = mkdtempSync(join(tmpdir(), "amqp-install-"));
 const repository = join(scratch, "repository");
@@ -109,22 +110,25 @@ if (isFullRun) {
   test("npx on the git URL", () => expectToServe(emptyProject(), "exec", "--yes", "--allow-git=all", "--", gitUrl));
 }
 
-test("the first npm start installs no development tool, and a later one builds only after a change", async () => {
-  const clone = join(scratch, "clone");
-  await output("git", ["clone", "--quiet", repository, clone]);
-  const { version } = createRequire(root)("./package.json");
-  expect((await npm(clone, "--silent", "start", "--", "--version")).trim()).toBe(version);
-  const installed = readdirSync(join(clone, "node_modules/.pnpm"));
-  expect(installed.filter((name) => /^(typescript|turbo|vitest|@biomejs|@azure)/.test(name))).toEqual([]);
-  const builtAt = (): number => statSync(join(clone, "packages/codec/dist/index.js")).ctimeMs;
-  const first = builtAt();
-  await expectToServe(clone, "start", "--");
-  expect(builtAt()).toBe(first);
-  const source = join(clone, "packages/codec/src/index.ts");
-  chmodSync(source, statSync(source).mode);
-  await npm(clone, "start", "--", "--version");
-  expect(builtAt()).toBeGreaterThan(first);
-});
+test.runIf(isDue())(
+  "the first npm start installs no development tool, and a later one builds only after a change",
+  async () => {
+    const clone = join(scratch, "clone");
+    await output("git", ["clone", "--quiet", repository, clone]);
+    const { version } = createRequire(root)("./package.json");
+    expect((await npm(clone, "--silent", "start", "--", "--version")).trim()).toBe(version);
+    const installed = readdirSync(join(clone, "node_modules/.pnpm"));
+    expect(installed.filter((name) => /^(typescript|turbo|vitest|@biomejs|@azure)/.test(name))).toEqual([]);
+    const builtAt = (): number => statSync(join(clone, "packages/codec/dist/index.js")).ctimeMs;
+    const first = builtAt();
+    await expectToServe(clone, "start", "--");
+    expect(builtAt()).toBe(first);
+    const source = join(clone, "packages/codec/src/index.ts");
+    chmodSync(source, statSync(source).mode);
+    await npm(clone, "start", "--", "--version");
+    expect(builtAt()).toBeGreaterThan(first);
+  },
+);
 
 test("the one tarball of npm run release", async () => {
   await npm(repository, "run", "release");
@@ -133,7 +137,7 @@ test("the one tarball of npm run release", async () => {
   await expectToInstall(join(repository, "release", ...tarballs));
 });
 
-test("npm run release -- codec gives a tarball that works alone", async () => {
+test.runIf(isDue())("npm run release -- codec gives a tarball that works alone", async () => {
   await expect(npm(repository, "run", "release", "--", "codek")).rejects.toThrow("unknown package codek");
   const tarball = (await npm(repository, "--silent", "run", "release", "--", "codec")).trim();
   const cwd = emptyProject();

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { SAMPLE, sample } from "../../e2e/harness/full-run.ts";
+import { SAMPLE, sample, takePackagingTurns } from "../../e2e/harness/full-run.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
 import { endProcess, own } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
@@ -52,34 +52,39 @@ async function serve({ folder: cwd }: Packed, code: string) {
   return { child, port: Number(/port=(\d+)/.exec(printed)?.[1]), printed: () => printed };
 }
 
-test.for(NAMES)("%s has types and loads, and its README's examples work", async (name) => {
-  const packed = install(name, MANAGERS[(SAMPLE + NAMES.indexOf(name)) % 2] ?? "npm");
-  packed.checkTypes();
-  if (sample(NAMES, 2).includes(name)) packed.checkTypes(OLD_COMPILER);
-  expect(packed.run(`console.log(Object.keys(await import("@amqp/${name}")).length > 0);`)).toBe("true\n");
-  // The broker's example has a test of its own.
-  if (LAYERS.includes(name) || name === "broker") return;
-  const examples = packed.compileExamples();
-  expect(examples).not.toEqual([]);
-  const nats = await startNats();
-  for (const { code, printed } of examples) {
-    if (!code.includes("listen(5673")) {
-      const output = packed.run(code.replace("4222", `${nats.port}`));
-      if (printed !== undefined) expect(output).toBe(printed);
-      continue;
+test.for(NAMES.filter(takePackagingTurns(5)))(
+  "%s has types and loads, and its README's examples work",
+  async (name) => {
+    const packed = install(name, MANAGERS[(SAMPLE + NAMES.indexOf(name)) % 2] ?? "npm");
+    packed.checkTypes();
+    if (sample(NAMES, 2).includes(name)) packed.checkTypes(OLD_COMPILER);
+    expect(packed.run(`console.log(Object.keys(await import("@amqp/${name}")).length > 0);`)).toBe("true\n");
+    // The broker's example has a test of its own.
+    if (LAYERS.includes(name) || name === "broker") return;
+    const examples = packed.compileExamples();
+    expect(examples).not.toEqual([]);
+    const nats = await startNats();
+    for (const { code, printed } of examples) {
+      if (!code.includes("listen(5673")) {
+        const output = packed.run(code.replace("4222", `${nats.port}`));
+        if (printed !== undefined) expect(output).toBe(printed);
+        continue;
+      }
+      // Any server can stand behind the proxy.
+      const proxy = await serve(packed, code.replace("5672", `${nats.port}`));
+      const client = connect(proxy.port, "127.0.0.1").on("error", () => undefined);
+      client.write(PROTOCOL_HEADERS[name] ?? "");
+      expect(String(await once(client, "data"))).toContain("INFO");
+      await expect.poll(proxy.printed).toMatch(/client.* protocol-header/);
+      client.destroy();
     }
-    // Any server can stand behind the proxy.
-    const proxy = await serve(packed, code.replace("5672", `${nats.port}`));
-    const client = connect(proxy.port, "127.0.0.1").on("error", () => undefined);
-    client.write(PROTOCOL_HEADERS[name] ?? "");
-    expect(String(await once(client, "data"))).toContain("INFO");
-    await expect.poll(proxy.printed).toMatch(/client.* protocol-header/);
-    client.destroy();
-  }
-  await nats.stop();
-});
+    await nats.stop();
+  },
+);
 
-test.for(MANAGERS.flatMap((manager) => ["3.4.0", "latest"].map((version) => [manager, version] as const)))(
+const INSTALLATIONS = MANAGERS.flatMap((manager) => ["3.4.0", "latest"].map((version) => [manager, version] as const));
+
+test.for(INSTALLATIONS.filter(takePackagingTurns(INSTALLATIONS.length)))(
   "the broker's example, installed by %s with the NATS client %s, survives an outage",
   async ([manager, version]) => {
     const packed = install("broker", manager, [`@nats-io/transport-node@${version}`]);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { takeTurns } from "../../harness/full-run.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
@@ -17,6 +18,8 @@ const KEYS = {
   RootManageSharedAccessKey: { key: "shop-key", rights: ["Manage"] },
   limited: { key: "shop-key", rights: ["Send", "Listen"] },
 };
+
+const isDue = takeTurns(3);
 
 const connectionTo = (host: string, port: number = 5672): string =>
   connectionString(port, "shop-key").replace("127.0.0.1", host);
@@ -132,7 +135,7 @@ describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
     await expect.poll(async () => (await admin.getQueueRuntimeProperties("orders")).totalMessageCount).toBe(0);
   });
 
-  it("a Spring application of the Standard tier uses existing entities", async () => {
+  it.runIf(isDue())("a Spring application of the Standard tier uses existing entities", async () => {
     await admin.createSubscription("news", "europe");
     const shop = startShop("standard", HOSTS[1], "");
     expect([await shop.next(), await shop.next("tea"), await shop.next()]).toEqual([

@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { connect } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { sample } from "../../harness/full-run.ts";
 import { BIN, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -70,7 +71,7 @@ it("the backup restores a message into a new data folder", async () => {
   await target.stop();
 });
 
-it.each([
+const RUNNERS = [
   [
     "vitest",
     'import { test, vi } from "vitest"; vi.useFakeTimers();',
@@ -83,7 +84,9 @@ it.each([
     [join(root, "e2e/node_modules/jest/bin/jest.js"), "--no-cache", "--transform={}"],
   ],
   ["node:test", 'import { mock, test } from "node:test"; mock.timers.enable();', ["--test", "broker.test.mjs"]],
-] as const)("the test broker's example passes in %s, under fake timers", async (_, setup, args) => {
+] as const;
+
+it.each(sample(RUNNERS, 1))("the test broker's example passes in %s, under fake timers", async (_, setup, args) => {
   const { code = "" } = blocks.find((block) => block.code.includes("await startTestBroker(")) ?? {};
   await writeFile(join(folder, "broker.test.mjs"), code.replace('import { test } from "vitest";', setup));
   await writeFile(join(folder, "package.json"), "{}");

@@ -9,6 +9,7 @@ import { connect as connectAmqp } from "amqplib";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { GO_BUILD_TIMEOUT_MS } from "../../clients/go/go.ts";
 import { folderWith, missingRecipeLibraries, RECIPES } from "../../clients/recipes/recipes.ts";
+import { takePackagingTurns } from "../../harness/full-run.ts";
 import { buildImage, buildRabbitMqTag, IMAGE } from "../../harness/image.ts";
 import { endTest, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
@@ -23,6 +24,9 @@ const CONFIG_JSON = "/ServiceBus_Emulator/ConfigFiles/Config.json";
 const RABBITMQ_VOLUME = "/var/lib/rabbitmq";
 const HEALTH_CHECK_INTERVAL_MS = 1_000;
 const GUEST = { user: "guest", password: "guest" };
+
+/** The tests of logins and of stored data always run. */
+const isDue = takePackagingTurns(6);
 
 const at = (port: number): probe.Endpoint => ({ host: "127.0.0.1", port });
 
@@ -89,17 +93,20 @@ describe.skipIf(whyNoPodman())("the image", () => {
       expect(await container.exec("amqp-gateway", "check")).toMatch(/^ok +gateways +1 running/m);
     });
 
-    it("runs a start script of RabbitMQ's, as user 1000, with its tools and the health check", async () => {
-      const script = "rabbitmq-plugins enable --offline rabbitmq_management rabbitmq_shovel && exec rabbitmq-server";
-      const container = await run({ command: ["sh", "-c", script], ports: [5672] });
-      await container.logged(RABBITMQ_READY);
-      expect(await probe.amqp091(at(await container.reach(5672)), GUEST)).toBe(true);
-      expect(await container.exec("sh", "-c", "id -u && rabbitmqctl -s list_users")).toBe(
-        "1000\nguest\t[administrator]",
-      );
-      await expect(container.exec("rabbitmq-plugins", "enable", "rabbitmq_mqtt")).rejects.toThrow("no counterpart");
-      await podman.command(["podman", "healthcheck", "run", await podman.command(["podman", "ps", "--quiet"])]);
-    });
+    it.runIf(isDue())(
+      "runs a start script of RabbitMQ's, as user 1000, with its tools and the health check",
+      async () => {
+        const script = "rabbitmq-plugins enable --offline rabbitmq_management rabbitmq_shovel && exec rabbitmq-server";
+        const container = await run({ command: ["sh", "-c", script], ports: [5672] });
+        await container.logged(RABBITMQ_READY);
+        expect(await probe.amqp091(at(await container.reach(5672)), GUEST)).toBe(true);
+        expect(await container.exec("sh", "-c", "id -u && rabbitmqctl -s list_users")).toBe(
+          "1000\nguest\t[administrator]",
+        );
+        await expect(container.exec("rabbitmq-plugins", "enable", "rabbitmq_mqtt")).rejects.toThrow("no counterpart");
+        await podman.command(["podman", "healthcheck", "run", await podman.command(["podman", "ps", "--quiet"])]);
+      },
+    );
 
     it(
       "has a tag that needs no variable, takes over root's folder, and runs under docker-entrypoint.sh",
@@ -163,11 +170,15 @@ describe.skipIf(whyNoPodman())("the image", () => {
       SQL_WAIT_INTERVAL: "0",
     };
 
-    it.each([
-      ["no file", "queue.1", []],
-      ["a file", "orders", []],
-      ["a file and dev", "orders", ["dev"]],
-    ])("keeps the contract of Testcontainers, with %s", async (_, queue, command) => {
+    it.each(
+      (
+        [
+          ["no file", "queue.1", []],
+          ["a file", "orders", []],
+          ["a file and dev", "orders", ["dev"]],
+        ] as const
+      ).filter(isDue),
+    )("keeps the contract of Testcontainers, with %s", async (_, queue, command) => {
       const files = queue === "orders" ? { [CONFIG_JSON]: entityFile([{ Name: queue }]) } : {};
       const container = await run({ env: testcontainers, files, command, ports: [5672, 5300] });
       await container.logged(EMULATOR_READY);
@@ -177,13 +188,13 @@ describe.skipIf(whyNoPodman())("the image", () => {
       expect(await new ServiceBusAdministrationClient(connectionString(http)).queueExists(queue)).toBe(true);
     });
 
-    it("refuses a Config.json that was copied into a folder of that name", async () => {
+    it.runIf(isDue())("refuses a Config.json that was copied into a folder of that name", async () => {
       const files = { [`${CONFIG_JSON}/Config.json`]: entityFile([{ Name: "orders" }]) };
       const container = await run({ env: testcontainers, files });
       await expect(container.logged(EMULATOR_READY)).rejects.toThrow(`${CONFIG_JSON} is a folder`);
     });
 
-    it("keeps the contracts of Aspire and of Azure Functions", async () => {
+    it.runIf(isDue())("keeps the contracts of Aspire and of Azure Functions", async () => {
       const file = join(temporaryFolder("aspire"), "Config.json");
       const Queues = [{ Name: "orders", Properties: { LockDuration: "PT30.5S" } }];
       const UserConfig = { Namespaces: [{ Name: "bus", Queues, Topics: [] }], Logging: { Type: "File" } };
@@ -199,10 +210,17 @@ describe.skipIf(whyNoPodman())("the image", () => {
       expect(counts).toMatchObject({ activeMessageCount: 1 });
     });
 
-    it.each([
-      ["Testcontainers", () => ({ AMQP_SERVICEBUS_CONFIG: readFileSync(entityFile([{ Name: "orders" }]), "utf8") })],
-      ["Aspire", () => ({})],
-    ])("works with the variables of a generic container for %s", async (_, more) => {
+    it.each(
+      (
+        [
+          [
+            "Testcontainers",
+            () => ({ AMQP_SERVICEBUS_CONFIG: readFileSync(entityFile([{ Name: "orders" }]), "utf8") }),
+          ],
+          ["Aspire", () => ({})],
+        ] as const
+      ).filter(isDue),
+    )("works with the variables of a generic container for %s", async (_, more) => {
       const container = await run({ env: { AMQP_SERVICEBUS_EMULATOR: "1", ...more() }, ports: [5672] });
       const port = await container.reach(5672);
       await untilHealthy(port);
@@ -261,7 +279,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
     expect(await start(restored, "--rm", "--env=AMQP_AUTH=users", IMAGE, "config")).toMatch(/^profile = "rabbitmq"/m);
   });
 
-  it("serves everything with dev, and accepts each address that it prints", async () => {
+  it.runIf(isDue())("serves everything with dev, and accepts each address that it prints", async () => {
     const container = await run({ command: ["dev"], ports: [5672, 5671, 15672] });
     const log = await container.logged("  Data ");
     for (const text of [RABBITMQ_READY, EMULATOR_READY, "ANY LOGIN IS ACCEPTED"]) expect(log).toContain(text);
@@ -282,7 +300,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
   });
 
   describe.skipIf(missingRecipeLibraries())("runs the manual's recipe", () => {
-    it.each(Object.entries(RECIPES))(
+    it.each(Object.entries(RECIPES).filter(isDue))(
       "for %s",
       async (_, recipe) => {
         expect(await recipe(podman)).toMatch(/^hello\nqueue exists: false$/im);
@@ -290,7 +308,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
       GO_BUILD_TIMEOUT_MS,
     );
 
-    it("for Compose", async () => {
+    it.runIf(isDue())("for Compose", async () => {
       const cwd = folderWith("compose.yaml", "Config.json");
       let isWaiting = true;
       const up = podman.command([compose, "--project-name=shop", "up", "--wait"], { cwd }).finally(() => {

@@ -6,7 +6,7 @@ import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { missingRabbitMq, startRabbitMqWith } from "../../clients/rabbitmq/rabbitmq.ts";
 import { freePorts } from "../../harness/free-ports.ts";
-import { isFullRun } from "../../harness/full-run.ts";
+import { isFullRun, takePackagingTurns } from "../../harness/full-run.ts";
 import { failToStart, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { opsPort, scrape } from "../../harness/ops.ts";
@@ -15,6 +15,8 @@ import { start } from "../cli/run.ts";
 import { root } from "./tools.ts";
 
 afterAll(releaseAll);
+
+const isDue = takePackagingTurns(3);
 
 const SETUP = `
 add_vhost shop --description Shop --tags a,b
@@ -175,7 +177,7 @@ it.skipIf(!isFullRun || missingRabbitMq() !== undefined)(
   },
 );
 
-it("the gateway gives the same answers", async () => {
+it.runIf(isDue())("the gateway gives the same answers", async () => {
   const env = { ...controlled(), AMQP_PROFILE: "rabbitmq", AMQP_MANAGEMENT_PORT: "none" };
   const program = ["sh", join(root, "deploy/docker/entrypoint.sh")] as const;
   const gateway = await startGateway({ program, env, args: ["--ops-port", "0"] });
@@ -221,7 +223,7 @@ it("has a socket that is private, belongs to one gateway with all its workers, a
   await second.stop();
 });
 
-it("the tools know what the gateway has: plugins, tags, columns and its storage limit", async () => {
+it.runIf(isDue())("the tools know what the gateway has: plugins, tags, columns and its storage limit", async () => {
   const env = { ...controlled(), NATS_URL: (await startNats()).url };
   const args = [
     "--profile=rabbitmq",

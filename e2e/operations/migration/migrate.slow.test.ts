@@ -10,6 +10,7 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePorts } from "../../harness/free-ports.ts";
+import { sample, takeTurns } from "../../harness/full-run.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
@@ -25,6 +26,8 @@ const GUEST = { user: "guest", password: "guest" };
 const PRINT_MEMORY =
   "--import=data:text/javascript,process.on('exit',()=>console.error('maxRSS',process.resourceUsage().maxRSS))";
 const TOO_LARGE = 2 * 1024 * 1024;
+/** The tests that check for loss always run. */
+const isDue = takeTurns(3);
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
 const quorum = (limit: number) => ({ "x-queue-type": "quorum", "x-delivery-limit": limit });
 
@@ -389,20 +392,23 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(await drain(channel, "readonly")).toHaveLength(1);
   });
 
-  it("is moved within 300 MiB when large messages follow small ones, and with large headers", async () => {
-    const queues = numbers(4).map((n) => `heavy.${n}`);
-    for (const queue of queues) await fill(queue, 400, (n) => (n < 5 ? 10 : 256 * 1024));
-    const channel = await fill("heavy.headers", 0);
-    const headers = { trace: "x".repeat(60_000) };
-    channel.sendToQueue("heavy.headers", Buffer.from("x"), { headers });
-    await channel.waitForConfirms();
-    const { code, err } = await untilEmpty("^heavy");
-    expect(Number(/maxRSS (\d+)/.exec(err)?.[1]) / 1024).toBeLessThan(300);
-    expect(code).toBe(0);
-    const here = await channelOf(await login(other.port, GUEST));
-    expect(await here.get("heavy.headers")).toMatchObject({ properties: { headers } });
-    for (const queue of queues) expect(await here.deleteQueue(queue)).toMatchObject({ messageCount: 400 });
-  });
+  it.runIf(isDue())(
+    "is moved within 300 MiB when large messages follow small ones, and with large headers",
+    async () => {
+      const queues = numbers(4).map((n) => `heavy.${n}`);
+      for (const queue of queues) await fill(queue, 400, (n) => (n < 5 ? 10 : 256 * 1024));
+      const channel = await fill("heavy.headers", 0);
+      const headers = { trace: "x".repeat(60_000) };
+      channel.sendToQueue("heavy.headers", Buffer.from("x"), { headers });
+      await channel.waitForConfirms();
+      const { code, err } = await untilEmpty("^heavy");
+      expect(Number(/maxRSS (\d+)/.exec(err)?.[1]) / 1024).toBeLessThan(300);
+      expect(code).toBe(0);
+      const here = await channelOf(await login(other.port, GUEST));
+      expect(await here.get("heavy.headers")).toMatchObject({ properties: { headers } });
+      for (const queue of queues) expect(await here.deleteQueue(queue)).toMatchObject({ messageCount: 400 });
+    },
+  );
 
   it("is not called empty while a client holds messages, or a virtual host is closed", async () => {
     const channel = await fill("held", 100);
@@ -522,7 +528,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(await idsHere(queue)).toEqual(numbers(300));
   });
 
-  it("shovels to the gateway as an impersonator", async () => {
+  it.runIf(isDue())("shovels to the gateway as an impersonator", async () => {
     await http.ask("PUT", "users/mover", { password: "p", tags: "impersonator" });
     await http.ask("PUT", "permissions/%2F/mover", ALL);
     const channel = await onRabbit(GUEST);
@@ -557,7 +563,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(await drain(here, "federated")).toEqual([]);
   });
 
-  it.for(["topic", "direct", "fanout", "headers"])(
+  it.for(sample(["topic", "direct", "fanout", "headers"], 1))(
     "federates a %s exchange from the gateway, within its hops",
     async (type) => {
       const [here, channel] = [await channelOf(await login(other.port, GUEST)), await onRabbit(GUEST)];
