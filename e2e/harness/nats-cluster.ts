@@ -23,7 +23,7 @@ export interface ClusterServer {
   readonly storeDir: string;
   readonly pid: number;
   readonly running: boolean;
-  /** The names of the clients that are connected to it. */
+  /** The names of the clients that are connected to it, except the brief probes of gateways. */
   clients(): Promise<readonly string[]>;
   /** The name of the server that hands out changes of streams and consumers. */
   metaLeader(): Promise<string | undefined>;
@@ -325,7 +325,7 @@ ${options.conf ?? ""}
     if (!this.running) return [];
     const answer = await fetch(`${this.#monitor}/connz`);
     const { connections } = (await answer.json()) as { connections: { name?: string }[] };
-    return connections.map(({ name = "" }) => name);
+    return connections.map(({ name = "" }) => name).filter((name) => name !== "amqp-gateway probe");
   }
 
   async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {

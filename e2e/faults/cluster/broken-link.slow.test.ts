@@ -55,7 +55,8 @@ async function shareQueue(gateways: readonly Gateway[]): Promise<() => Promise<n
 
 const CASES = [
   { name: "a gateway at each end", places: [["n1"], ["n3"]], cut: "routes", profile: "rabbitmq", leader: "n2" },
-  { name: "closed routes", places: [["n1"], ["n3"]], cut: "reset", profile: "hip", leader: "n2" },
+  { name: "closed routes", places: [["n1"], ["n3"]], cut: "reset", profile: "hip", leader: "n1" },
+  { name: "no gateway at an end", places: [["n2"]], cut: "routes", profile: "hip", leader: "n3" },
   {
     name: "only some connections at the ends",
     places: [
@@ -99,23 +100,32 @@ it.for(sample(CASES, 1))(
     const untilServed = (time: number) => expectNone((pulse) => !Number.isFinite(pulse.servedAfter(time)));
     try {
       for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(leader, stream);
-      // No gateway moves these leaders, and the number of NATS's elections at an end is a matter of chance.
-      await cluster.moveMetaLeader("n2");
-      if (profile === "hip") await cluster.moveLeader("n2", "AMQP", "shared");
+      await cluster.moveMetaLeader("n1");
+      const consumers = ["shared", ...pulses.map(({ queue }) => queue)]
+        .map((queue) => [queue.startsWith("servicebus") ? "AMQP_SB" : "AMQP", queue] as const)
+        .filter(([stream]) => profile === "hip" || stream === "AMQP_SB");
+      await Promise.all(consumers.map((consumer, n) => cluster.moveLeader(n % 2 === 0 ? "n3" : "n1", ...consumer)));
+      await cluster.observeFrom(cluster.server("n2"));
       await untilServed(performance.now());
 
       const ends = [cluster.server("n1"), cluster.server("n3")] as const;
-      const cutAt = ownTime();
+      const [cutAt, realCutAt] = [ownTime(), performance.now()];
       cluster.cutLink(...ends, cut);
       const working = work();
       working.catch(() => undefined);
       const atEnds = async () =>
         (await Promise.all(ends.map((end) => end.clients()))).flat().filter((name) => name.startsWith("amqp-gateway"));
       await expect.poll(atEnds, { interval: 500 }).toEqual([]);
+      // Elections, and so pauses, recur until the third server leads.
+      const groups = () => Promise.all([cluster.stream("AMQP"), ...consumers.map((each) => cluster.consumer(...each))]);
+      await expect
+        .poll(async () => (await groups()).filter((group) => group.leader !== "n2"), { interval: 500 })
+        .toEqual([]);
       await untilServed(performance.now());
       expect(Math.max(...(await working)) - cutAt).toBeLessThan(MAX_PAUSE_MS);
-      await cluster.observeFrom(cluster.server("n2"));
-      await expect.poll(async () => (await cluster.stream("AMQP")).leader).toBe("n2");
+      const ownShare = (ownTime() - cutAt) / (performance.now() - realCutAt);
+      for (const pulse of pulses)
+        expect(Math.max(...pulse.longestPauses(realCutAt)) * ownShare, pulse.queue).toBeLessThan(MAX_PAUSE_MS);
 
       for (const pulse of pulses) pulse.stopSending();
       await expectNone(({ missing }) => missing > 0);

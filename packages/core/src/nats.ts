@@ -14,6 +14,7 @@ export {
   type StorageReport,
 } from "./nats/provision/deployment.ts";
 export { deploymentStreams, listDeploymentStreams } from "./nats/provision/deployment-streams.ts";
+export { LeaderMover } from "./nats/provision/leader-mover.ts";
 export {
   decodePlacement,
   Placement,
@@ -31,7 +32,6 @@ export {
   serviceBusStream,
 } from "./nats/provision/specs.ts";
 export { readStorage, type StoredStream, type StreamReplica } from "./nats/provision/storage-report.ts";
-export { moveStreamLeaders } from "./nats/provision/stream-leaders.ts";
 export { readWriteErrors } from "./nats/provision/write-errors.ts";
 export { queueOfSubject } from "./nats/side/specs.ts";
 export { WatchedStream } from "./nats/watched-stream.ts";

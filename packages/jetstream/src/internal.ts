@@ -5,7 +5,7 @@
 
 export { BootError } from "@amqp/util";
 export { bootRequests, retryUnanswered, toBootError } from "./api/boot.ts";
-export { moveLeaderOff, onElection, untilCreated } from "./api/cluster.ts";
+export { onElection, untilCreated } from "./api/cluster.ts";
 export {
   batchLimitOf,
   isBatchTemporary,
@@ -14,6 +14,7 @@ export {
   isUnanswered,
   tooLarge,
 } from "./api/errors.ts";
+export { moveConsumerLeaders, moveLeaderOff } from "./api/leaders.ts";
 export { limitIn } from "./api/limits.ts";
 export { isFromStreamLeader } from "./api/quorum.ts";
 export { askServers, canPurge, checkServer, versionRisks } from "./api/servers.ts";

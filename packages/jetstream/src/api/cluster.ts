@@ -105,20 +105,6 @@ async function moveToStreamLeader(
   return true;
 }
 
-/** Asks a stream's leader on one of these servers to hand over to another member. `listed` saves reading the stream's state. */
-export async function moveLeaderOff(
-  requests: Requests,
-  stream: string,
-  servers: readonly string[],
-  listed?: StreamInfo,
-): Promise<void> {
-  const { cluster } = listed ?? (await requests.read<StreamInfo>(`STREAM.INFO.${stream}`));
-  if (!servers.includes(cluster?.leader ?? "")) return;
-  const heard = (cluster?.replicas ?? []).filter(({ active }) => active > 0).sort((a, b) => a.active - b.active);
-  const preferred = heard.find(({ name = "" }) => !servers.includes(name))?.name;
-  if (preferred !== undefined) await requests.write(`STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred } });
-}
-
 /** Whether none of these servers leads the stream or receives its messages. `waited`: milliseconds so far. */
 async function areAway(
   requests: Requests,

@@ -34,10 +34,15 @@ export interface StreamLeadership {
   };
 }
 
+/** Whether a member has answered its leader's recent heartbeats. */
+export function isHeard({ active }: { readonly active: number }): boolean {
+  return active > 0 && active / NS_PER_MS < MAX_SILENCE_MS;
+}
+
 /** Whether the answering leader has heard a majority so recently that it can have no successor. */
 export function hasQuorum({ cluster }: StreamLeadership): boolean {
   const peers = (cluster?.replicas ?? []).filter(({ pending }) => pending !== true);
-  const heard = peers.filter(({ active }) => active > 0 && active / NS_PER_MS < MAX_SILENCE_MS);
+  const heard = peers.filter(isHeard);
   return (heard.length + 1) * 2 > peers.length + 1;
 }
 

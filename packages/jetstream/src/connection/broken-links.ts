@@ -48,6 +48,7 @@ export class BrokenLinks<C> {
   #connections: LinkRound<C>["connections"] = new Map();
   #clusterSize: number;
   #round: number = 0;
+  #suspectedUntil: number = 0;
 
   /** @param clusterSize a lower bound, for a gateway that starts while a link is broken */
   constructor(clusterSize: number) {
@@ -61,6 +62,7 @@ export class BrokenLinks<C> {
 
   /** Whether the next round should also ask the servers that have no connection. That becomes rare while a server is simply down. */
   get needsAllViews(): boolean {
+    if (this.#round < this.#suspectedUntil) return true;
     return [...this.#silences.values()].some(({ since, evidence }) => {
       const rounds = this.#round - since;
       return evidence.length > 0 || Number.isInteger(Math.log2(rounds % MAX_WAIT_ROUNDS));
@@ -78,6 +80,11 @@ export class BrokenLinks<C> {
     return this.ends.filter((server) => servers.includes(server));
   }
 
+  /** Has all servers asked in the next round, whether or not one is running now. */
+  suspect(): void {
+    this.#suspectedUntil = this.#round + 2;
+  }
+
   /** Ends a round, and returns the connections that must move now. */
   decide({ views, hasSilentPeer, connections }: LinkRound<C>): readonly C[] {
     this.#round++;
@@ -87,10 +94,8 @@ export class BrokenLinks<C> {
     this.#clusterSize = Math.max(this.#clusterSize, running.size);
     const majorities = new Map([...views].filter(([, heard]) => 2 * heard.length > this.#clusterSize));
     const witnessed = [...majorities.values()].flat();
-    const used = new Set(connections.values());
-    for (const server of this.#silences.keys()) if (!used.has(server)) this.#silences.delete(server);
     for (const [server, heard] of majorities) {
-      if (!used.has(server) || heard.length === this.#clusterSize) continue;
+      if (heard.length === this.#clusterSize) continue;
       const unheard = (hasSilentPeer ? [...this.#known] : witnessed).filter((other) => !heard.includes(other));
       if (this.#isProven(server, { hasEvidence: hasSilentPeer || unheard.length > 0 }))
         for (const end of [server, ...unheard]) this.#ends.set(end, this.#round);
@@ -101,6 +106,12 @@ export class BrokenLinks<C> {
       this.#ends.delete(server);
     }
     for (const [server, round] of this.#ends) if (!this.#isRecent(round)) this.#ends.delete(server);
+    // Asking an unused server costs a connection, so that ends with the verdict or the evidence.
+    const used = new Set(connections.values());
+    for (const [server, { evidence }] of this.#silences) {
+      const isOpen = evidence.length < EVIDENCE_ROUNDS && evidence.some((round) => this.#isRecent(round));
+      if (!used.has(server) && !isOpen) this.#silences.delete(server);
+    }
     return this.#takeDueMoves();
   }
 

@@ -37,6 +37,11 @@ export class LinkWatch {
     return [...this.#clusters.values()].flatMap(({ ends }) => ends);
   }
 
+  /** Asks all servers soon, because a link may be broken between two that have no connection of this process. */
+  suspect(): void {
+    for (const links of this.#clusters.values()) links.suspect();
+  }
+
   /** Runs one round. Resolves to the ends of broken links that a connection cannot leave. */
   async check(): Promise<readonly string[]> {
     const askers = Map.groupBy(PeerWatch.askers(), ({ info }) => info?.cluster);

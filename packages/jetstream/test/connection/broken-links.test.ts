@@ -35,6 +35,21 @@ it.for([
   expect(new Set(moves)).toEqual(new Set(["", left]));
 });
 
+it.for([
+  ["ab bac cb", 3, ["a", "c"]],
+  ["abc bac cab", 2, []],
+] as const)("after a suspicion on the third server, asks for the views %s in %i rounds", ([views, count, ends]) => {
+  const links = new BrokenLinks<number>(3);
+  links.suspect();
+  const asked = Array.from({ length: 10 }, () => {
+    const { needsAllViews } = links;
+    expect(run(links, 1, "b", needsAllViews ? views : "bac")).toEqual([""]);
+    return needsAllViews;
+  });
+  expect(asked.filter(Boolean)).toHaveLength(count);
+  expect(links.ends).toEqual(ends);
+});
+
 it("stays while a restarted server opens its routes", () => {
   const links = new BrokenLinks<number>(3);
   for (let restart = 0; restart < 3; restart++)
