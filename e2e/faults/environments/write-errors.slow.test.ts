@@ -6,6 +6,7 @@ import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
+import { sample } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { opsPort, scrape } from "../../harness/ops.ts";
@@ -13,6 +14,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../../operations/cli/run.ts";
+import { moveReader, openGateway, startCluster } from "../cluster/site.ts";
 
 const GUEST = { user: "guest", password: "guest", vhost: "/" };
 const LARGE = Buffer.alloc(900_000);
@@ -106,4 +108,40 @@ it("restarts the embedded server once its folder accepts writes, backs off, and 
   expect(delays()).toEqual([250, 500]);
   expect(confirmed).toEqual(expect.arrayContaining(["before", "between", "after"]));
   expect((await drain(await open(), "work")).map((body) => body.trim())).toEqual(expect.arrayContaining(confirmed));
+});
+
+const PROFILES = sample(["hip", "rabbitmq"], 1);
+
+it.for(PROFILES)("replaces a stream's leader that cannot flush a confirmed message: %s", async (profile) => {
+  const cluster = await startCluster();
+  const failing = cluster.server("n1");
+  const { gateway, channel } = await openGateway(cluster, { AMQP_PROFILE: profile });
+  await channel.assertQueue("work");
+  await channel.bindQueue("work", "amq.direct", "key");
+  await cluster.moveLeader(failing.name, "AMQP");
+  if (profile === "hip") await cluster.moveLeader(failing.name, "AMQP", "work");
+  else {
+    // The gateway reads the stream only while some queue has a consumer.
+    await channel.consume((await channel.assertQueue("idle")).queue, () => undefined);
+    await moveReader(cluster, failing);
+  }
+
+  // The blocks of the Raft log stay below this size, and the stream's block exceeds it with the last message.
+  limit(failing.pid, "fsize", 5.5 * LARGE.length);
+  const bodies = [..."abcdef"];
+  for (const body of bodies) {
+    channel.publish("amq.direct", "key", Buffer.from(body.padEnd(LARGE.length)), { persistent: true });
+    await channel.waitForConfirms();
+  }
+  const end = async (name: string) => (await cluster.server(name).copy("AMQP")).lastSequence;
+  await until(async () => (await end("n2")) > (await end("n1")));
+  limit(failing.pid, "fsize", "unlimited");
+
+  // The binding must end above the last message.
+  await channel.unbindQueue("work", "amq.direct", "key");
+  const received: string[] = [];
+  await channel.consume("work", (message) => received.push(`${message?.content}`.trim()));
+  await expect.poll(() => received).toEqual(bodies);
+  expect(gateway.lines.filter(({ msg }) => msg.includes("NATS has lost data"))).toEqual([]);
+  expect((await cluster.stream("AMQP")).leader).not.toBe(failing.name);
 });

@@ -16,6 +16,7 @@ import type { RequestConnection } from "../connection/connection.ts";
 import type { Delivery } from "../consume/delivery.ts";
 import type { Log } from "../log.ts";
 import { TaskStatus } from "../util/background.ts";
+import { replaceShrunkLeader } from "./shrunk-leader.ts";
 import type { SequenceGuard } from "./stream-requests.ts";
 import { StreamRequests } from "./stream-requests.ts";
 
@@ -60,6 +61,8 @@ interface Known extends BucketPosition {
  */
 export const STALE_LEADER_MS = 3_000;
 
+/** A deposed leader has had the answer to its next heartbeat by then. */
+const REPLACE_LEADER_MS = 1_500;
 const REQUEST_TIMEOUT_MS = 5_000;
 const RETRY_DELAY_MS = 100;
 /** A side stream without a leader holds up the others no longer. Its check goes on. */
@@ -73,6 +76,8 @@ export class RollbackGuard implements SequenceGuard {
   highest: number = 0;
   readonly listeners: Set<() => void> = new Set();
   readonly #options: RollbackGuardOptions;
+  /** When {@link highest} was seen, by `performance.now()`. */
+  #highestAt = 0;
   /** The newest delivered message. It reveals a rollback after other publishers have refilled the stream. */
   #deliveredSequence = 0;
   #deliveredTime = 0;
@@ -129,7 +134,9 @@ export class RollbackGuard implements SequenceGuard {
   }
 
   sawSequence(sequence: number): void {
-    if (sequence > this.highest) this.highest = sequence;
+    if (sequence <= this.highest) return;
+    this.highest = sequence;
+    this.#highestAt = performance.now();
   }
 
   sawMessage({ sequence, time }: Pick<Delivery, "sequence" | "time">): void {
@@ -166,7 +173,11 @@ export class RollbackGuard implements SequenceGuard {
   }
 
   #requestsOn(connection: RequestConnection): Requests {
-    return new Requests(connection, { domain: this.#options.domain, writeTimeout: 0, readTimeout: REQUEST_TIMEOUT_MS });
+    return new Requests(connection, {
+      domain: this.#options.domain,
+      writeTimeout: REPLACE_LEADER_MS,
+      readTimeout: REQUEST_TIMEOUT_MS,
+    });
   }
 
   async check(connection: RequestConnection): Promise<boolean> {
@@ -176,11 +187,13 @@ export class RollbackGuard implements SequenceGuard {
   }
 
   async #checkOwn(connection: RequestConnection): Promise<boolean> {
-    const { log } = this.#options;
+    const { log, stream } = this.#options;
     const requests = this.#requestsOn(connection);
     const { revision, lastChange } = this.#bucket;
     const delivered = { deliveredSequence: this.#deliveredSequence, deliveredTime: this.#deliveredTime };
     const known = { highest: this.highest, ...delivered, revision, lastChange };
+    const seen = { sequence: this.highest, at: this.#highestAt };
+    let hasTriedReplacing = false;
     let suspectedAt: number | undefined;
     const status = new TaskStatus({ name: "storage-check", failure: "cannot check whether NATS has lost data", log });
     this.#checks++;
@@ -191,7 +204,12 @@ export class RollbackGuard implements SequenceGuard {
           if (loss === undefined) return !this.isRolledBack;
           suspectedAt ??= performance.now();
           const isClustered = connection.client.info?.cluster !== undefined;
-          if (!isClustered || performance.now() - suspectedAt > STALE_LEADER_MS) this.trip(loss);
+          const suspectedMs = performance.now() - suspectedAt;
+          if (suspectedMs > REPLACE_LEADER_MS && !hasTriedReplacing) {
+            // This changes neither the deadline nor what the next leader must have.
+            hasTriedReplacing = true;
+            await replaceShrunkLeader(requests, stream, seen, log);
+          } else if (!isClustered || suspectedMs > STALE_LEADER_MS) this.trip(loss);
         } catch (error) {
           status.failed(error);
         }

@@ -99,9 +99,13 @@ export class StreamRequests {
   /** Reads the stream's state, and checks it against what this process has seen. */
   async state(): Promise<StreamState> {
     const known = this.rollback?.highest ?? 0;
-    const info = await this.info();
+    let info = await this.info();
+    if (this.rollback?.isReplaced(info.created) !== true) {
+      await this.rollback?.sawEnd(info.state.last_seq, known);
+      // The check may have found the missing messages on the next leader. An unbind at the lower end would drop them.
+      if (info.state.last_seq < known && this.requests.isClustered) info = await this.info();
+    }
     const { state, config, created } = info;
-    if (this.rollback?.isReplaced(created) !== true) await this.rollback?.sawEnd(state.last_seq, known);
     return {
       messages: state.messages,
       bytes: state.bytes,
