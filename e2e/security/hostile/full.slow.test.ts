@@ -89,6 +89,9 @@ it("a consumer that rejects while there is no room for dead letters is given a l
     isIdle = delivered === before && delivered > 0;
   }
   expect(delivered).toBeLessThan(2_000);
+  const warnings = () => gateway.lines.filter(({ msg }) => msg.startsWith("a dead letter was not")).length;
+  await until(() => warnings() > 0);
+  expect(warnings()).toBeLessThan(10);
   socket.send(1, "queue.purge", { queue: "other" });
   // That makes room: it is given more, perhaps before it is told.
   for (let isPurged = false, goesOn = false; !(isPurged && goesOn); ) {

@@ -6,7 +6,7 @@ import { Client, type Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import { hasWarnedOfLoss } from "./queue-lives.ts";
 import { setLimit } from "./source.ts";
-import { sleep, time, until } from "./time.ts";
+import { random, sleep, time, until } from "./time.ts";
 
 const MESSAGES = 8;
 const DELAY: QueuePolicy = { ttl: 3_000, expires: 5_000 };
@@ -80,6 +80,9 @@ const rulesOfEndings = Object.entries(ENDINGS).map(([kind, { spec, end }]) => {
       await sleep(4_000);
       stage.leader.kill();
       await stage.expectAllArrive();
+    },
+    [`ending: ${kind} keeps the rejections that arrive while their gateway's lease lapses`]: async () => {
+      await (await begin(({ follower }) => void follower.freeze(random.pick([2_800, 4_500, 7_000])))).expectAllArrive();
     },
     [`ending: a declaration waits for ${kind}, and creates a new one`]: async () => {
       const stage = await begin((each) => each.beginOutage(8_000));

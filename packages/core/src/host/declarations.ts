@@ -1,6 +1,7 @@
 import { type Queue, routedKey, SETTINGS_KEY } from "@amqp/topology";
 import { type Named, toWord } from "@amqp/translator";
 import { checkKeyLength } from "../leader/bindings.ts";
+import { mayOweDeadLetters } from "../leader/endings.ts";
 import { difference } from "../leader/queues.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { serves } from "../ports/behaviours.ts";
@@ -173,8 +174,12 @@ export class Declarations {
     const { signal } = client;
     const word = toWord("queue", name);
     const refusal = await this.#access.mayConfigureQueue(word);
+    if (refusal !== undefined) return refusal;
+    const { topology, localQueues } = this.#replica.context;
+    // The leader does not ask a gateway for its rejections while that has no lease.
+    if (!this.#replica.holdsLease && mayOweDeadLetters(topology.queue(word))) await localQueues.ending(word);
     const question = { asker: toAsker(this.#replica, client), name: word, ...options };
-    return refusal ?? this.#replica.leaderClient.call("deleteQueue", question, { signal });
+    return await this.#replica.leaderClient.call("deleteQueue", question, { signal });
   }
 
   async purgeQueue(client: Client, name: string): Promise<Refusal | { readonly messages: number }> {

@@ -85,7 +85,7 @@ export class Endings {
         options.signal?.throwIfAborted();
         if (!election.mayWrite || (queue.exclusive !== null && !replicas.isAlive(queue.exclusive))) break;
       }
-      throw new NotLeading("a gateway lost its lease while a queue was storing its last dead letters");
+      throw new NotLeading("a gateway stopped or lost its lease while a queue was storing its last dead letters");
     };
     try {
       await Promise.race([this.#askOwner(queue, options, waiting), interrupted()]);
@@ -97,10 +97,14 @@ export class Endings {
   async #askOwner(queue: Queue, { waitsForStorage = false }: WaitOptions, waiting: Lifetime): Promise<void> {
     const { topology, replicas, localQueues } = this.#context;
     const { name, id, exclusive } = queue;
-    const users = replicas.others.filter(
-      (each) => exclusive === null || each === replicas.presentId(exclusive.replica),
-    );
-    await Promise.all([localQueues.ending(name), replicas.callAll("ending", { queue: name }, undefined, users)]);
+    const question = { queue: name };
+    const ownGateway = replicas.others.filter((each) => exclusive && each === replicas.presentId(exclusive.replica));
+    await Promise.all([
+      localQueues.ending(name),
+      exclusive === null
+        ? replicas.askAll("ending", question)
+        : replicas.callAll("ending", question, undefined, ownGateway),
+    ]);
     let missingSince: number | undefined;
     do {
       const present = topology.queue(name);

@@ -9,6 +9,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { Verdict } from "../ports/verdict.ts";
+import { NotLeading } from "../replicas/leader-election.ts";
 import type { LeaderContext } from "./context.ts";
 import { ExpiringQueues } from "./expiring-queues.ts";
 import type { OwnerRegistry } from "./owners.ts";
@@ -113,7 +114,7 @@ export class Expiry {
     void this.#remove(queue, () => (isUntouched() ? this.#judge(watched) : undefined))
       // A queue that is still there was in use.
       .then(() => this.used(queue.name))
-      .catch((error: unknown) => watched.status?.failed(error))
+      .catch((error: unknown) => error instanceof NotLeading || watched.status?.failed(error))
       .finally(() => {
         watched.isBusy = false;
       });

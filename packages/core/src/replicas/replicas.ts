@@ -279,7 +279,7 @@ export class Replicas {
     return { answers, unresponsive };
   }
 
-  /** Resolves to the answers of all other replicas with a lease, also of those that take one meanwhile. Every release must know the question. */
+  /** Resolves to the answers of all other replicas with a lease, also of those that take one meanwhile. A release that does not know the question is left out. */
   async askAll<Q extends Question>(question: Q, details: Details<Q>): Promise<readonly Answer<Q>[]> {
     const asked = new Set<string>();
     const all: Answer<Q>[] = [];

@@ -131,6 +131,7 @@ export class Deliveries implements Settler {
   leaseRegained(areVoid: boolean): void {
     if (areVoid) {
       for (const delivery of this.unacked.values()) delivery.lapse = "void";
+      this.#keepRejections();
       this.unacked.forget();
     }
     this.resume();
@@ -142,6 +143,17 @@ export class Deliveries implements Settler {
       delivery.wasPostponed = true;
       this.#endInTurn(delivery, outcome);
     }
+  }
+
+  /**
+   * Lets the next join report the rejections that have waited for the lease. The owner applies those whose messages no other client
+   * has taken. They would otherwise be ready again, and end with their queue instead of becoming dead letters.
+   */
+  #keepRejections(): void {
+    if (this.#context.topology.queue(this.#name)?.policy?.deadLetter === undefined) return;
+    for (const [delivery, outcome] of this.#postponed) delivery.outcome = outcome;
+    for (const delivery of this.unacked.values())
+      if (delivery.outcome === "discard") this.unacked.settle(delivery, "discard");
   }
 
   /** Ends the delivery behind the earlier ones: now, or in a later slice. */

@@ -46,6 +46,7 @@ export class DeadLetterPublisher {
   /** By queue: the rejections of messages that it has rejected many times before. */
   readonly #looped: Map<string, number> = new Map();
   readonly #warnedAt: WeakMap<Queue, number> = new WeakMap();
+  readonly #warnedOfFailureAt: WeakMap<Queue, number> = new WeakMap();
   readonly #warnedOfCycleAt: WeakMap<Queue, number> = new WeakMap();
 
   constructor(topology: Topology, routing: Routing, codec: PropertyCodec, log: Log, discards?: DiscardRecorder) {
@@ -118,7 +119,7 @@ export class DeadLetterPublisher {
       name: "dead-letter",
       failure: "a dead letter was not stored",
       fields: { queue: death.queue },
-      log: this.#log,
+      log: this.#failureLogOf(queue),
     };
     let target = policy;
     for (;;) {
@@ -191,6 +192,21 @@ export class DeadLetterPublisher {
     const queues = routes === undefined ? [] : this.#routing.queuesFor(routes, content);
     if (queues.length === 0) return "dead_letter_unroutable";
     return queues.every((queue) => cycle.has(queue)) ? "dead_letter_cycle" : "dead_letter_refused";
+  }
+
+  /** A thousand dead letters of a queue can fail together, and need only one warning. */
+  #failureLogOf(name: string): Log {
+    return {
+      debug: (fields, text) => this.#log.debug(fields, text),
+      info: (fields, text) => this.#log.info(fields, text),
+      error: (fields, text) => this.#log.error(fields, text),
+      warn: (fields, text) => {
+        const queue = this.#topology.queue(name);
+        if (queue === undefined || isRecent(this.#warnedOfFailureAt.get(queue))) return;
+        this.#warnedOfFailureAt.set(queue, performance.now());
+        this.#log.warn(fields, text);
+      },
+    };
   }
 
   #warnOfParked(queue: Queue): void {
