@@ -1,15 +1,20 @@
 // Prints the table of docs/operators/performance.md: the rates of the gateway and of RabbitMQ, from alternating rounds.
 //
-//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile]
+//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile] [--relay] [--delay MS]
 //
-// With --baseline, another build of the gateway takes RabbitMQ's place. --default-profile adds a gateway without the RabbitMQ profile.
+// README.md explains the options.
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { startRabbitMqWith } from "../e2e/clients/rabbitmq/rabbitmq.ts";
+import type { GatewayOptions } from "../e2e/harness/gateway.ts";
+import { LARGE_PAYLOADS, startNats } from "../e2e/harness/nats-server.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
 import { Amqpload } from "./amqpload.ts";
+import { waitBesideFlood } from "./beside-flood.ts";
+import { type FLOORS, runRelayed, startRelay } from "./everyday/floors.ts";
 import { PATTERNS, type Pattern, runPattern } from "./everyday/patterns.ts";
 import { rateOf } from "./everyday/rows.ts";
+import { startSlowLink } from "./everyday/slow-link.ts";
 import { median, type Row } from "./row.ts";
 import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CONSUME } from "./rows/consume.ts";
@@ -19,7 +24,7 @@ import { PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
 import { startOurs, type Target } from "./targets.ts";
 
-/** Runs one round, and resolves to its operations per second. */
+/** Runs one round, and resolves to its operations per second, unless its name has another unit. */
 type Scenario = (target: Target) => Promise<number>;
 
 const { values } = parseArgs({
@@ -27,6 +32,8 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "3" },
     only: { type: "string", default: "" },
     baseline: { type: "string" },
+    delay: { type: "string" },
+    relay: { type: "boolean", default: false },
     "default-profile": { type: "boolean", default: false },
   },
 });
@@ -57,6 +64,16 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "poll an empty queue": fromPattern(PATTERNS.getEmpty),
   "bodies of 1 MiB": fromRow(LARGE, "ack, 1 MiB"),
   "1,000 busy classic queues": fromRow(MANY_QUEUES, "busy"),
+  "wait beside a flood of 1 KiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024, 100_000),
+  "wait beside a flood of 1 MiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024 * 1024, 300),
+};
+
+/** The bare relay's counterparts of the scenarios in which the gateway is behind RabbitMQ, with their operations in a round. */
+const RELAYED: Readonly<Record<string, readonly [keyof typeof FLOORS, number]>> = {
+  "RPC over a reply queue": ["rpc", PATTERNS.rpc.count],
+  "declare the queue before each publish": ["redeclare", PATTERNS.redeclare.count],
+  "poll an empty queue": ["getEmpty", PATTERNS.getEmpty.count],
+  "bodies of 1 MiB": ["large", 200],
 };
 
 const NEEDS_RABBITMQ_PROFILE = new Set(["five priorities"]);
@@ -66,30 +83,53 @@ async function startRabbitMq(): Promise<Target> {
   return { name: "rabbitmq", port: Number(new URL(url).port), pids: () => [pid()], stop: releaseAll };
 }
 
-/** The median rate of each target. The first round only warms them up. */
-async function medianRates(scenario: Scenario, targets: readonly Target[]): Promise<number[]> {
-  const results = targets.map((target) => ({ target, rates: [] as number[] }));
+/** With `--delay`, the gateway gets an external nats-server behind a slow link. */
+async function start(options: GatewayOptions): Promise<Target> {
+  if (values.delay === undefined) return await startOurs(options);
+  const link = await startSlowLink((await startNats(LARGE_PAYLOADS)).port, Number(values.delay));
+  return await startOurs({ ...options, env: { ...options.env, NATS_URL: link.url } });
+}
+
+type Round = () => Promise<number>;
+
+/** Starts the bare relay. Resolves to a function that finds its round for a scenario. */
+async function openRelay(): Promise<(name: string) => Round | undefined> {
+  const [relay, nats] = await Promise.all([startRelay(), startNats(LARGE_PAYLOADS)]);
+  return (name) => {
+    const [key, count = 0] = RELAYED[name] ?? [];
+    return key && (() => rateOf(count, (meter) => runRelayed(relay.port, key, nats.port, count, meter)));
+  };
+}
+
+/** The median of each column. The first round only warms them up. */
+async function medians(columns: readonly (Round | undefined)[]): Promise<(number | undefined)[]> {
+  const results = columns.map((run) => ({ run, rates: [] as number[] }));
   for (let round = 0; round <= Number(values.rounds); round++) {
-    for (const { target, rates } of results) rates.push(await scenario(target));
+    for (const { run, rates } of results) if (run !== undefined) rates.push(await run());
   }
-  return results.map(({ rates }) => median(rates.slice(1)));
+  return results.map(({ run, rates }) => run && median(rates.slice(1)));
 }
 
 try {
   const env = { AMQP_PROFILE: "rabbitmq", AMQP_QUORUM_QUEUES: "checkpoints", AMQP_SERVICEBUS_CONFIG: entities() };
   const program = values.baseline && resolve(values.baseline, "apps/gateway/bin/amqp-gateway.js");
-  const other = program ? await startOurs({ env, program: [process.execPath, program] }) : await startRabbitMq();
-  const targets = [await startOurs({ env }), other];
+  const other = program ? await start({ env, program: [process.execPath, program] }) : await startRabbitMq();
+  const targets = [await start({ env }), other];
   const titles = ["gateway", program ? "baseline" : "RabbitMQ"];
   if (values["default-profile"]) {
-    targets.push(await startOurs({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
+    targets.push(await start({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
     titles.push("gateway, default profile");
   }
+  const relayed = values.relay ? await openRelay() : undefined;
+  if (relayed !== undefined) titles.push("bare relay");
   console.log(`| scenario | ${titles.join(" | ")} |\n|---|${"--:|".repeat(titles.length)}`);
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     if (!new RegExp(values.only, "u").test(name)) continue;
-    const rates = await medianRates(scenario, NEEDS_RABBITMQ_PROFILE.has(name) ? targets.slice(0, 2) : targets);
-    const cells = targets.map((_, index) => rates[index]?.toLocaleString("en", { maximumSignificantDigits: 3 }) ?? "–");
+    const columns = targets.map((target, index) =>
+      index > 1 && NEEDS_RABBITMQ_PROFILE.has(name) ? undefined : () => scenario(target),
+    );
+    const rates = await medians([...columns, relayed?.(name)]);
+    const cells = titles.map((_, index) => rates[index]?.toLocaleString("en", { maximumSignificantDigits: 3 }) ?? "–");
     console.log(`| ${name} | ${cells.join(" | ")} |`);
   }
 } finally {

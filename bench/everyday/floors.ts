@@ -8,6 +8,8 @@ import { endProcess, own } from "../../e2e/harness/owned.ts";
 import { BODY, type Meter, type PATTERNS, repeated } from "./patterns.ts";
 
 const NEXT = "$JS.API.CONSUMER.MSG.NEXT.FLOOR";
+/** These bodies pass only between the relay and NATS, one at a time. */
+const LARGE_BYTES = 1024 * 1024;
 
 class Floor {
   readonly nats: NatsConnection;
@@ -20,8 +22,8 @@ class Floor {
     return this.nats.request(`$JS.API.${verb}`, body && JSON.stringify(body), { timeout: 10_000 });
   }
 
-  store(queue: string): Promise<Msg> {
-    return this.nats.request(`floor.${queue}`, BODY, { timeout: 10_000 });
+  store(queue: string, body: Uint8Array = BODY): Promise<Msg> {
+    return this.nats.request(`floor.${queue}`, body, { timeout: 10_000 });
   }
 
   consumer(name: string, ...bound: string[]): Promise<Msg> {
@@ -75,6 +77,15 @@ export const FLOORS = {
       [held] = await Promise.all([pull(), floor.store(queue)]);
     });
   },
+  async large(floor) {
+    const pull = await floor.queue("q");
+    const body = Buffer.alloc(LARGE_BYTES);
+    const pass = async (): Promise<void> => {
+      const [message] = await Promise.all([pull(), floor.store("q", body)]);
+      message.respond("+ACK");
+    };
+    return [pass];
+  },
   getEmpty: async (floor) => [() => floor.api("STREAM.MSG.GET.FLOOR", { seq: 1, next_by_subj: "floor.q" })],
   redeclare: (floor) => floor.queue("q").then(() => [() => floor.store("q").then(() => floor.count())]),
   passive: (floor, count) => floor.queue("q", count).then(() => [() => floor.count()]),
@@ -93,7 +104,7 @@ export const FLOORS = {
       await floor.api("CONSUMER.DELETE.FLOOR.q");
     },
   ],
-} as const satisfies Partial<Record<keyof typeof PATTERNS, Preparation>>;
+} as const satisfies Partial<Record<keyof typeof PATTERNS | "large", Preparation>>;
 
 export async function withFloor(
   prepare: Preparation,

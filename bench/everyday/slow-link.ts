@@ -13,7 +13,7 @@ export interface SlowLink {
 }
 
 /** Ends with the process. */
-export async function startSlowLink(natsPort: number): Promise<SlowLink> {
+export async function startSlowLink(natsPort: number, delayMs: number = ROUND_TRIP_MS): Promise<SlowLink> {
   const server = createServer({ noDelay: true }, (near) => {
     const far = connect({ host: "127.0.0.1", port: natsPort, noDelay: true });
     near.on("error", () => undefined).on("close", () => far.destroy());
@@ -24,7 +24,7 @@ export async function startSlowLink(natsPort: number): Promise<SlowLink> {
       setTimeout(() => {
         link.roundTrips = Math.max(link.roundTrips, depth);
         far.write(chunk);
-      }, ROUND_TRIP_MS);
+      }, delayMs);
     });
   }).unref();
   await once(server.listen(0, "127.0.0.1"), "listening");
