@@ -540,6 +540,10 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#routing.hasCapacity;
   }
 
+  get catchingUp(): Promise<void> | undefined {
+    return this.#routing.catchingUp;
+  }
+
   async subscribe(
     client: Client,
     queue: string,

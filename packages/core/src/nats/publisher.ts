@@ -117,6 +117,10 @@ export class NatsPublisher implements StreamPublisher {
     return this.#writer.publisher.hasCapacity && this.#pendingLevelBytes.value < LEVEL_WINDOW_BYTES;
   }
 
+  get catchingUp(): Promise<void> | undefined {
+    return this.#writer.publisher.catchingUp;
+  }
+
   publish(
     subject: string,
     properties: Properties,

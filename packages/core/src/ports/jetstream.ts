@@ -207,6 +207,8 @@ export interface StreamPublisher {
    * JetStreamListener.writable}.
    */
   readonly hasCapacity: boolean;
+  /** Set while further publishes would delay other clients. A connection that has published should pause until it resolves. */
+  readonly catchingUp?: Promise<void> | undefined;
   readonly isFull?: boolean | undefined;
   /**
    * Publishes without waiting, in the order of the calls; also accepted without capacity. The octets must not change

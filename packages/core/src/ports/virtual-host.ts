@@ -419,6 +419,8 @@ export interface VirtualHost {
   encodedSize(propertiesLength: number): number;
   /** False: stop reading from publishers until {@link FrontEnd.writable}. */
   readonly hasCapacity: boolean;
+  /** Set while further publishes would delay other clients. A connection that has published should pause until it resolves. */
+  readonly catchingUp?: Promise<void> | undefined;
   /** The storage for clients' messages is used up. */
   readonly isFull?: boolean | undefined;
 

@@ -178,6 +178,10 @@ export class Routing {
     return this.#jetstream.hasCapacity && this.#backlog.hasCapacity && this.#sides.hasCapacity;
   }
 
+  get catchingUp(): Promise<void> | undefined {
+    return this.#jetstream.catchingUp;
+  }
+
   /** `exchange` is the subject token of an existing exchange, or empty. */
   toRoute(exchange: string, routingKey: string): Route | Fault {
     if (exchange === "" && isLevelKey(routingKey)) return RESERVED_KEY;

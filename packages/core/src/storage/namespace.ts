@@ -101,6 +101,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.hasCapacity;
   }
 
+  get catchingUp(): Promise<void> | undefined {
+    return this.#jetstream.catchingUp;
+  }
+
   get isConnected(): boolean {
     return this.#jetstream.isConnected;
   }

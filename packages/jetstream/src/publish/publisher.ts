@@ -77,6 +77,11 @@ export class Publisher {
     return this.#hasCapacity;
   }
 
+  /** Set while further publishes would only lengthen the queue inside NATS. Resolves when that queue is short again. */
+  get catchingUp(): Promise<void> | undefined {
+    return this.#sender.pace.catchingUp;
+  }
+
   /** The storage that the publishes in flight will take. */
   get pendingBytes(): number {
     return this.#inFlight.bytes + this.#inFlight.count * RECORD_BYTES;

@@ -24,6 +24,7 @@ import {
 } from "./batch.ts";
 import type { InFlight, Publish, WriteOutcome } from "./in-flight.ts";
 import { isAnswerOf } from "./own-answer.ts";
+import { Pace } from "./pace.ts";
 import { isFull, isStored, NO_PUB_ACK, type PubAckError, parsePubAck, readSequence } from "./pub-ack.ts";
 
 /** A smaller batch costs a single server more than a sync for each message. */
@@ -62,6 +63,8 @@ interface Turn {
 }
 
 export class Sender {
+  /** Counts the plain publishes that await their PubAcks. */
+  readonly pace: Pace = new Pace();
   readonly #options: SenderOptions;
   readonly #inFlight: InFlight;
   readonly #listener: SenderListener;
@@ -72,7 +75,6 @@ export class Sender {
   #batch: { readonly write: Batch; readonly firstNumber: number } | undefined;
   #gathering: { readonly count: number; readonly timer: NodeJS.Timeout } | undefined;
   #busyBatches = 0;
-  #unansweredPlain = 0;
   /** The publishes up to this number were part of a refused batch, and each needs an answer of its own. */
   #singlyUpTo = 0;
   #maxMessages: number = BATCH_MAX_MESSAGES;
@@ -169,7 +171,7 @@ export class Sender {
     setImmediate(() => {
       this.#isScheduled = false;
       while (this.#waiting.length > 0 && this.#batch === undefined && this.#options.link.isUp) {
-        if (this.#unansweredPlain > 0 && this.#takesTurns) return;
+        if (this.pace.count > 0 && this.#takesTurns) return;
         this.#sendNext();
       }
     });
@@ -263,7 +265,7 @@ export class Sender {
       link.wire.send(publish, this.#inbox, publish.number);
       publish.floor = stream.rollback?.highest ?? 0;
       publish.awaitsPubAck = true;
-      this.#unansweredPlain++;
+      this.pace.sent(publish);
     } catch (error) {
       // It is too large, or the connection is closed for good.
       log.error({}, `publish on ${publish.subject}: ${error instanceof Error ? error.message : error}`);
@@ -291,7 +293,7 @@ export class Sender {
 
   #endPlain(publish: Publish, outcome: WriteOutcome | "repeat"): void {
     publish.awaitsPubAck = false;
-    this.#unansweredPlain--;
+    this.pace.ended(publish);
     if (outcome === "repeat") this.#enqueue(publish);
     else this.#listener.ended(publish, outcome);
     this.#schedule();
@@ -304,13 +306,13 @@ export class Sender {
   }
 
   #plainBelow(below: number): readonly Publish[] {
-    return this.#unansweredPlain === 0 ? [] : this.#inFlight.below(below).filter(({ awaitsPubAck }) => awaitsPubAck);
+    return this.pace.count === 0 ? [] : this.#inFlight.below(below).filter(({ awaitsPubAck }) => awaitsPubAck);
   }
 
   /** The plain publishes under way may have gone to a former leader. */
   #doubtPlain(): void {
     const below = this.#inFlight.next;
-    if (this.#unansweredPlain > 0) setTimeout(() => this.#lost(below), LAST_ANSWER_MS).unref();
+    if (this.pace.count > 0) setTimeout(() => this.#lost(below), LAST_ANSWER_MS).unref();
   }
 
   /** These plain publishes will get no answer. A client that cannot be told so gets a possible duplicate rather than a loss. */

@@ -130,6 +130,7 @@ export class Connection
     if (this.#state === "closed") return;
     this.#heartbeat.received();
     this.#began = true;
+    this.#pauses.received(chunk.length);
     try {
       this.#receiveWaiting();
       if (this.#state === "handshake" && this.#handshake.state === "header") this.#receiveHeader(chunk);
@@ -358,9 +359,10 @@ export class Connection
     this.blocked(this.login.blockedReason);
   }
 
-  /** Where JetStream's window of publishes is full, the socket is not read until there is capacity. */
+  /** Where JetStream's window of publishes is full, or NATS is behind, the socket is not read until there is room. */
   published(): void {
     if (!this.virtualHost.hasCapacity) this.#pauses.pause("capacity");
+    this.#pauses.pace(this.virtualHost.catchingUp);
   }
 
   /**

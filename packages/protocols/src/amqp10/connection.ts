@@ -345,6 +345,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   published(): void {
     if (!this.virtualHost.hasCapacity) this.#pauses.pause("capacity");
+    this.#pauses.pace(this.virtualHost.catchingUp);
   }
 
   finish(work: Promise<unknown>): void {

@@ -5,9 +5,9 @@ import type { Transport } from "./transport.ts";
 /**
  * `login`: the authenticator is asked; `commands`: too many commands wait; `capacity`: the window of publishes to JetStream
  * is full; `held`: its links hold too much; `unsent`: the peer does not read; `stopping`: the gateway stops; `turn`: other
- * sockets are read first.
+ * sockets are read first; `pace`: NATS is behind with the publishes that it has.
  */
-export type PauseReason = "login" | "commands" | "capacity" | "held" | "unsent" | "stopping" | "turn";
+export type PauseReason = "login" | "commands" | "capacity" | "held" | "unsent" | "stopping" | "turn" | "pace";
 
 /** Node.js would read up to 2 MiB from one socket, while PubAcks and other clients wait. */
 const MAX_BYTES_PER_TURN: number = 256 * 1024;
@@ -47,6 +47,13 @@ export class ReadPauses {
     this.#bytesSinceTurn = 0;
     this.pause("turn");
     setImmediate(() => this.resume("turn"));
+  }
+
+  /** Pauses until NATS has caught up, if it is behind. */
+  pace(catchingUp: Promise<void> | undefined): void {
+    if (catchingUp === undefined || this.has("pace")) return;
+    this.pause("pace");
+    void catchingUp.then(() => this.resume("pace"));
   }
 
   /** Ends every pause at once. */

@@ -317,6 +317,10 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#held.length === 0 && this.#host.hasCapacity;
   }
 
+  get catchingUp(): Promise<void> | undefined {
+    return this.#host.catchingUp;
+  }
+
   get holdsLease(): boolean {
     return this.#host.holdsLease && (this.#root === this.#host || this.#root.holdsLease);
   }
