@@ -101,10 +101,12 @@ export class Consuming {
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
     // Deliveries that are requeued in one tick return in stream order.
     const queues = new Set<string>();
+    let latest: string | undefined;
     for (const delivery of deliveries) {
       delivery.returnCause ??= "closed";
       delivery.settle("requeue");
-      queues.add(delivery.queue);
+      if (delivery.queue !== latest) queues.add(delivery.queue);
+      latest = delivery.queue;
     }
     await Promise.all([...queues].map((queue) => this.#untilReturned(queue)));
   }

@@ -24,7 +24,6 @@ import {
 import type { RefusalReport } from "@amqp/core/ports";
 import {
   type Client,
-  type Delivery,
   isRefusal,
   type PublishOutcome,
   type Refusal,
@@ -563,8 +562,9 @@ export class Connection
     if (this.#answered !== undefined && channels.some(({ unacked }) => unacked.size > 0)) {
       await atMost(this.limits.settling, this.#answered);
     }
-    // `flatMap` takes ten times as long for a million deliveries.
-    const unacked = ([] as Delivery[]).concat(...channels.map((channel) => channel.takeUnacked()));
+    // Copying a million deliveries pauses the gateway, and `flatMap` takes ten times as long as `concat`.
+    const [first = [], ...others] = channels.map((channel) => channel.takeUnacked()).filter(({ length }) => length > 0);
+    const unacked = others.length === 0 ? first : first.concat(...others);
     this.traffic.channels -= this.#channels.size;
     this.#channels.clear();
     const client = this.#client;

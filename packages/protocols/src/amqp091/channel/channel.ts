@@ -320,7 +320,7 @@ export class Channel implements ConsumerChannel, PublisherChannel {
 
   /** Removes and returns the unsettled deliveries, for the caller to requeue. */
   takeUnacked(): readonly Delivery[] {
-    return this.unacked.takeAll().map(({ delivery }) => delivery);
+    return this.unacked.takeAllAs(({ delivery }) => delivery);
   }
 
   #push(method: Method, properties: Uint8Array, body: readonly Uint8Array[], refusal?: Refusal, bodySize = 0): void {

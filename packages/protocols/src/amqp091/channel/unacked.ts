@@ -113,7 +113,23 @@ export class Unacked<T> {
 
   /** Takes out everything, in the order of the tags. */
   takeAll(): T[] {
-    return this.takeUpTo(Number.POSITIVE_INFINITY);
+    return this.takeAllAs((item) => item);
+  }
+
+  /** As {@link takeAll}, in one pass and with one array, because a million items would otherwise pause the gateway. */
+  takeAllAs<U>(convert: (item: T) => U): U[] {
+    const taken = new Array<U>(this.#held);
+    const mask = this.#items.length - 1;
+    for (let place = this.#head, count = 0; place < this.#tail; place++) {
+      const item = this.#items[place & mask];
+      if (item !== undefined) taken[count++] = convert(item);
+    }
+    this.#tags = NO_TAGS;
+    this.#items = [];
+    this.#head = 0;
+    this.#tail = 0;
+    this.#held = 0;
+    return taken;
   }
 
   /** The first place whose tag is at or above `tag`; the tail where there is none. */
