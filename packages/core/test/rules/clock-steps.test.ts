@@ -15,8 +15,8 @@ describe.for([-3_600_000, 3_600_000])("after a step of NATS's clock by %i ms", (
 
   it("reading ahead for another gateway ends when its deliveries do", () => {
     const queue = new TestQueue();
-    queue.consume(1, 40, {}, queue.remote).publish(40).stepClock(stepMs);
+    queue.consume(1, 40, {}, queue.remote).publish(40);
     expect(queue.pulls()).toBeGreaterThan(0);
-    expect(queue.pass(100).pulls()).toBe(0);
+    expect(queue.stepClock(stepMs).pass(100).pulls()).toBe(0);
   });
 });

@@ -48,14 +48,14 @@ export class PullPolicy {
   }
 
   sentTo(consumer: Consumer): void {
-    if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = this.#clock.elapsed();
+    if (consumer.inFlight.length > READ_AHEAD.batch) this.#forwardedAt = this.#clock.now();
   }
 
   /** One step of the queue has delivered so many messages. */
   stepped(delivered: number): void {
     if (delivered === 0) return;
-    const now = this.#clock.elapsed();
-    const isQuick = delivered <= READ_AHEAD.smallMessages && now - this.#deliveredAt < READ_AHEAD.intervalMs;
+    const now = this.#clock.now();
+    const isQuick = delivered <= READ_AHEAD.smallMessages && isRecent(this.#deliveredAt, now);
     this.#streak = isQuick ? this.#streak + 1 : 0;
     this.#deliveredAt = now;
   }
@@ -87,15 +87,20 @@ export class PullPolicy {
     }
     if (queue.isSearching && level.ready.bytes < LOOK_AHEAD.bytes)
       credit = Math.max(credit, Math.min(LOOK_AHEAD.messages, supply * 2));
-    const { streak, intervalMs, bodyBytes, batch, refillAt } = READ_AHEAD;
-    const now = this.#clock.elapsed();
-    const isFast = this.#streak >= streak && now - this.#deliveredAt < intervalMs;
+    const { streak, bodyBytes, batch, refillAt } = READ_AHEAD;
+    const now = this.#clock.now();
+    const isFast = this.#streak >= streak && isRecent(this.#deliveredAt, now);
     if (isFast && level.pending >= batch && this.#lastBodyBytes <= bodyBytes && supply + outstanding <= refillAt)
       credit += batch + refillAt;
-    const isForwarding = this.#forwardedAt > now - intervalMs && this.#lastBodyBytes <= REMOTE_READ_AHEAD.bodyBytes;
+    const isForwarding = isRecent(this.#forwardedAt, now) && this.#lastBodyBytes <= REMOTE_READ_AHEAD.bodyBytes;
     if (isForwarding && supply + outstanding <= REMOTE_READ_AHEAD.refillAt) credit += REMOTE_READ_AHEAD.batch;
     if (!queue.isWatched) return credit;
     const holdsAll = dropHeadLimit(queue.policy) !== undefined && !queue.needsBacklog;
     return Math.max(credit, holdsAll ? supply + REMOVAL_BATCH : 1);
   }
+}
+
+/** A time from before a step of the clock is not recent, in either direction. */
+function isRecent(time: number, now: number): boolean {
+  return Math.abs(now - time) < READ_AHEAD.intervalMs;
 }
