@@ -89,7 +89,8 @@ it("a consumer that rejects while there is no room for dead letters is given a l
     isIdle = delivered === before && delivered > 0;
   }
   expect(delivered).toBeLessThan(2_000);
-  const warnings = () => gateway.lines.filter(({ msg }) => msg.startsWith("a dead letter was not")).length;
+  const warnings = () =>
+    gateway.lines.filter(({ level, msg }) => level === "warn" && msg.startsWith("a dead letter was not")).length;
   await until(() => warnings() > 0);
   expect(warnings()).toBeLessThan(10);
   socket.send(1, "queue.purge", { queue: "other" });

@@ -10,6 +10,7 @@ import {
   onElection,
   type Requests,
   type StreamInfo,
+  StreamRequests,
 } from "@amqp/jetstream/internal";
 import { Limiter } from "@amqp/util";
 import { deploymentStreams } from "./deployment-streams.ts";
@@ -72,7 +73,7 @@ export class LeaderMover {
   }
 
   async #move(stream: string, ends: readonly string[], listed?: StreamInfo): Promise<void> {
-    const info = listed ?? (await this.#requests.read<StreamInfo>(`STREAM.INFO.${stream}`));
+    const info = listed ?? (await new StreamRequests(this.#requests, stream).info());
     const { leader = "", replicas = [] } = info.cluster ?? {};
     const successor = (await moveLeaderOff(this.#requests, info, ends)) ?? leader;
     const members = [leader, ...replicas.map(({ name = "" }) => name)];

@@ -317,7 +317,7 @@ export class GuardedVirtualHost implements Host, UserRights {
     return this.#held.length === 0 && this.#host.hasCapacity;
   }
 
-  get catchingUp(): Promise<void> | undefined {
+  get catchingUp(): Host["catchingUp"] {
     return this.#host.catchingUp;
   }
 
