@@ -159,6 +159,9 @@ importers:
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../../packages/jetstream
+      '@amqp/protocols':
+        specifier: workspace:*
+        version: link:../../packages/protocols
       '@amqp/util':
         specifier: workspace:*
         version: link:../../packages/util
@@ -359,6 +362,9 @@ importers:
       mermaid:
         specifier: 13.0.0
         version: 13.0.0
+      nats:
+        specifier: 2.29.3
+        version: 2.29.3
       oidc-provider:
         specifier: 9.16.1
         version: 9.16.1
@@ -407,15 +413,24 @@ importers:
       '@amqp/translator':
         specifier: workspace:^
         version: link:../packages/translator
+      '@nats-io/jetstream':
+        specifier: 3.4.0
+        version: 3.4.0
       '@nats-io/transport-node':
         specifier: 3.4.0
         version: 3.4.0
+      amqplib:
+        specifier: 2.3.1
+        version: 2.3.1
 
   packages/admin:
     dependencies:
       '@amqp/broker':
         specifier: workspace:*
         version: link:../broker
+      '@amqp/codec':
+        specifier: workspace:^
+        version: link:../codec
       '@amqp/core':
         specifier: workspace:*
         version: link:../core
@@ -437,6 +452,9 @@ importers:
       '@amqp/util':
         specifier: workspace:*
         version: link:../util
+      '@nats-io/nats-core':
+        specifier: ^3.4.0
+        version: 3.4.0
       '@valibot/to-json-schema':
         specifier: 1.8.1
         version: 1.8.1(valibot@1.6.0)
@@ -3815,12 +3833,20 @@ packages:
     cpu: [x64, arm64]
     os: [win32]
 
+  nats@2.29.3:
+    resolution: {integrity: sha512-tOQCRCwC74DgBTk4pWZ9V45sk4d7peoE2njVprMRCBXrhJ5q5cYM7i6W+Uvw2qUrcfOSnuisrX7bEx3b3Wx4QA==}
+    engines: {node: '>= 14.0.0'}
+
   natural-compare@1.4.0:
     resolution: {integrity: sha512-OWND8ei3VtNC9h7V60qff3SVobHr996CTwgxubgyQYEpg290h9J0buyECNNJexkFm5sOajh5G116RYA1c8ZMSw==}
 
   negotiator@0.6.5:
     resolution: {integrity: sha512-vW9jHoEh5h9LhFq1ty5UHkTKj41A4KXFxNhGt9NjLgftg+90zM0JztED16gRa9p+b/8R36ACwBTomlsQVgXnFQ==}
     engines: {node: '>= 0.6'}
+
+  nkeys.js@1.1.0:
+    resolution: {integrity: sha512-tB/a0shZL5UZWSwsoeyqfTszONTt4k2YS0tuQioMOD180+MbombYVgzDUYHlx+gejYK6rgf08n/2Df99WY0Sxg==}
+    engines: {node: '>=10.0.0'}
 
   node-addon-api@7.1.1:
     resolution: {integrity: sha512-5m3bsyrjFWE1xf7nz7YXdN4udnVtXK6/Yfgn5qnahL6bCkf2yKt4k3nuTKAtT4r3IG8JNR2ncsIMdZuAzJjHQQ==}
@@ -7859,9 +7885,17 @@ snapshots:
   napi-windows-process-start-time@0.1.0:
     optional: true
 
+  nats@2.29.3:
+    dependencies:
+      nkeys.js: 1.1.0
+
   natural-compare@1.4.0: {}
 
   negotiator@0.6.5: {}
+
+  nkeys.js@1.1.0:
+    dependencies:
+      tweetnacl: 1.0.3
 
   node-addon-api@7.1.1: {}
 

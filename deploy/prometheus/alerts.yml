@@ -195,6 +195,14 @@ groups:
           summary: "The shovel {{ $labels.shovel }} moves no messages"
           description: "amqp-gateway status has the reason."
 
+      - alert: AmqpNatsHeadersDiffer
+        expr: max by (job, namespace) (amqp_trouble{kind="nats-headers-differ"})
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateways have different values of AMQP_NATS_HEADERS"
+          description: "amqp-gateway status shows the lists."
+
       - alert: AmqpCertificateExpiring
         expr: max by (job, namespace, instance, file) (amqp_trouble{kind="certificate-expiring"})
         for: 5m

@@ -48,6 +48,8 @@ export {
   type MessageContent,
   type MessageFormat,
   MIN_LOOP_RETURNS,
+  type NativeHeader,
+  type NativeHeaders,
   type Outcome,
   type PastDeath,
   PROFILE_PROPERTIES_MAX_BYTES,

@@ -383,6 +383,7 @@ function brokerOptions(config: ConfigOnNats, log: Logger): Omit<BrokerOptions, "
     keepsClassicConsumers: config.keepsClassicConsumers,
     usedHeapBytes,
     plainPublishes: config.plainPublishes === true,
+    natsHeaders: config.natsHeaders,
     natsTimeout,
     unconfirmed,
     storeDir: nats.storeDir,

@@ -105,14 +105,14 @@ export async function storeFeatures(
   connection: NatsConnections["publishing"],
   log: Logger,
 ): Promise<void> {
-  const { profile, serviceBus, nats } = config;
+  const { profile, serviceBus, nats, natsHeaders } = config;
   const isProtected = hasUsers || serviceBus?.keysFile !== undefined;
   const chosen: StoredFeatures = {
     ...(profile && { profile: profile === "hip" ? undefined : profile }),
     ...(config.storedServiceBus === "off" && { serviceBus: "off" }),
     ...(serviceBus && { serviceBus: isProtected ? "protected" : "open", exchanges: serviceBus.exchanges }),
+    natsHeaders,
   };
-  if (Object.keys(chosen).length === 0) return;
   const [api, name] = [new SnapshotApi(connection, nats.domain, REQUEST_TIMEOUT_MS), `KV_${config.bucket}`];
   const store = async (): Promise<void> => {
     const { config: stream } = await api.stream(name).info();

@@ -18,6 +18,7 @@ export function healthOptions(config: ConfigOnNats): HealthOptions {
     stream,
     bucket,
     streamReplicas,
+    natsHeaders: config.natsHeaders,
     storeDir: nats.storeDir,
     queueTroubleAfterMs: isDefault ? undefined : queueTroubleAfterMs,
     acceptsRemotePasswords: isReachableRemotely(config) && !config.oauth?.isExclusive,

@@ -5,6 +5,7 @@
  */
 
 import process from "node:process";
+import { featuresIn, SnapshotApi } from "@amqp/admin";
 import { type NamedFile, nearest } from "@amqp/admin/util";
 import { openBroker, type RunningBroker } from "@amqp/broker";
 import {
@@ -194,8 +195,10 @@ export async function visit<T>(place: Place, use: (broker: RunningBroker) => Pro
     const told = (error: unknown): never => {
       throw explain(error, nats.servers, `the stream ${stream} and the bucket ${bucket}`);
     };
+    const stored = await new SnapshotApi(publishing, nats.domain, timeoutMs).stream(`KV_${bucket}`).find().catch(told);
     const broker = await openBroker({
       ...options,
+      natsHeaders: featuresIn(stored?.config.metadata).natsHeaders,
       publishing,
       delivering,
       connect,

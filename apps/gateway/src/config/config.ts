@@ -15,6 +15,7 @@ import { readMechanisms } from "./auth/mechanisms.ts";
 import { readOAuth } from "./auth/oauth.ts";
 import { readSignOn } from "./auth/sign-on.ts";
 import { readLimits } from "./broker/limits.ts";
+import { readNatsHeaders } from "./broker/nats-headers.ts";
 import { readProfileSettings } from "./broker/profile-settings.ts";
 import { withImageDefaults } from "./image/image.ts";
 import {
@@ -133,6 +134,8 @@ export interface Config {
   readonly checkpointsQuorumQueues?: boolean;
   /** See `BrokerOptions.plainPublishes`. */
   readonly plainPublishes?: boolean;
+  /** See `BrokerOptions.natsHeaders`. */
+  readonly natsHeaders?: readonly string[];
   /** Absent: new virtual hosts and Service Bus namespaces share the streams. */
   readonly tenantStreams?: TenantStreamsConfig | undefined;
   /** When the store is synced to disk. By default `confirm` on the embedded server, and `interval` otherwise. */
@@ -247,6 +250,7 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     streamMaxBytes: read(given, "streamMaxBytes"),
     streamKeep: read(given, "streamKeep"),
     plainPublishes: read(given, "plainPublishes"),
+    ...readNatsHeaders(given),
     maxReplicatedQueues: read(given, "maxReplicatedQueues"),
     ...(tenantStreams && { tenantStreams }),
     sync,

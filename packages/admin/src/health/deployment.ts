@@ -32,6 +32,8 @@ export interface ProcessHealth {
   readonly expectedGateways: number;
   /** The shared streams for which its operator has chosen no number of replicas. */
   readonly streamsWithDefaultReplicas?: readonly string[];
+  /** AMQP_NATS_HEADERS. A gateway of an earlier release has none. */
+  readonly natsHeaders?: readonly string[] | undefined;
   readonly troubles: readonly Trouble[];
   /** The connections to all virtual hosts; a {@link GatewayReport} counts those to one. */
   readonly clients?: Pick<GatewayReport, "host" | "pid" | "connections">;
@@ -87,6 +89,7 @@ export async function readDeployment(
     ...ofWriteErrors(streams ?? [], await broker.writeErrors?.(account, streams ?? [])),
     ...ofSingleCopies(streams ?? [], processes),
     ...ofGateways(gateways, processes),
+    ...ofNatsHeaders(processes),
     ...(shovels?.items ?? []).flatMap(ofShovel),
     ...(queues?.isHigh === true ? [trouble("replicated-queues", queues.text)] : []),
   ];
@@ -183,6 +186,12 @@ function ofGateways(
   if (!isNamed && items.some(({ isFull }) => isFull))
     troubles.push(trouble("storage-full", "the storage is full, and publishers are refused"));
   return troubles;
+}
+
+function ofNatsHeaders(processes: readonly ProcessHealth[]): readonly Trouble[] {
+  const lists = new Set(processes.map(({ natsHeaders = [] }) => natsHeaders.toSorted().join(",") || "(none)"));
+  const text = `the gateways list different NATS headers: ${[...lists].sort().join(" and ")}`;
+  return lists.size > 1 ? [trouble("nats-headers-differ", text)] : [];
 }
 
 function ofShovel({ vhost, name: shovel, state, reason = "no reason given" }: ShovelStatus): readonly Trouble[] {

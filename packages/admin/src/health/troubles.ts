@@ -118,6 +118,11 @@ const KINDS = {
     "Find the client that opens them without closing them, or raise the limit.",
   ],
   "shovel-failed": ["warning", "Shovel failed", "correct the shovel, or bring back the broker that it connects to"],
+  "nats-headers-differ": [
+    "warning",
+    "Header lists differ",
+    "start all gateways with the same AMQP_NATS_HEADERS, because each converts only the headers that it lists",
+  ],
   "logins-refused": [
     "warning",
     "Logins refused",

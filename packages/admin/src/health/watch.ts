@@ -72,6 +72,7 @@ export interface HealthOptions {
   readonly bucket: string;
   /** Undefined if the operator has not chosen a number. */
   readonly streamReplicas: number | undefined;
+  readonly natsHeaders?: readonly string[] | undefined;
   /** The data folder, if the server is the embedded one. */
   readonly storeDir: string | undefined;
   /** How long a queue's trouble must last before it is reported. Undefined if the operator has not chosen that. */
@@ -237,11 +238,12 @@ export class HealthWatch {
         () => this.#largest.refresh(),
       );
       HEALTH_TOPIC.share(inspector, (): ProcessHealth[] => {
-        const { streamReplicas, stream, bucket } = this.#options;
+        const { streamReplicas, stream, bucket, natsHeaders } = this.#options;
         const health = {
           gateway: this.#gateway,
           expectedGateways: this.#expectedGateways,
           streamsWithDefaultReplicas: streamReplicas === undefined ? [stream, `KV_${bucket}`, `${stream}_SB`] : [],
+          natsHeaders,
           troubles: this.own().filter(isVisible),
         };
         if (account !== "/") return [health];

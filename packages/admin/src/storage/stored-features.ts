@@ -14,6 +14,8 @@ export interface StoredFeatures {
   readonly serviceBus?: "open" | "protected" | "off" | undefined;
   /** AMQP_SERVICEBUS_EXCHANGES. A gateway with another value would unbind the topics. */
   readonly exchanges?: readonly string[] | "*" | undefined;
+  /** AMQP_NATS_HEADERS of the gateway that started last. Only commands adopt it. */
+  readonly natsHeaders?: readonly string[] | undefined;
 }
 
 const METADATA_KEY = "amqp-features";

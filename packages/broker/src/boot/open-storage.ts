@@ -28,7 +28,7 @@ import {
   retryUnanswered,
   unguarded,
 } from "@amqp/jetstream/internal";
-import type { NatsPair } from "@amqp/protocols";
+import { checkListedHeaders, ListedHeaders, type NatsPair } from "@amqp/protocols";
 import { BucketRolledBack, openBucket } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
 import { BootError } from "@amqp/util";
@@ -47,6 +47,13 @@ export async function connectTenant({ connect }: OpenOptions): Promise<NatsPair>
   });
 }
 
+/** @throws BootError */
+function toListedHeaders({ natsHeaders = [] }: BrokerOptions): ListedHeaders | undefined {
+  const fault = checkListedHeaders(natsHeaders);
+  if (fault !== undefined) throw new BootError(`the option natsHeaders ${fault}`);
+  return natsHeaders.length === 0 ? undefined : new ListedHeaders(natsHeaders);
+}
+
 /**
  * @param lose called when the topology cannot be followed any more
  * @param named the root virtual host's name, and the registry that lists it while it is open
@@ -60,6 +67,7 @@ export async function openStorage(
 ): Promise<Storage> {
   const { stream: shared = "AMQP", bucket: bucketName = "amqp", natsTimeout = 30_000 } = options;
   const { keep, domain, unconfirmed, visits } = options;
+  const nativeHeaders = toListedHeaders(options);
   const { stream = shared, replicas, maxBytes } = tenant ?? options;
   if (visits !== true && [publishing, delivering].some(givesUp))
     log.warn(
@@ -107,6 +115,7 @@ export async function openStorage(
     hasServiceBus: options.serviceBus !== undefined,
     groupCommit: options.groupCommit,
     plainPublishes: options.plainPublishes,
+    nativeHeaders,
     syncStream: options.syncStream,
     latencies: monitored.latencies,
     log,

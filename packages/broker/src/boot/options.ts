@@ -51,6 +51,11 @@ export interface BrokerOptions {
    */
   readonly plainPublishes?: boolean;
   /**
+   * The headers that cross between AMQP properties and plain NATS headers, such as `Content-Type` and `traceparent`. None by default.
+   * The same on all gateways.
+   */
+  readonly natsHeaders?: readonly string[] | undefined;
+  /**
    * For a NATS server whose files this process can sync: resolves when everything that the stream has stored so far is on the disk.
    * Persistent messages, transactions and durable declarations are answered only then.
    */

@@ -4,13 +4,14 @@
  * message that the broker itself has routed has `Amqp-Origin` before that: the subject of the exchange and key that clients
  * are told, and `dead-letter` if it was in a queue before. Properties that do not fit a NATS header start the payload instead, and
  * `Amqp-Spilled` gives their length. `Amqp-Bcc` follows the origin with the hidden routing keys: base64 of each one's length and bytes.
+ * The headers that the operator has listed follow as plain text.
  */
 
 import { Buffer } from "node:buffer";
 import type { AckFacts } from "@amqp/jetstream/internal";
-import { Delivery, type Frame, HEADER_LIMIT } from "@amqp/jetstream/internal";
+import { Delivery, type Frame, HEADER_LIMIT, withLines } from "@amqp/jetstream/internal";
 import type { PulledMessage, Routed, WatchedMessage } from "../ports/jetstream.ts";
-import type { MessageFormat, Properties } from "../ports/message.ts";
+import type { MessageContent, MessageFormat, NativeHeader, NativeHeaders, Properties } from "../ports/message.ts";
 
 class Delivered extends Delivery implements PulledMessage {
   readonly properties: Properties;
@@ -46,28 +47,63 @@ function readOmittedBytes(head: Buffer | undefined): number | undefined {
 const MAX_CACHED_BLOCK_BYTES = 256;
 
 /** The last short header block: consecutive messages often have the same, and then the same object for properties. */
-let latest: { readonly block: Buffer; readonly properties: Properties; readonly format: MessageFormat } = {
+let latest: {
+  readonly block: Buffer;
+  readonly properties: Properties;
+  readonly format: MessageFormat;
+  readonly native?: NativeHeaders | undefined;
+} = {
   block: Buffer.alloc(0),
   properties: new Uint8Array(2),
   format: "amqp-0-9-1",
 };
 
-export function toPulledMessage(frame: Frame, known: AckFacts): PulledMessage {
-  if (frame.hasHead(latest.block)) return new Delivered(frame, known, latest.properties, latest.format);
+export function toPulledMessage(frame: Frame, known: AckFacts, native?: NativeHeaders): PulledMessage {
+  if (latest.native === native && frame.hasHead(latest.block))
+    return new Delivered(frame, known, latest.properties, latest.format);
   const { head } = frame;
   if (head === undefined) return new Delivered(frame, known, NO_PROPERTIES, "amqp-0-9-1");
-  const { properties, format, routed, body } = decode(head, frame.body);
+  const { properties, format, routed, body } = decode(head, frame.body, native);
   if (head.length <= MAX_CACHED_BLOCK_BYTES && routed === undefined && body.length === frame.body.length)
-    latest = { block: Buffer.from(head), properties, format };
+    latest = { block: Buffer.from(head), properties, format, native };
   return new Delivered(frame, known, properties, format, routed, body);
 }
 
 /** Properties that are no base64, a native publisher's mistake, count as none. */
-export function decode(head: Buffer, payload: Uint8Array): Omit<WatchedMessage, "subject"> {
+export function decode(head: Buffer, payload: Uint8Array, native?: NativeHeaders): Omit<WatchedMessage, "subject"> {
   const format = formatOf(head);
   const spilled = readSpilled(head, payload);
-  const properties = spilled?.properties ?? readProps(head, format) ?? NO_PROPERTIES;
+  const stored = spilled?.properties ?? readProps(head, format);
+  const isNative = stored === NO_PROPERTIES && native !== undefined;
+  const properties = isNative ? native.fromNats(readLines(head)) : (stored ?? NO_PROPERTIES);
   return { properties, format, routed: readRouted(head), body: spilled?.body ?? payload };
+}
+
+function readLines(head: Buffer): readonly NativeHeader[] {
+  const [, ...lines] = head.toString("latin1").split("\r\n");
+  return lines.flatMap((line): NativeHeader[] => {
+    const colon = line.indexOf(":");
+    return colon < 0 ? [] : [[line.slice(0, colon), line.slice(colon + 1).replace(OUTER_BLANKS, "")]];
+  });
+}
+
+const OUTER_BLANKS = /^[ \t]+|(?<![ \t])[ \t]+$/g;
+
+/** Appends the listed headers to a block, unless NATS would then refuse the message for its size. */
+export function withNativeHeaders(
+  block: Uint8Array,
+  message: MessageContent,
+  native: NativeHeaders,
+  maxPayload: number,
+): Uint8Array {
+  const lines = native
+    .toNats(message)
+    .map(([name, value]) => `${name}: ${value}\r\n`)
+    .join("");
+  const headBytes = block.length + lines.length + OTHER_HEADERS_BYTES;
+  // Large properties may start the payload.
+  const bytes = message.body.reduce((sum, piece) => sum + piece.length, headBytes + message.properties.length);
+  return lines === "" || headBytes > HEADER_LIMIT || bytes > maxPayload ? block : withLines(block, lines);
 }
 
 /** The header that has a message's properties. */

@@ -162,7 +162,10 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
       expires,
       flowing: () => MAX_DRAIN_MS,
     };
-    this.#pulls = new Pulls({ ...pulling, decode: toPulledMessage });
+    this.#pulls = new Pulls({
+      ...pulling,
+      decode: (frame, known) => toPulledMessage(frame, known, options.nativeHeaders),
+    });
     this.sideStreams = new NatsSideStreams({
       ...options,
       // A missing side stream does not mean that the message stream was deleted.
@@ -265,7 +268,7 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
   }
 
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void } {
-    return watchPublishes(this.connections.delivering.client, filters, watcher);
+    return watchPublishes(this.connections.delivering.client, filters, watcher, this.#options.nativeHeaders);
   }
 
   settle(token: string, how: Settlement): void {
@@ -360,15 +363,15 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
   }
 
   async messageAbove(filter: string, above: number): Promise<WholeMessage | undefined> {
-    return toWholeMessage(await this.stream.get({ seq: above + 1, next_by_subj: filter }));
+    return await this.#read({ seq: above + 1, next_by_subj: filter });
   }
 
   async readMessage(sequence: number): Promise<WholeMessage | undefined> {
-    return toWholeMessage(await this.stream.get({ seq: sequence }));
+    return await this.#read({ seq: sequence });
   }
 
   async lastOn(subject: string): Promise<WholeMessage | undefined> {
-    return toWholeMessage(await this.stream.get({ last_by_subj: subject }));
+    return await this.#read({ last_by_subj: subject });
   }
 
   async nextAbove(filter: string, above: number): Promise<number | undefined> {
@@ -435,6 +438,13 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return await this.stream.nextAbove(">", new Date(time));
   }
 
+  async #read(query: Parameters<Stream["get"]>[0]): Promise<WholeMessage | undefined> {
+    const stored = await this.stream.get(query);
+    if (stored === undefined) return undefined;
+    const { sequence, subject, time, head, payload } = stored;
+    return { sequence, subject, time, ...decode(head, payload, this.#options.nativeHeaders) };
+  }
+
   async #missing(): Promise<void> {
     if (this.#isMissing) return;
     this.#isMissing = true;
@@ -444,15 +454,4 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     if (isThere) this.#isMissing = false;
     else lost?.(new Error(`the stream ${stream} was deleted, and with it the messages of all queues`));
   }
-}
-
-function toWholeMessage(stored: Awaited<ReturnType<Stream["get"]>>): WholeMessage | undefined {
-  return (
-    stored && {
-      sequence: stored.sequence,
-      subject: stored.subject,
-      time: stored.time,
-      ...decode(stored.head, stored.payload),
-    }
-  );
 }

@@ -22,15 +22,22 @@ import type {
   Routed,
   StreamPublisher,
 } from "../ports/jetstream.ts";
-import { type MessageFormat, PROFILE_PROPERTIES_MAX_BYTES, type Properties } from "../ports/message.ts";
+import {
+  type MessageFormat,
+  type NativeHeaders,
+  PROFILE_PROPERTIES_MAX_BYTES,
+  type Properties,
+} from "../ports/message.ts";
 import { SinkWrapper } from "../ports/sink-wrapper.ts";
-import { base64Length, HEADER_OVERHEAD, NO_PROPERTIES, PropsHeader, toPayload } from "./headers.ts";
+import { base64Length, HEADER_OVERHEAD, NO_PROPERTIES, PropsHeader, toPayload, withNativeHeaders } from "./headers.ts";
 import type { SyncStream } from "./persistence.ts";
 import { isTransientMessage, syncOf } from "./persistence.ts";
 
 export interface PublishingOptions extends Pick<PublisherOptions, "groupCommit" | "plainPublishes" | "log"> {
   /** Properties may exceed the limit of a NATS header. */
   readonly allowsLargeProperties?: boolean;
+  /** Undefined if no header is listed. */
+  readonly nativeHeaders?: NativeHeaders | undefined;
   /** Persistent messages and transactions are answered after it. */
   readonly syncStream?: SyncStream | undefined;
   readonly listener: JetStreamListener;
@@ -137,7 +144,7 @@ export class NatsPublisher implements StreamPublisher {
       gateway.publish(subject, properties, body, this.#inLevelWindow(sink, bytes), tag, format, routed);
       return;
     }
-    const head = this.#header.block(properties, format, routed);
+    const head = this.#headOf(properties, body, format, routed);
     const skipsSync = this.#options.syncStream !== undefined && isTransientMessage({ properties, format }, routed);
     this.#writer.publisher.publish(
       subject,
@@ -148,6 +155,13 @@ export class NatsPublisher implements StreamPublisher {
       routed?.isDeadLetter,
       skipsSync,
     );
+  }
+
+  #headOf(properties: Properties, body: readonly Uint8Array[], format?: MessageFormat, routed?: Routed): Uint8Array {
+    const block = this.#header.block(properties, format, routed);
+    const native = this.#options.nativeHeaders;
+    if (native === undefined) return block;
+    return withNativeHeaders(block, { properties, body, format }, native, this.connections.publishing.maxPayload);
   }
 
   record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome> {
@@ -187,7 +201,7 @@ export class NatsPublisher implements StreamPublisher {
     if (gateway !== undefined && publications.some(({ isForLevel }) => isForLevel))
       return await this.#writer.publisher.inOrder(() => gateway.publishAll(publications));
     const messages = publications.map(({ subject, properties, format, routed, body, first }) => {
-      const block = this.#header.block(properties, format, routed);
+      const block = this.#headOf(properties, body, format, routed);
       const head = first ? withLines(block, "Nats-Expected-Last-Subject-Sequence: 0\r\n") : block;
       return toOutgoing(subject, head, toPayload(properties, body, routed));
     });

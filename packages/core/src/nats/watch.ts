@@ -6,6 +6,7 @@
 import { ClientFrame } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { PublishWatcher } from "../ports/jetstream.ts";
+import type { NativeHeaders } from "../ports/message.ts";
 import { decode } from "./headers.ts";
 
 const NO_HEADERS: Buffer = Buffer.alloc(0);
@@ -14,6 +15,7 @@ export function watchPublishes(
   connection: NatsConnection,
   filters: readonly string[],
   { received, failed }: PublishWatcher,
+  native?: NativeHeaders,
 ): { close(): void } {
   const subscriptions = filters.map((filter) =>
     connection.subscribe(filter, {
@@ -23,7 +25,7 @@ export function watchPublishes(
           return;
         }
         const { subject, head, body } = new ClientFrame(message);
-        received({ subject, ...decode(head ?? NO_HEADERS, body) });
+        received({ subject, ...decode(head ?? NO_HEADERS, body, native) });
       },
     }),
   );

@@ -76,6 +76,17 @@ export interface MessageContent {
   readonly format?: MessageFormat | undefined;
 }
 
+/** A plain NATS header. */
+export type NativeHeader = readonly [name: string, value: string];
+
+/** Converts the headers that NATS applications and AMQP clients share. */
+export interface NativeHeaders {
+  /** Each value is printable ASCII. */
+  toNats(message: MessageContent): readonly NativeHeader[];
+  /** Returns properties of AMQP 0-9-1. */
+  fromNats(headers: readonly NativeHeader[]): Properties;
+}
+
 /** The values that headers exchanges and hash exchanges read; undefined if the message lacks one. */
 export interface RoutingFields {
   /** As JSON of the canonical form that arguments have. */

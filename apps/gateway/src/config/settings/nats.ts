@@ -49,6 +49,13 @@ export const NATS_SETTINGS = group("NATS", {
     type: WORD,
     about: "JetStream domain",
   },
+  natsHeaders: {
+    env: "AMQP_NATS_HEADERS",
+    flag: "--nats-headers",
+    value: "LIST",
+    about:
+      "headers that cross between AMQP clients and NATS applications, such as Content-Type,traceparent; must be the same on all gateways",
+  },
   natsPort: {
     env: "AMQP_NATS_PORT",
     flag: "--nats-port",

@@ -30,7 +30,8 @@ import type {
   SideReader,
   SideStreams,
 } from "../../ports/jetstream.ts";
-import { PropsHeader, toPayload } from "../headers.ts";
+import type { NativeHeaders } from "../../ports/message.ts";
+import { PropsHeader, toPayload, withNativeHeaders } from "../headers.ts";
 import { isTransientMessage } from "../persistence.ts";
 import { withOwnFolder } from "../store-names.ts";
 import { WatchedStream } from "../watched-stream.ts";
@@ -47,6 +48,7 @@ export interface SideStreamsOptions extends WriterOptions {
   readonly stream: string;
   /** The size limit of each side stream. */
   readonly maxBytes?: number | undefined;
+  readonly nativeHeaders?: NativeHeaders | undefined;
   readonly requests: Requests;
   readonly pulls: Pulls<PulledMessage>;
   /** Every gateway hears the answers that go there, so the leader can correct an update that has arrived late. */
@@ -97,8 +99,11 @@ export class NatsSideStreams implements SideStreams {
         return writers.get(name)?.isFull === true;
       },
       provision: (leaseCheck) => this.#provision(name, toSpec, leaseCheck),
-      publish: ({ properties, body, format }, routed, sink, tag) => {
-        const head = this.#header.block(properties, format, routed);
+      publish: (message, routed, sink, tag) => {
+        const { properties, body, format } = message;
+        const { nativeHeaders, link } = this.#options;
+        const block = this.#header.block(properties, format, routed);
+        const head = nativeHeaders ? withNativeHeaders(block, message, nativeHeaders, link.maxPayload) : block;
         const payload = toPayload(properties, body, routed);
         let bytes = RECORD_BYTES + subject.length + head.length;
         for (const piece of payload) bytes += piece.length;

@@ -1,0 +1,119 @@
+/**
+ * Converts the headers that the operator has listed between a message's AMQP properties and plain NATS headers.
+ * A value that NATS cannot carry as it is does not cross: no NATS application would know an escape.
+ */
+import { decodeProperties, encodeProperties, type FieldValue, type Properties, SHORTSTR_MAX } from "@amqp/codec";
+import { encodeMessage } from "@amqp/codec10";
+import type { MessageContent, NativeHeader, NativeHeaders } from "@amqp/core/ports";
+import { toAmqp091 } from "./convert.ts";
+import { openStored } from "./stored-message.ts";
+
+type TextProperty = "contentType" | "contentEncoding" | "messageId" | "correlationId" | "type";
+
+/** The names that stand for a property, in lower case. Every other name is an entry of `headers`. */
+const PROPERTIES: ReadonlyMap<string, TextProperty> = new Map([
+  ["content-type", "contentType"],
+  ["content-encoding", "contentEncoding"],
+  ["message-id", "messageId"],
+  ["correlation-id", "correlationId"],
+  ["type", "type"],
+]);
+
+/** With this many names, the converted properties of any NATS message still fit into a NATS header. */
+const MAX_NAMES = 32;
+const NAME = /^[\w.-]{1,64}$/;
+/**
+ * NATS, its clients or the gateway act on these names. Some NATS clients take `Status` for a control message, and a service that
+ * publishes to a client's `Reply-To` could be aimed at any subject.
+ */
+const RESERVED_NAME =
+  /^(nats-.*|amqp.*|status|description|reply-to|user-id|b?cc|x-(death|.+-death-.+|delay|(delivery|acquired)-count|stream-.*|nats-.*))$/i;
+
+const MAX_VALUE_BYTES = 1_024;
+const PRINTABLE = /^[!-~](?:[ -~]*[!-~])?$/;
+/** nats-server searches the whole header block for its own names, and can miss one whose text also stands in an earlier value. */
+const NATS_NAME = "Nats-";
+const MAX_LINES_BYTES = 2_048;
+const LINE_OVERHEAD_BYTES = ": \r\n".length;
+const TEXT_TYPES = /^(longstr|bool|u?int.*)$/;
+const EMPTY_BODY = encodeMessage({ body: new Uint8Array(0) });
+
+/** Returns the reason why these names cannot be listed, or undefined if they can. */
+export function checkListedHeaders(names: readonly string[]): string | undefined {
+  if (names.length > MAX_NAMES) return `has more than ${MAX_NAMES} names`;
+  const invalid = names.find((name) => !NAME.test(name));
+  if (invalid !== undefined)
+    return `has the name ${JSON.stringify(invalid.slice(0, 64))}, which is not 1 to 64 of A-Z, a-z, 0-9, _, . and -`;
+  const reserved = names.find((name) => RESERVED_NAME.test(name) || name.includes(NATS_NAME));
+  return reserved && `has the name ${reserved}, which is reserved for NATS or the gateway`;
+}
+
+export class ListedHeaders implements NativeHeaders {
+  /** The listed spelling of each name, by its lower case. */
+  readonly #names: ReadonlyMap<string, string>;
+
+  /** Of two spellings of a name, the later one counts. */
+  constructor(names: readonly string[]) {
+    this.#names = new Map(names.map((name) => [name.toLowerCase(), name]));
+  }
+
+  toNats(message: MessageContent): readonly NativeHeader[] {
+    const properties = propertiesOf(message);
+    const fields = new Map(properties.headers?.map(([name, field]) => [name.toLowerCase(), field] as const).reverse());
+    const headers: NativeHeader[] = [];
+    let freeBytes = MAX_LINES_BYTES;
+    for (const [key, name] of this.#names) {
+      const property = PROPERTIES.get(key);
+      const value = property === undefined ? textOf(fields.get(key)) : properties[property];
+      if (value === undefined || !isPlain(value) || value.includes(NATS_NAME)) continue;
+      const bytes = name.length + value.length + LINE_OVERHEAD_BYTES;
+      if (bytes > freeBytes) continue;
+      freeBytes -= bytes;
+      headers.push([name, value]);
+    }
+    return headers;
+  }
+
+  fromNats(headers: readonly NativeHeader[]): Uint8Array {
+    return encodeProperties(this.toProperties(headers));
+  }
+
+  /** The first value of a name counts. `Nats-Msg-Id` stands in for a listed `Message-Id` that is absent. */
+  toProperties(headers: readonly NativeHeader[]): Properties {
+    const values = new Map(headers.map(([name, value]) => [name.toLowerCase(), value] as const).reverse());
+    const properties: Partial<Record<TextProperty, string>> = {};
+    const table: [string, FieldValue][] = [];
+    for (const [key, name] of this.#names) {
+      const value = values.get(key) ?? (key === "message-id" ? values.get("nats-msg-id") : undefined);
+      if (value === undefined || !isPlain(value)) continue;
+      const property = PROPERTIES.get(key);
+      if (property === undefined) table.push([name, { type: "longstr", value }]);
+      else if (value.length <= SHORTSTR_MAX) properties[property] = value;
+    }
+    return table.length === 0 ? properties : { ...properties, headers: table };
+  }
+}
+
+/** A message's properties in AMQP 0-9-1's terms, read without converting its body. Malformed properties count as absent. */
+export function propertiesOf({ properties, format, body }: MessageContent): Properties {
+  try {
+    if (format !== "amqp-1.0") return decodeProperties(properties);
+    const payload = body.length === 1 ? (body[0] as Uint8Array) : Buffer.concat(body);
+    const front = openStored({ head: properties, payload })?.front;
+    return front === undefined
+      ? {}
+      : decodeProperties(toAmqp091({ head: front.octets, payload: EMPTY_BODY }).properties);
+  } catch {
+    return {};
+  }
+}
+
+/** The text of a string, of bytes, of an integer or of a boolean. */
+export function textOf(field: FieldValue | undefined): string | undefined {
+  if (field?.value instanceof Uint8Array) return Buffer.from(field.value).toString("latin1");
+  return field !== undefined && TEXT_TYPES.test(field.type) ? String(field.value) : undefined;
+}
+
+function isPlain(value: string): boolean {
+  return value.length <= MAX_VALUE_BYTES && PRINTABLE.test(value);
+}
