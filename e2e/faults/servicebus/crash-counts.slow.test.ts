@@ -1,4 +1,4 @@
-// The delivery counts of messages whose gateway was killed.
+// The locks and delivery counts of messages whose gateway was killed.
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
@@ -48,4 +48,31 @@ it("a lock that expires after its gateway was killed counts as one failed delive
   await client.createSender("poison").sendMessages({ body: "next" });
   expect((await receiveOne(client.createReceiver("poison"))).body).toBe("next");
   await expect.poll(() => administration.counts("poison")).toMatchObject({ deadLetter: 1 });
+});
+
+it("a lock survives the crash of the only gateway, and counts when it expires", async () => {
+  const { url } = await startNats();
+  const queues = [
+    { Name: "expiring", Properties: { LockDuration: "PT2M", DeadLetteringOnMessageExpiration: true } },
+    { Name: "forgotten", Properties: { LockDuration: "PT10S" } },
+  ];
+  const dies = await startGateway({ env: { NATS_URL: url, AMQP_SERVICEBUS_CONFIG: entityFile(queues) } });
+  const doomed = connect(connectionString(dies.port));
+  const options = { maxAutoLockRenewalDurationInMs: 0 };
+  const receiver = doomed.createReceiver("expiring", options);
+  const receiving = receiveOne(receiver);
+  await doomed.createSender("forgotten").sendMessages({ body: "forgotten" });
+  await receiveOne(doomed.createReceiver("forgotten", options));
+  await doomed.createSender("expiring").sendMessages({ body: "locked", timeToLive: 4_000 });
+  const locked = await receiving;
+  await dies.kill("SIGKILL");
+
+  const { connection, administration } = await openReplica(url);
+  const client = connect(connection);
+  // Several sweeps for expired messages run during this wait.
+  const again = await receiveOne(client.createReceiver("forgotten"));
+  expect(await administration.counts("expiring")).toMatchObject({ active: 1, deadLetter: 0 });
+  await client.createReceiver("expiring").completeMessage(locked);
+  expect(await administration.counts("expiring")).toMatchObject({ active: 0, deadLetter: 0 });
+  expect(again.deliveryCount).toBe(1);
 });

@@ -16,6 +16,10 @@ function announcing(connection: NatsConnection, known: Partial<Gateways>) {
     others: [],
     lapsed: [],
     absent: () => [],
+    earlierLossAt: Number.NEGATIVE_INFINITY,
+    reportLoss(at: number) {
+      gateways.earlierLossAt = at;
+    },
     follow: () => vi.fn(),
     follows: async () => undefined,
     ...known,
@@ -70,7 +74,11 @@ it.each([
   const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
   onTestFinished(() => clock.mockRestore());
   const startPeer = () =>
-    announcing(connection, { own: ["peer"], absent: (ms) => (now - ms < row.lostAt ? ["lost"] : []) });
+    announcing(connection, {
+      own: ["peer"],
+      absent: (ms) => (now - ms < row.lostAt ? ["lost"] : []),
+      lostAt: () => row.lostAt,
+    });
   const peer = row.greeting === "late" ? startPeer() : undefined;
   const asker = announcing(connection, { others: ["peer"] });
   await connection.flush();

@@ -33,6 +33,8 @@ export interface Entry {
   readonly isDeleted?: boolean;
   /** The time to live with which a watched value was written, if it has one. */
   readonly ttlMs?: number;
+  /** When NATS stored the marker of an expired key, in milliseconds since the epoch. */
+  readonly expiredAt?: number;
 }
 
 /** Receives the entries of the bucket's log, in the order of the stream. */

@@ -1,6 +1,7 @@
-/** Opens a replica's topology, together with the watch of its leases. */
+/** Opens a replica's topology, together with the watch of its leases and the record of their ends. */
 import { type LeaseCheck, Topology } from "@amqp/topology";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
+import { Departures } from "../replicas/departures.ts";
 import { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { WatchedLeases } from "../replicas/verdicts.ts";
 import { logWait } from "../util/log-wait.ts";
@@ -10,11 +11,15 @@ import type { ReplicaOptions } from "./replica-options.ts";
 export async function openTopology(
   options: ReplicaOptions,
   requireLeaderLease: LeaseCheck,
-): Promise<{ readonly topology: Topology; readonly watched: WatchedLeases }> {
+): Promise<{ readonly topology: Topology; readonly watched: WatchedLeases; readonly departures: Departures }> {
   const { jetstream, bucket, health, log, leaseWatch: shared, keyPrefix = "" } = options;
   const watched = shared ? { watch: shared, prefix: keyPrefix } : { watch: new LeaseWatch(bucket, log), prefix: "" };
+  const departures = new Departures();
   const opening = Topology.open(bucket, {
-    ...(shared === undefined && { applying: (entry) => watched.watch.apply(entry) }),
+    applying: (entry) => {
+      departures.apply(entry);
+      if (shared === undefined) watched.watch.apply(entry);
+    },
     root: options.root,
     syncTimeoutMs: jetstream.outageTimeoutMs,
     leaseCheck: () => {
@@ -28,5 +33,5 @@ export async function openTopology(
       options.lost(error);
     },
   });
-  return { topology: await logWait(log, "NATS to send the records of the bucket", opening), watched };
+  return { topology: await logWait(log, "NATS to send the records of the bucket", opening), watched, departures };
 }

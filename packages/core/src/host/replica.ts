@@ -25,6 +25,7 @@ import { StepPace } from "../queue/step-pace.ts";
 import { Sorter } from "../reader/sorter.ts";
 import { Claims } from "../replicas/claims.ts";
 import { Crashes } from "../replicas/crashes.ts";
+import type { Departures } from "../replicas/departures.ts";
 import { startsAlone } from "../replicas/first-start.ts";
 import { ReplicaGateways } from "../replicas/gateways.ts";
 import { LateCalls } from "../replicas/late-calls.ts";
@@ -68,7 +69,8 @@ import { ReplicaPeers } from "./peers.ts";
 import type { Budgets, ReplicaOptions } from "./replica-options.ts";
 
 /** The options after {@link Replica.open} has filled in their defaults. */
-type ResolvedOptions = ReplicaOptions & ProfileSettings & { readonly leases: Leases; readonly watched: WatchedLeases };
+type ResolvedOptions = ReplicaOptions &
+  ProfileSettings & { readonly leases: Leases; readonly watched: WatchedLeases; readonly departures: Departures };
 
 export function newBudgets(): Budgets {
   return {
@@ -133,7 +135,9 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { jetstream, bucket, health, log, visits = false } = options;
     let replica: Replica | undefined;
-    const { topology, watched } = await openTopology(options, () => replica?.context.election.requireLease());
+    const { topology, watched, departures } = await openTopology(options, () =>
+      replica?.context.election.requireLease(),
+    );
     if (options.trim !== undefined) options.witness?.follow(topology);
     const { profile, names } = resolveProfileSettings(options, topology);
     const neededTtl = (): number => leaseFor(topology, jetstream.isClustered, options.usedHeapBytes?.());
@@ -152,9 +156,10 @@ export class Replica {
       checkRecords({ profile, names, visits, log }, topology);
       const hasLostRecords = await mayHaveLostRecords(options, topology);
       // After a crash of all replicas, the last deliveries are unknown.
-      const flaggedUpTo =
-        starting && !topology.fleet().clean ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
-      replica = new Replica({ ...options, names, profile, leases, watched }, topology, lease, {
+      const followsCrash = starting && !topology.fleet().clean;
+      const flaggedUpTo = followsCrash ? await jetstream.lastSequence() : (options.flaggedUpTo ?? 0);
+      departures.startServing({ followsCrash });
+      replica = new Replica({ ...options, names, profile, leases, watched, departures }, topology, lease, {
         starting,
         flaggedUpTo,
       });
@@ -221,6 +226,7 @@ export class Replica {
       () => lease.id,
       log,
       () => this.routing.flushed(),
+      options.departures,
     );
     replicas.gatewayLeases = options.gatewayLeases;
     this.crashes = new Crashes({ jetstream, topology, replicas, log, lifetime });
@@ -404,11 +410,9 @@ export class Replica {
         this.#discards.forget({ kind: "exchange", name });
       },
       replicaChanged: (id, alive, isReleased) => {
-        if (alive) {
-          replicas.replicaAppeared(id);
-        } else {
+        if (!alive) {
           this.#lease.vanished(id);
-          replicas.replicaExpired(id, isReleased);
+          replicas.replicaExpired();
           localQueues.replicaExpired(id);
           this.#tenantLeases?.sweep();
           void this.leader.replicaExpired(id, isReleased);

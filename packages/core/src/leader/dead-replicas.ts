@@ -38,7 +38,7 @@ export class DeadReplicas {
     // The replica has a new lease under another id, and keeps its queues and deliveries.
     if (replicas.owns(id)) return;
     // A graceful stop and the end of a visitor are routine.
-    const level = isReleased || replicas.wasVisitor(id) ? "debug" : "warn";
+    const level = isReleased || replicas.departures.wasVisitor(id) ? "debug" : "warn";
     log[level]({ replica: id }, "a gateway is gone; requeueing its clients' unacknowledged messages");
     const task = leaderTask(this.#context, "recovery", "recovering the messages of a stopped gateway failed", {
       replica: id,

@@ -236,7 +236,7 @@ export class Leader {
 
   /** A replica's lease expired, or was released. */
   async replicaExpired(id: string, isReleased: boolean): Promise<void> {
-    if (!this.#context.replicas.wasVisitor(id)) this.#expiry.gatewayEnded();
+    if (!this.#context.replicas.departures.wasVisitor(id)) this.#expiry.gatewayEnded();
     await this.#deadReplicas.expired(id, isReleased);
   }
 

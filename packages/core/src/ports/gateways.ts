@@ -17,6 +17,17 @@ export interface Gateways {
   readonly lapsed: readonly string[];
   /** The other gateways whose leases expired within this time, and that have taken no new one: crashed, paused or cut off. */
   absent(withinMs: number): readonly string[];
+  /** When the lease of an {@link absent} gateway expired. Like the next times, it is by the monotonic clock, and -Infinity for never. */
+  lostAt(gateway: string): number;
+  /**
+   * When a gateway may last have been lost before this one served. It rests on NATS's wall clock and on reports, so it may only lengthen
+   * a wait.
+   */
+  readonly earlierLossAt: number;
+  /** As {@link earlierLossAt}, if it is certain that a gateway was lost. */
+  readonly earlierCrashAt: number;
+  /** Records a loss that another gateway has seen, and that may precede this one's start. */
+  reportLoss(at: number): void;
   /** Receives the changes of a cache, until the returned function is called. */
   follow(cache: string, apply: (key: string | undefined) => Promise<void>): () => void;
   /** Whether that gateway follows the cache; undefined if it does not say. */

@@ -30,8 +30,8 @@ export class ReplicaGateways implements Gateways {
   }
 
   get own(): readonly string[] {
-    const { self, others, ended } = this.#replicas;
-    return [self, ...others, ...ended].filter((id) => this.#lease.isOwn(id));
+    const { self, others, departures } = this.#replicas;
+    return [self, ...others, ...departures.ended].filter((id) => this.#lease.isOwn(id));
   }
 
   get others(): readonly string[] {
@@ -40,11 +40,31 @@ export class ReplicaGateways implements Gateways {
 
   get lapsed(): readonly string[] {
     const replicas = this.#replicas;
-    return replicas.ended.filter((id) => !this.#lease.isOwn(id) && !replicas.owns(id) && !replicas.wasVisitor(id));
+    const { departures } = replicas;
+    return departures.ended.filter((id) => !this.#lease.isOwn(id) && !replicas.owns(id) && !departures.wasVisitor(id));
   }
 
   absent(withinMs: number): readonly string[] {
-    return this.#replicas.absent(withinMs).filter((id) => !this.#lease.isOwn(id));
+    const since = performance.now() - withinMs;
+    return [...this.#replicas.departures.losses].flatMap(([id, at]) =>
+      at > since && !this.#lease.isOwn(id) ? id : [],
+    );
+  }
+
+  lostAt(gateway: string): number {
+    return this.#replicas.departures.losses.get(gateway) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  get earlierLossAt(): number {
+    return this.#replicas.departures.earlierLossAt;
+  }
+
+  get earlierCrashAt(): number {
+    return this.#replicas.departures.earlierCrashAt;
+  }
+
+  reportLoss(at: number): void {
+    this.#replicas.departures.reportLoss(at);
   }
 
   follow(cache: string, apply: Apply): () => void {

@@ -6,7 +6,8 @@ import type { Owner, Queue, ReplicaRecord, Topology } from "@amqp/topology";
 import { settledOr, sleep } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import { shownName } from "../ports/shown-name.ts";
-import { DEPARTURE_RETENTION_MS, RETURN_TIMEOUT_MS, UNCERTAIN_DELIVERIES_MS } from "../util/lease-times.ts";
+import { RETURN_TIMEOUT_MS, UNCERTAIN_DELIVERIES_MS } from "../util/lease-times.ts";
+import type { Departures } from "./departures.ts";
 import { CallStamps } from "./late-calls.ts";
 import type { Answer, Details, Question, Uncertainty } from "./questions.ts";
 import { formerIds, isVisitor, QUEUE_PROTOCOL } from "./replica-lease.ts";
@@ -16,8 +17,6 @@ import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout, UNKNOWN_QUESTI
 const FIRST_ATTEMPT_MS = 1000;
 const MAX_ATTEMPT_MS = 4_000;
 const RETRY_DELAY_MS = 25;
-/** Only the latest absences are remembered. */
-const MAX_ABSENCES = 64;
 /** How long a count waits for a replica before the count is taken as a lower bound. */
 const COUNT_TIMEOUT_MS = 2000;
 
@@ -35,27 +34,29 @@ export class Replicas {
   /** In a tenant: the leases of all gateways, which may open it at any time. */
   gatewayLeases: (() => Iterable<ReplicaRecord>) | undefined;
   readonly stamps: CallStamps;
+  readonly departures: Departures;
   readonly #topology: Topology;
   readonly #rpc: ReplicaRpc;
   readonly #self: () => string;
   readonly #log: Log;
   readonly #flushed: () => Promise<void>;
-  #lostAt = Number.NEGATIVE_INFINITY;
   /** The bucket's revision when a lease was last seen to have expired. */
   #lastExpiry = 0;
   #restartedAt = Number.NEGATIVE_INFINITY;
   /** Another replica has reported that {@link hasLostCounts} holds until then. */
   #lostCountsUntil = Number.NEGATIVE_INFINITY;
   #returnedAt = Number.NEGATIVE_INFINITY;
-  /** Replicas whose lease expired lately, and when. */
-  readonly #ended: Map<string, number> = new Map<string, number>();
-  /** When each gateway's lease expired that was neither released nor replaced, oldest first. */
-  readonly #absences: Map<string, number> = new Map<string, number>();
-
-  readonly #visitors: Set<string> = new Set<string>();
 
   /** `self` is this replica's present id: it changes when its lease lapses. `flushed`: see `Routing.flushed`. */
-  constructor(topology: Topology, rpc: ReplicaRpc, self: () => string, log: Log, flushed: () => Promise<void>) {
+  constructor(
+    topology: Topology,
+    rpc: ReplicaRpc,
+    self: () => string,
+    log: Log,
+    flushed: () => Promise<void>,
+    departures: Departures,
+  ) {
+    this.departures = departures;
     this.stamps = new CallStamps(() => topology.revision);
     this.#flushed = flushed;
     this.#topology = topology;
@@ -117,21 +118,9 @@ export class Replicas {
     return isVisitor(this.#topology.replicas().get(this.#self()));
   }
 
-  /** The replicas whose leases expired or were released recently. */
-  get ended(): readonly string[] {
-    const since = performance.now() - DEPARTURE_RETENTION_MS;
-    return [...this.#ended].flatMap(([id, at]) => (at > since ? id : []));
-  }
-
-  /** See `Gateways.absent`. */
-  absent(withinMs: number): readonly string[] {
-    const since = performance.now() - withinMs;
-    return [...this.#absences].flatMap(([id, at]) => (at > since ? id : []));
-  }
-
-  /** When the latest lease expired that was neither released nor replaced, by the monotonic clock. */
+  /** When the latest gateway was lost while this one served, by the monotonic clock. */
   get latestAbsenceAt(): number {
-    return Math.max(...this.#absences.values());
+    return Math.max(...[...this.departures.losses].flatMap(([id, at]) => (id === this.self ? [] : at)));
   }
 
   /** Whether another gateway has replaced a lease that it had lost. */
@@ -144,29 +133,9 @@ export class Replicas {
     return this.#lastExpiry;
   }
 
-  /** A replica has a lease. */
-  replicaAppeared(id: string): void {
-    if (isVisitor(this.#topology.replicas().get(id))) this.#visitors.add(id);
-    for (const absent of this.#absences.keys()) if (this.owns(absent)) this.#absences.delete(absent);
-  }
-
-  /** Whether a replica whose lease has just expired was a visitor. */
-  wasVisitor(id: string): boolean {
-    return this.#visitors.has(id);
-  }
-
   /** A replica's lease expired, or was released at an orderly stop. */
-  replicaExpired(id: string, isReleased: boolean): void {
-    if (!isReleased && !this.owns(id) && !this.wasVisitor(id)) this.#absences.set(id, performance.now());
-    for (const oldest of [...this.#absences.keys()].slice(0, -MAX_ABSENCES)) this.#absences.delete(oldest);
+  replicaExpired(): void {
     this.#lastExpiry = this.#topology.revision;
-    this.#lostAt = performance.now();
-    this.#ended.set(id, this.#lostAt);
-    for (const [other, at] of this.#ended) {
-      if (this.#lostAt - at <= DEPARTURE_RETENTION_MS) continue;
-      this.#ended.delete(other);
-      this.#visitors.delete(other);
-    }
   }
 
   announceReconnect(): void {
@@ -190,8 +159,8 @@ export class Replicas {
     const now = performance.now();
     const remainingMs = (since: number): number => Math.max(0, since + UNCERTAIN_DELIVERIES_MS - now);
     const restartMs = remainingMs(this.#restartedAt);
-    const bothMs = Math.min(restartMs, remainingMs(this.#lostAt));
-    const isOneGone = bothMs > 0 && [...this.#ended.keys()].some((id) => !this.owns(id));
+    const bothMs = Math.min(restartMs, remainingMs(this.departures.latestAt));
+    const isOneGone = bothMs > 0 && this.#isOneMissing;
     return { restartMs, lostCountsMs: Math.max(isOneGone ? bothMs : 0, this.#lostCountsUntil - now) };
   }
 
@@ -217,8 +186,12 @@ export class Replicas {
    * under a new id, or had the time to.
    */
   async untilReturned(): Promise<void> {
-    const isMissing = (): boolean => [...this.#ended.keys()].some((id) => !this.owns(id));
-    while (performance.now() - this.#returnedAt < RETURN_TIMEOUT_MS && isMissing()) await sleep(RETRY_DELAY_MS);
+    while (performance.now() - this.#returnedAt < RETURN_TIMEOUT_MS && this.#isOneMissing) await sleep(RETRY_DELAY_MS);
+  }
+
+  /** Whether a replica whose lease ended recently has taken no new one. */
+  get #isOneMissing(): boolean {
+    return this.departures.ended.some((id) => !this.owns(id));
   }
 
   /** Whether that id is, or was, a live replica's. */

@@ -77,7 +77,7 @@ export function leader(fields: Parts<Queue> = {}) {
       others: [],
       owns: vi.fn().mockReturnValue(true),
       untilReturned: vi.fn(),
-      wasVisitor: vi.fn(),
+      departures: { wasVisitor: vi.fn() },
       barrier: vi.fn(),
       askAll: vi.fn().mockResolvedValue([0]),
       callAll: async () => ({ answers: new Map(), unresponsive: [] }),

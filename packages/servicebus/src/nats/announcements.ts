@@ -137,8 +137,6 @@ export class Announcements {
   readonly #startedAt: number = performance.now();
   /** When a gateway last left without storing the use of its entities. */
   #useLostAt: number = Number.NEGATIVE_INFINITY;
-  /** When a gateway was last lost before this one started, as the others report it. */
-  #earlierLossAt: number = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   readonly #unfollow: () => void;
   #greetings = 0;
@@ -175,15 +173,18 @@ export class Announcements {
 
   /** Whether the lease of a gateway that served this stream has expired within this time, and the gateway has not returned. */
   hasLostGateway(withinMs: number): boolean {
-    return this.#gateways.absent(withinMs).some((lease) => !this.#excused.has(lease));
+    return performance.now() - Math.max(this.#seenLossAt, this.#gateways.earlierCrashAt) < withinMs;
+  }
+
+  /** When this gateway last saw the loss of one that served this stream. */
+  get #seenLossAt(): number {
+    const lost = this.#gateways.absent(Number.POSITIVE_INFINITY).filter((lease) => !this.#excused.has(lease));
+    return Math.max(...lost.map((lease) => this.#gateways.lostAt(lease)));
   }
 
   get #lostMsAgo(): number | undefined {
-    const earlierMs = performance.now() - this.#earlierLossAt;
-    if (earlierMs >= MAX_GRACE_MS && !this.hasLostGateway(MAX_GRACE_MS)) return undefined;
-    for (let ms = 0; ms < MAX_GRACE_MS; ms += LOSS_PRECISION_MS)
-      if (earlierMs < ms + LOSS_PRECISION_MS || this.hasLostGateway(ms + LOSS_PRECISION_MS)) return ms;
-    return undefined;
+    const agoMs = performance.now() - Math.max(this.#seenLossAt, this.#gateways.earlierLossAt);
+    return agoMs < MAX_GRACE_MS ? Math.floor(agoMs) : undefined;
   }
 
   #expected(graceMs: number): readonly string[] {
@@ -239,7 +240,7 @@ export class Announcements {
     const askedAt = performance.now();
     const { answers, isComplete } = await this.#ask({ from: this.#id, says: "holders", holders }, terms);
     for (const answer of answers) this.#learnLoss(answer, askedAt);
-    const knowsAll = performance.now() - this.#earlierLossAt >= terms.graceMs;
+    const knowsAll = performance.now() - this.#gateways.earlierLossAt >= terms.graceMs;
     return { held: answers.flatMap(({ held }) => held ?? []), isComplete: isComplete && knowsAll };
   }
 
@@ -320,7 +321,7 @@ export class Announcements {
   #learnLoss({ lostMsAgo }: Sender, askedAt: number): void {
     const startedBy = this.#startedAt + LOSS_PRECISION_MS;
     if (lostMsAgo === undefined || askedAt - lostMsAgo >= startedBy) return;
-    this.#earlierLossAt = Math.max(this.#earlierLossAt, Math.min(performance.now() - lostMsAgo, startedBy));
+    this.#gateways.reportLoss(Math.min(performance.now() - lostMsAgo, startedBy));
   }
 
   #expect({ leases = this.#gateways.others }: Sender): void {

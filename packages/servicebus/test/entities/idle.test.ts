@@ -54,6 +54,10 @@ function gatewaysOf(lease: string): Gateways {
       return this.absent(60_000);
     },
     absent: (withinMs) => [...absences].flatMap(([id, at]) => (now - at < withinMs ? id : [])),
+    lostAt: (id) => absences.get(id) ?? Number.NEGATIVE_INFINITY,
+    earlierLossAt: Number.NEGATIVE_INFINITY,
+    earlierCrashAt: Number.NEGATIVE_INFINITY,
+    reportLoss: () => undefined,
     follow: () => () => running.delete(lease),
     follows: async () => true,
     async barrier(_, path) {

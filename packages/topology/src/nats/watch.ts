@@ -209,7 +209,7 @@ export class BucketWatch implements Watch {
       this.#control(message);
       return;
     }
-    const { sequence: revision = 0, deliverySequence: delivery } = parseAckSubject(message.reply) ?? {};
+    const { sequence: revision = 0, deliverySequence: delivery, time = 0 } = parseAckSubject(message.reply) ?? {};
     if (delivery !== this.#delivered + 1) {
       this.#reopen();
       return;
@@ -221,7 +221,7 @@ export class BucketWatch implements Watch {
       this.#state = "unsettled";
     }
     this.#position = revision;
-    this.#report(message, revision);
+    this.#report(message, revision, time);
     if (this.#state === "settled") this.#waiters.reach(revision);
     else void this.#probe(0);
   }
@@ -235,7 +235,7 @@ export class BucketWatch implements Watch {
     if (last && Number(last) !== this.#delivered) this.#reopen();
   }
 
-  #report(message: Msg, revision: number): void {
+  #report(message: Msg, revision: number, time: number): void {
     const key = message.subject.slice(this.#bucket.prefix.length);
     // Only a replay can bring a deleted value. Later entries are reported even if they are outdated: their writers wait for them.
     if (!this.#bucket.accepts(key, revision, message) && this.#replayed !== undefined) return;
@@ -250,7 +250,8 @@ export class BucketWatch implements Watch {
     const value = gone ? undefined : message.data;
     const ttlMs = gone ? undefined : ttlOf(message.headers);
     const entry = { key, value, revision, isDeleted: isDeleted(message.headers) };
-    this.#listener.entry(ttlMs === undefined ? entry : { ...entry, ttlMs });
+    if (gone && !entry.isDeleted) this.#listener.entry({ ...entry, expiredAt: time });
+    else this.#listener.entry(ttlMs === undefined ? entry : { ...entry, ttlMs });
   }
 
   /** Asks the stream's leader whether entries are left, while a caller waits or the watch is unsettled. */

@@ -186,7 +186,8 @@ export class Nats {
   write(key: string, value: Uint8Array | undefined, expected: number, { ttl = 0, isDeleted = false } = {}) {
     const present = this.entries.get(key);
     if (expected === 0 ? present?.value !== undefined : present?.revision !== expected) return "conflict";
-    const entry = { key, value, revision: ++this.revision, isDeleted, ...(ttl > 0 && { ttlMs: ttl }) };
+    const marker = value === undefined && !isDeleted && { expiredAt: timeOf(this.bucketLeader) };
+    const entry = { key, value, revision: ++this.revision, isDeleted, ...(ttl > 0 && { ttlMs: ttl }), ...marker };
     this.entries.delete(key);
     this.entries.set(key, entry);
     for (const watcher of this.watchers) watcher(entry);

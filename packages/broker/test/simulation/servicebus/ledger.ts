@@ -84,8 +84,8 @@ export class Ledger {
     if (isValid(lock)) violate(`a lock lasts as promised: ${lock.holder} has lost ${lock.name}`);
   }
 
-  /** The locks of messages last only while another gateway runs. */
-  lastGatewayEnded() {
+  /** The last gateway returns its locked messages when it stops. */
+  lastGatewayStopped() {
     for (const lock of this.#locks) if (this.#entries.has(lock.name)) lock.isPromised = false;
   }
 

@@ -12,5 +12,6 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   ],
   "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", ', ""]],
   "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
+  "crash-forgotten": [["replicas/departures.ts", 'isLoss && source !== "serving"', "false"]],
   "stop-unlocks": [["src/entity-stream.ts", "if (this.store.isAlone) return;", "return;"]],
 };

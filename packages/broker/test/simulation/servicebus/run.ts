@@ -20,14 +20,20 @@ interface Plan {
   readonly faults: readonly string[];
   readonly faultMs: readonly number[];
   readonly hasLongOutage: boolean;
+  /** Whether the jobs have a time to live. */
+  readonly expires: boolean;
 }
 
 async function replace(world: World, end: () => unknown, ms: number) {
-  const isLast = world.site.running.length === 1;
   await end();
-  if (isLast) world.ledger.lastGatewayEnded();
   await sleep(Math.min(ms, 4_000));
   await world.site.start();
+}
+
+async function stop({ site, ledger }: World, gateway: BusGateway) {
+  const isLast = site.running.length === 1;
+  await site.stop(gateway);
+  if (isLast) ledger.lastGatewayStopped();
 }
 
 function cut(gateways: readonly BusGateway[], ms: number) {
@@ -37,7 +43,7 @@ function cut(gateways: readonly BusGateway[], ms: number) {
 }
 
 const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => Promise<unknown>> = {
-  stop: (world, gateway, ms) => replace(world, () => world.site.stop(gateway), ms),
+  stop: (world, gateway, ms) => replace(world, () => stop(world, gateway), ms),
   crash: (world, gateway, ms) => replace(world, () => world.site.crash(gateway), ms),
   pause: (_, { replica }, ms) => replica.freeze(ms),
   stall: (_, { replica }, ms) => {
@@ -112,6 +118,7 @@ function drawPlan(): Plan {
     faults: Array.from({ length: 3 }, () => random.pick(Object.keys(FAULTS))),
     faultMs: [50, 1_000, 4_000, 12_000],
     hasLongOutage: random.chance(0.02),
+    expires: random.chance(0.3),
   };
 }
 
@@ -123,7 +130,7 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
     LockDuration,
     MaxDeliveryCount: plan.maxDeliveryCount,
     ...(names.includes("jobs") && { AutoDeleteOnIdle: "PT5M" }),
-    ...(random.chance(0.3) && { DefaultMessageTimeToLive: "PT8S", DeadLetteringOnMessageExpiration: true }),
+    ...(plan.expires && { DefaultMessageTimeToLive: "PT8S", DeadLetteringOnMessageExpiration: true }),
   };
   const site = new BusSite({
     Queues: [

@@ -12,6 +12,8 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
   "due-unlimited: due messages wait for room": () => randomRun({ ...JOBS, applications: ["schedules"] }),
   "adoption-unstored: a returning gateway leaves a moved lock alone": () =>
     randomRun({ ...JOBS, maxDeliveryCount: 1, faults: ["cut"], faultMs: [15_000] }),
+  "crash-forgotten: a lock outlasts the crash of the only gateway": () =>
+    randomRun({ ...JOBS, gateways: 1, faults: ["crash"], expires: true }),
   "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
   "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
   "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),

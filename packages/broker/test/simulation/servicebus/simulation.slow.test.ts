@@ -7,6 +7,7 @@ const LAWS: Record<string, string> = {
   "outage-idle": "an entity in use is not deleted",
   "due-unlimited": "storage stays within its limit",
   "adoption-unstored": "a lock ",
+  "crash-forgotten": "a lock ",
   "stop-unlocks": "a lock ",
 };
 
