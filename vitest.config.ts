@@ -35,7 +35,7 @@ const ISOLATED = ["packages/util/test/lifetime.test.ts", "packages/core/test/uti
 
 /** The part of `npm test` that goes through a socket: each protocol, the profile, and a native NATS reader. */
 const QUICK_E2E = [
-  "e2e/crosswire/*",
+  "e2e/crosswire/{configuration,crosswire,filters,native,server-limits}",
   "e2e/spec/amqp091/{confirms,consume,settle}",
   "e2e/spec/amqp10/{queues,settlement}",
   "e2e/spec/exchanges/{bindings,routing.profile}",

@@ -209,7 +209,7 @@ const ADMIN_LAYERS = [
 const admin = zone(
   "packages/admin/src",
   GATEWAY_RULES,
-  ...layered("admin's", ADMIN_LAYERS, (name, rules) => zone(name, rules, ...(PROBES[name] ?? []))),
+  ...layered("admin's", ADMIN_LAYERS, (name, rules) => zone(name, rules, ...natsAdapters, ...(PROBES[name] ?? []))),
 );
 
 const GATEWAY_LAYERS = [["cli"], ["boot"], ["nats", "tls"], ["telemetry"], ["config"]];

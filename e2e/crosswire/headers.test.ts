@@ -1,6 +1,6 @@
 // The headers of AMQP_NATS_HEADERS cross between AMQP clients and NATS applications.
 import { decodeProperties, toPlain } from "@amqp/codec";
-import { headers, type Msg, type MsgHdrs } from "@nats-io/transport-node";
+import type { Msg } from "@nats-io/transport-node";
 import type { Channel } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
@@ -12,17 +12,11 @@ import { until } from "../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
 import { Transactor } from "../harness/transactor.ts";
 import { runCommand } from "../operations/cli/run.ts";
+import { TRACE, toHeaders } from "./call-fixtures.ts";
 
 const LIST = "Content-Type,Message-Id,traceparent,tenant";
-const TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
 afterAll(releaseAll);
-
-function toHeaders(values: Record<string, string>): MsgHdrs {
-  const block = headers();
-  for (const [name, value] of Object.entries(values)) block.set(name, value);
-  return block;
-}
 
 const get = (channel: Channel, queue: string) => until(() => channel.get(queue));
 

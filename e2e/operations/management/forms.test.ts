@@ -47,6 +47,12 @@ it("the API accepts the example of every key", async () => {
   });
   for (const without of [/exchange/, /queue/])
     await accept("PUT", `parameters/shovel/%2F/no-${without.source}`, { value: examples(keys.SHOVEL_KEYS, without) });
+  for (const [name, value] of Object.entries({
+    queue: examples(keys.CALL_FROM_NATS_KEYS, /exchange/),
+    exchange: examples(keys.CALL_FROM_NATS_KEYS, /dest-queue/),
+    service: examples(keys.CALL_TO_NATS_KEYS),
+  }))
+    await accept("PUT", `parameters/shovel/%2F/call-${name}`, { value });
 
   const { queue, topic, subscription } = keys.ENTITY_PROPERTIES;
   await accept("PUT", "servicebus/archive");

@@ -238,6 +238,23 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
+  it("creates and edits shovels for calls in both directions", async () => {
+    const page = await open("shovels/%2F");
+    await act(page, "New call from NATS", { Name: "in", "NATS subject": "calc.double", "Workers' queue": "call-in" });
+    await act(page, "New call to NATS", { Name: "out", "Requests' queue": "call-out", "NATS subject": "math.>" });
+    await page.getByRole("cell", { name: "NATS subject math.>" }).waitFor();
+    await act(page, "Edit the shovel in", { "NATS subject": "calc.triple" });
+    await expect
+      .poll(() => site.http.get("shovels/vhost/%2F/in"))
+      .toMatchObject({ state: "running", src_subject: "calc.triple", dest_queue: "call-in" });
+    expect(await faultsOf(page)).toEqual([]);
+    for (const name of ["in", "out"]) {
+      await act(page, `Delete the shovel ${name}`);
+      await site.http.ask("DELETE", `queues/%2F/call-${name}`);
+    }
+    await page.close();
+  });
+
   it("creates, edits, restarts and deletes a shovel", async () => {
     const page = await open("shovels/%2F");
     const ends = {

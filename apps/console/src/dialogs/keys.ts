@@ -179,3 +179,29 @@ export const SHOVEL_KEYS: Keys = {
   "reconnect-delay": number("Reconnect delay", "5", "The shovel retries after this many seconds."),
   "dest-add-forward-headers": flag("Add forwarding headers"),
 };
+
+const CALL_KEYS: Keys = {
+  "call-timeout": number("Timeout", "30", "A call fails after this many seconds without an answer."),
+  "src-prefetch-count": number("Pending calls", "100", "At most this many calls wait for their answers."),
+};
+const LOCAL_URI = "This broker: amqp:///VHOST, or amqp://USER:PASSWORD@/VHOST.";
+
+export const CALL_FROM_NATS_KEYS: Keys = {
+  "src-protocol": choice("Source protocol", "nats"),
+  "src-subject": text("NATS subject", "calc.double", "A final .> stands for the routing key."),
+  "dest-uri": text("Destination URI", "amqp://", LOCAL_URI),
+  "dest-queue": text("Workers' queue", "rpc"),
+  "dest-exchange": text("Workers' exchange", "amq.direct", "Use instead of a queue."),
+  "dest-exchange-key": text("Routing key", "double"),
+  "reply-queue": text("Reply queue", "answers", "For workers that cannot answer to a direct reply address."),
+  "src-reply-prefix": text("Callers' inbox prefix", "_INBOX_shop", "Allowed beside _INBOX."),
+  ...CALL_KEYS,
+};
+
+export const CALL_TO_NATS_KEYS: Keys = {
+  "src-uri": text("Source URI", "amqp://", LOCAL_URI),
+  "src-queue": text("Requests' queue", "to-math"),
+  "dest-protocol": choice("Destination protocol", "nats"),
+  "dest-subject": text("NATS subject", "math.add", "A final .> stands for the routing key."),
+  ...CALL_KEYS,
+};

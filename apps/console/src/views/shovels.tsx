@@ -9,7 +9,7 @@ import { type Column, Table, Trouble } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
-import { SHOVEL_KEYS } from "../dialogs/keys.ts";
+import { CALL_FROM_NATS_KEYS, CALL_TO_NATS_KEYS, type Keys, SHOVEL_KEYS } from "../dialogs/keys.ts";
 import { Remove } from "../dialogs/topology-actions.tsx";
 import type { Route } from "../route.ts";
 
@@ -21,10 +21,45 @@ type Shovel = {
   readonly state: string;
   readonly reason?: string;
   readonly forwarded?: number;
-} & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange"}`, string>>>;
+  readonly failed?: number;
+  readonly last_error?: string;
+} & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange" | "subject"}`, string>>>;
 
 const TAG = "policymaker";
 const POLL_INTERVAL_MS = 2_000;
+
+/** A kind of shovel that the page can create. */
+interface Kind {
+  readonly label: string;
+  readonly tag: typeof TAG | "administrator";
+  readonly keys: Keys;
+  /** The first entries of the form. `local` is the URI of the virtual host. */
+  initial(local: string): Value;
+}
+
+const MESSAGES: Kind = {
+  label: "New shovel",
+  tag: TAG,
+  keys: SHOVEL_KEYS,
+  initial: (local) => ({ "src-uri": local, "src-queue": "", "dest-uri": local, "dest-queue": "" }),
+};
+const CALLS_FROM_NATS: Kind = {
+  label: "New call from NATS",
+  tag: "administrator",
+  keys: CALL_FROM_NATS_KEYS,
+  initial: (local) => ({ "src-protocol": "nats", "src-subject": "", "dest-uri": local, "dest-queue": "" }),
+};
+const CALLS_TO_NATS: Kind = {
+  label: "New call to NATS",
+  tag: "administrator",
+  keys: CALL_TO_NATS_KEYS,
+  initial: (local) => ({ "src-uri": local, "src-queue": "", "dest-protocol": "nats", "dest-subject": "" }),
+};
+
+function kindOf(value: Value): Kind {
+  if (value["src-protocol"] === "nats") return CALLS_FROM_NATS;
+  return value["dest-protocol"] === "nats" ? CALLS_TO_NATS : MESSAGES;
+}
 
 export function Shovels({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   const { tags } = useCapabilities();
@@ -41,9 +76,10 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     ...vhostColumn(route),
     {
       title: "State",
-      cell: ({ state, reason }) => (
+      cell: ({ state, reason, failed, last_error: lastError }) => (
         <>
-          <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span> {reason}
+          <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span>{" "}
+          {reason ?? (lastError && `Failed calls: ${failed}. The latest: ${lastError}`)}
         </>
       ),
     },
@@ -68,20 +104,34 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
   ];
   return (
     <>
-      <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <NewShovel path={pathIn(vhost)} vhost={vhost} />}</div>
+      <div class="tools">
+        {isOfAll(route) ? (
+          <ChooseVhost />
+        ) : (
+          [MESSAGES, CALLS_FROM_NATS, CALLS_TO_NATS].map((kind) => (
+            <NewShovel key={kind.label} kind={kind} path={pathIn(vhost)} vhost={vhost} />
+          ))
+        )}
+      </div>
       <Trouble error={error} />
       <Table
         caption="Shovels"
         columns={columns}
         items={data}
-        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one."
+        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one. With a NATS end, it carries calls."
       />
     </>
   );
 }
 
 function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "dest" }): JSX.Element {
-  const [queue, exchange] = [shovel[`${end}_queue`], shovel[`${end}_exchange`]];
+  const [queue, exchange, subject] = [shovel[`${end}_queue`], shovel[`${end}_exchange`], shovel[`${end}_subject`]];
+  if (subject !== undefined)
+    return (
+      <span>
+        NATS subject <code>{subject}</code>
+      </span>
+    );
   const what =
     queue !== undefined
       ? `queue ${queue}`
@@ -95,15 +145,23 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
   );
 }
 
-function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: string }): JSX.Element {
+function NewShovel({
+  kind,
+  path,
+  vhost,
+}: {
+  readonly kind: Kind;
+  readonly path: string;
+  readonly vhost: string;
+}): JSX.Element {
   const local = `amqp:///${encodeURIComponent(vhost)}`;
   return (
     <Action
-      label="New shovel"
-      isPrimary
-      title="New shovel"
+      label={kind.label}
+      isPrimary={kind === MESSAGES}
+      title={kind.label}
       verb="Start"
-      tag={TAG}
+      tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");
         await checkIsNew(path, "shovel", name);
@@ -114,13 +172,7 @@ function NewShovel({ path, vhost }: { readonly path: string; readonly vhost: str
       }}
     >
       <Field name="name" label="Name" isRequired />
-      <Entries
-        name="definition"
-        label="Definition"
-        keys={SHOVEL_KEYS}
-        value={{ "src-uri": local, "src-queue": "", "dest-uri": local, "dest-queue": "" }}
-        other="key"
-      />
+      <Entries name="definition" label="Definition" keys={kind.keys} value={kind.initial(local)} other="key" />
     </Action>
   );
 }
@@ -135,19 +187,20 @@ function EditShovel({
   readonly value: Value;
 }): JSX.Element {
   const title = `Edit the shovel ${name}`;
+  const { tag, keys } = kindOf(value);
   return (
     <Action
       label="Edit"
       name={title}
       title={title}
       verb="Save"
-      tag={TAG}
+      tag={tag}
       run={async (form) => {
         await send("PUT", `${path}/${pathOf(name)}`, { value: form.object("definition") });
         return `Saved the shovel ${name}.`;
       }}
     >
-      <Entries name="definition" label="Definition" keys={SHOVEL_KEYS} value={value} other="key" />
+      <Entries name="definition" label="Definition" keys={keys} value={value} other="key" />
       <p>An unchanged URI keeps its password.</p>
     </Action>
   );

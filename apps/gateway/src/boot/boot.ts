@@ -202,7 +202,8 @@ async function openAndListen(
   if (config.oauth === undefined && (await steps.take(async () => broker.users?.list()))?.length === 0)
     log.warn(NO_USERS);
   const ports = { ...(await openPorts(config, broker, log, steps)), hasUsers, importedInto, profile: config.profile };
-  if (serves(config.profile, "shovels") && hasShovels) await startShovels(config, broker, log, steps);
+  if (serves(config.profile, "shovels") && hasShovels)
+    await startShovels(config, accounts.get("/") as NatsConnections, broker, log, steps);
   if (config.management !== undefined || config.controlSocket !== undefined) {
     const { openManagement } = await import("./management.ts");
     const listener = await steps.take(

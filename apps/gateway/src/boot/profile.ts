@@ -4,8 +4,11 @@ import { initialMetadata } from "@amqp/admin";
 import { hasTenants } from "@amqp/admin/util";
 import type { RunningBroker } from "@amqp/broker";
 import type { Management } from "@amqp/broker/internal";
+import { streamNames } from "@amqp/jetstream";
+import { clientRequests } from "@amqp/jetstream/internal";
 import { BootError } from "@amqp/util";
-import type { Config } from "../config/config.ts";
+import type { Config, ConfigOnNats } from "../config/config.ts";
+import { connectForCalls, type NatsConnections } from "../nats/nats.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Steps } from "./steps.ts";
 
@@ -37,14 +40,20 @@ export async function storeVhostDefaults(
 }
 
 export async function startShovels(
-  { shovelHosts = ["*"], limits }: Config,
+  { shovelHosts = ["*"], limits, nats, natsHeaders }: ConfigOnNats,
+  { publishing }: NatsConnections,
   broker: RunningBroker,
   log: Logger,
   steps: Steps,
 ): Promise<void> {
   const { Shovels } = await import("@amqp/admin/shovels");
+  const access = {
+    connect: () => connectForCalls(nats),
+    streamsOn: (subject: string) => streamNames(clientRequests(publishing, { domain: nats.domain }), subject),
+  };
+  const options = { broker, hosts: shovelHosts, limits, nats: access, natsHeaders, log };
   await steps.take(
-    async () => new Shovels((await broker.manage("/")) as Management, { broker, hosts: shovelHosts, limits, log }),
+    async () => new Shovels((await broker.manage("/")) as Management, options),
     (shovels) => shovels.close(),
   );
 }

@@ -55,7 +55,7 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
         `${each.name}`,
         `${each.state}`,
         Number(each.forwarded ?? 0),
-        `${each.reason ?? ""}`,
+        `${each.reason ?? describeFailedCalls(each)}`,
       ]);
       printTable(["vhost", "shovel", "state", "forwarded", "reason"], rows);
     }),
@@ -91,6 +91,10 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
       granted(await root.changeSettings({ part: "parameters", clear: { component, vhost, name } }));
     }),
   );
+}
+
+function describeFailedCalls({ failed, last_error: reason }: Readonly<Record<string, unknown>>): string {
+  return reason === undefined ? "" : `failed calls: ${failed}; the latest: ${reason}`;
 }
 
 function existing(root: Management, vhost: string, name: string): Parameter {

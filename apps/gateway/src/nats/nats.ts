@@ -133,6 +133,19 @@ export async function connectOnce(
   return await connect({ ...options, servers: [server], timeout, reconnect: false, name: "amqp-gateway probe" });
 }
 
+/** Opens the connection of a shovel for calls. @throws BootError */
+export async function connectForCalls(address: NatsAddress): Promise<NatsConnection> {
+  const options = { ...(await connecting(address)), ...(await authentication(address.login)) };
+  // The broker does not watch this connection, so it leaves a silent server by itself.
+  const connection = await connect({ ...options, maxPingOut: 3, name: "amqp-gateway calls" }).catch(
+    (error: unknown) => {
+      throw explain(error, address.servers);
+    },
+  );
+  restoreServers(connection, address.servers);
+  return connection;
+}
+
 /** Refuses a NATS server that accepts any login, since clients would not be authenticated. @throws BootError */
 export async function checkLogins(address: NatsAddress): Promise<void> {
   const stranger = { user: randomUUID(), pass: randomUUID() };

@@ -33,7 +33,7 @@ export interface Shovel {
 
 const URI_KEYS = ["src-uri", "dest-uri"] as const;
 const DEFAULT_PREFETCH = 1_000;
-const MAX_PREFETCH = 65_535;
+export const MAX_PREFETCH = 65_535;
 const DEFAULT_RECONNECT_DELAY_S = 5;
 const MAX_RECONNECT_DELAY_S = 86_400;
 const NO_PROPERTIES = new Uint8Array(2);
@@ -51,7 +51,10 @@ const fields = <const K extends string, S extends v.GenericSchema>(keys: readonl
 
 /** The value is stored as it was given, and earlier releases read it: so numbers and booleans cannot be strings. */
 export const ShovelValue = v.strictObject({
-  ...fields(ofEnds("protocol"), v.picklist(["amqp091", "local"], "amqp091, the only protocol of shovels here")),
+  ...fields(
+    ofEnds("protocol"),
+    v.picklist(["amqp091", "local"], "amqp091 or nats, the only protocols of shovels here"),
+  ),
   ...v.entriesFromList(URI_KEYS, v.union([v.string(), v.pipe(v.array(v.string()), v.nonEmpty(URIS))], URIS)),
   ...fields(ofEnds("queue", "exchange", "exchange-key"), v.pipe(v.string(NAME), v.maxBytes(255, NAME))),
   ...fields([...ofEnds("queue-args"), "src-consumer-args"], table),
@@ -85,7 +88,6 @@ export function parseShovel(given: unknown): Shovel {
   } catch (error) {
     throw new InvalidShovel(`dest-publish-properties is invalid: ${(error as Error).message}`);
   }
-  const delay = Math.min(Number(value["reconnect-delay"] ?? DEFAULT_RECONNECT_DELAY_S), MAX_RECONNECT_DELAY_S);
   return {
     source,
     destination,
@@ -95,19 +97,27 @@ export function parseShovel(given: unknown): Shovel {
     ),
     consumerArguments: { ...value["src-consumer-args"] },
     deleteAfter: value["src-delete-after"] ?? value["delete-after"] ?? "never",
-    reconnectDelayMs: Math.ceil(delay) * 1000,
+    reconnectDelayMs: toReconnectDelayMs(value["reconnect-delay"]),
     addsForwardHeaders: (value["dest-add-forward-headers"] ?? value["add-forward-headers"]) === true,
     addsTimestamp: (value["dest-add-timestamp-header"] ?? value["add-timestamp-header"]) === true,
     properties: properties && { ...properties },
   };
 }
 
-function readEnd(value: v.InferOutput<typeof ShovelValue>, end: "src" | "dest"): ShovelEnd {
+export function toReconnectDelayMs(seconds: number = DEFAULT_RECONNECT_DELAY_S): number {
+  return Math.ceil(Math.min(seconds, MAX_RECONNECT_DELAY_S)) * 1000;
+}
+
+/** @throws InvalidShovel */
+export function readEnd(
+  value: Partial<Omit<v.InferOutput<typeof ShovelValue>, "src-protocol" | "dest-protocol">>,
+  end: "src" | "dest",
+): ShovelEnd {
   const [queue, exchange, key] = [value[`${end}-queue`], value[`${end}-exchange`], value[`${end}-exchange-key`]];
   if (queue !== undefined && exchange !== undefined)
     throw new InvalidShovel(`${end}-queue and ${end}-exchange are both set: remove one`);
   if (queue === "") throw new InvalidShovel(`${end}-queue is empty`);
-  const uris = [value[`${end}-uri`]].flat().map((uri) => parseUri(uri, `${end}-uri`));
+  const uris = [value[`${end}-uri`] ?? ""].flat().map((uri) => parseUri(uri, `${end}-uri`));
   const queueArguments = value[`${end}-predeclared`] === true ? undefined : { ...value[`${end}-queue-args`] };
   return { uris, queue, queueArguments, exchange, key };
 }
@@ -148,6 +158,8 @@ function mapUris(value: unknown, map: (uri: string, key: string) => string): Jso
   const mapped: Record<string, unknown> = { ...(value as JsonObject) };
   for (const key of URI_KEYS) {
     const uris = mapped[key];
+    // A NATS end has none.
+    if (uris === undefined) continue;
     mapped[key] = Array.isArray(uris) ? uris.map((uri) => map(uri, key)) : map(String(uris), key);
   }
   return mapped;

@@ -31,6 +31,11 @@ export interface Endpoint {
   close(): Promise<void>;
 }
 
+/** An endpoint on this broker, which can also serve calls. It has at most one consumer. */
+export interface LocalEndpoint extends Endpoint, Pick<Relay, "send" | "openReplies" | "recordDiscard"> {
+  subscribe(queue: string, prefetch: number, receiver: Parameters<Relay["subscribe"]>[2]): Promise<void>;
+}
+
 const MAX_BATCH_MESSAGES = 250;
 const MAX_BATCH_BYTES = 4 * 1024 * 1024;
 
@@ -64,7 +69,7 @@ export function localEndpoint(
   vhost: string,
   limits: NamespaceLimits,
   closed?: () => void,
-): Endpoint {
+): LocalEndpoint {
   const relay = management.attach((virtualHost, client) => new Relay(virtualHost, client));
   const granted = <T>(answer: T | Refusal): T => {
     if (isRefusal(answer)) throw new Error(textIn(answer, vhost));
@@ -79,6 +84,10 @@ export function localEndpoint(
   };
   let cancel: (() => Promise<void>) | undefined;
   let isClosed = false;
+  const hold = async (consuming: Promise<() => Promise<void>>): Promise<void> => {
+    cancel = await consuming.catch(failInVhost);
+    if (isClosed) await cancel();
+  };
   return {
     ensureQueue: async (name, args) => {
       const queue = await management.queue(name);
@@ -94,10 +103,11 @@ export function localEndpoint(
       granted(await management.bind({ exchange, queue: name, key }));
       return name;
     },
-    consume: async (queue, options, receiver) => {
-      cancel = await relay.consume(queue, options, receiver).catch(failInVhost);
-      if (isClosed) await cancel();
-    },
+    consume: (queue, options, receiver) => hold(relay.consume(queue, options, receiver)),
+    subscribe: (queue, prefetch, receiver) => hold(relay.subscribe(queue, { prefetch, arguments: {} }, receiver)),
+    send: (message) => relay.send(message).catch(failInVhost),
+    openReplies: (deliver) => relay.openReplies(deliver),
+    recordDiscard: (queue, message, reason) => relay.recordDiscard(queue, message, reason),
     store: (messages, stored) => relay.store(messages, stored).catch(failInVhost),
     close: async () => {
       isClosed = true;

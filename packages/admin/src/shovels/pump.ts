@@ -23,6 +23,9 @@ export interface PumpStatus {
   readonly pending: number;
   /** The messages still to forward; absent if there is no end. */
   readonly remaining?: number;
+  /** Only of a shovel for calls: those that were refused, dropped or not answered, and the reason for the latest. */
+  readonly failed?: number;
+  readonly lastError?: string;
 }
 
 /** The pump opens each endpoint, has it prepared, and closes it. `lost` is called if an endpoint ends by itself. */

@@ -6,8 +6,11 @@ import { changeProperties, isLoginRefused, type Management } from "@amqp/protoco
 import { Lifetime } from "@amqp/util";
 import type { Logger } from "pino";
 import type { NamespaceLimits } from "../vhosts/quota.ts";
+import { CallShovel } from "./calls/call-shovel.ts";
+import { isCall, parseCall } from "./calls/definition.ts";
+import type { NatsAccess } from "./calls/nats.ts";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
-import { type Endpoint, localEndpoint } from "./endpoint.ts";
+import { type LocalEndpoint, localEndpoint } from "./endpoint.ts";
 import { Pump, type PumpEnds, type PumpStatus } from "./pump.ts";
 import { findShovel, type Parameter, SHOVEL_TOPIC, type ShovelStatus, storedShovels } from "./store.ts";
 import { type AmqpUri, isAllowed } from "./uri.ts";
@@ -19,13 +22,17 @@ export interface ShovelsOptions {
   /** The other brokers that shovels may connect to. */
   readonly hosts: readonly string[];
   readonly limits?: NamespaceLimits;
+  /** Without it, a shovel with a NATS end cannot start. */
+  readonly nats?: NatsAccess;
+  /** AMQP_NATS_HEADERS. */
+  readonly natsHeaders?: readonly string[] | undefined;
   readonly log: Logger;
 }
 
 interface Running {
   readonly parameter: Parameter;
   /** Undefined if it is halted, or this version cannot read the definition. */
-  readonly pump: Pump | undefined;
+  readonly pump: Pump | CallShovel | undefined;
   readonly failure?: PumpStatus;
   isDone?: boolean;
   stopped?: Promise<void>;
@@ -76,10 +83,10 @@ export class Shovels {
       const { halted, restartedAt = 0 } = parameter;
       if (halted?.restartedAt === restartedAt)
         throw new Error(`${halted.reason}. Remove the cause, and restart the shovel`);
-      const pump = new Pump({
-        ...endsOf(parameter, this.#options, this.#sources),
-        halt: (reason) => this.#halt(parameter, reason),
-      });
+      const halt = (reason: string): Promise<void> => this.#halt(parameter, reason);
+      const pump = isCall(parameter.value)
+        ? startCalls(parameter, this.#options)
+        : new Pump({ ...endsOf(parameter, this.#options, this.#sources), halt });
       const running: Running = { parameter, pump };
       void pump.ended.then((isDone) => Object.assign(running, { isDone }));
       return running;
@@ -170,9 +177,28 @@ function endsOf(parameter: Parameter, options: ShovelsOptions, sources: LocalSou
     mayRequeueCopy:
       destination.queue !== undefined || (destination.exchange !== undefined && destination.key !== undefined),
     reconnectDelayMs: shovel.reconnectDelayMs,
-    changed: ({ state, reason }) =>
-      options.log[reason === undefined ? "info" : "warn"]({ vhost, shovel: name, reason }, `a shovel is ${state}`),
+    changed: (status) => logStatus(parameter, status, options.log),
   };
+}
+
+/** @throws InvalidShovel */
+function startCalls(
+  parameter: Parameter,
+  { broker, limits = {}, nats, natsHeaders = [], log }: ShovelsOptions,
+): CallShovel {
+  if (nats === undefined) throw new Error("this process has no connection to NATS for calls");
+  const definition = parseCall(parameter.value);
+  return new CallShovel({
+    definition,
+    nats,
+    natsHeaders,
+    openAmqp: () => openLocal(definition.amqp.uris[0] as AmqpUri, broker, limits),
+    changed: (status) => logStatus(parameter, status, log),
+  });
+}
+
+function logStatus({ vhost, name }: Parameter, { state, reason }: PumpStatus, log: Logger): void {
+  log[reason === undefined ? "info" : "warn"]({ vhost, shovel: name, reason }, `a shovel is ${state}`);
 }
 
 function describeHop(end: string, { uris, queue, exchange, key }: ShovelEnd): object {
@@ -215,7 +241,7 @@ async function openLocal(
   { user, password = "", vhost, shown }: AmqpUri,
   broker: BrokerManagement,
   limits: NamespaceLimits,
-): Promise<Endpoint> {
+): Promise<LocalEndpoint> {
   const login =
     user === undefined
       ? undefined

@@ -4,8 +4,10 @@ import { isDeepStrictEqual } from "node:util";
 import { SharedTopic } from "@amqp/core/ports";
 import type { JsonObject, Management } from "@amqp/protocols";
 import { hasTenants } from "../util/tenants.ts";
+import { isCall, parseCall } from "./calls/definition.ts";
 import { parseShovel, type ShovelEnd, withoutPasswords, withStoredPasswords } from "./definition.ts";
 import type { PumpStatus } from "./pump.ts";
+import { InvalidShovel } from "./uri.ts";
 
 export type Parameter = NonNullable<NonNullable<Management["settings"]>["parameters"]>[number];
 
@@ -13,6 +15,8 @@ export type Parameter = NonNullable<NonNullable<Management["settings"]>["paramet
 export type ShovelStatus = PumpStatus & Pick<Parameter, "vhost" | "name">;
 
 export const SHOVEL = "shovel";
+/** The component under which a shovel for calls is stored. Releases up to 1.0.0-rc.4 ignore it, but fail on such a `shovel`. */
+const CALL_SHOVEL = "nats-shovel";
 export const SHOVEL_TOPIC: SharedTopic<ShovelStatus> = new SharedTopic("shovel");
 export const NEEDS_PROFILE = "shovels need AMQP_PROFILE=rabbitmq";
 export const NEEDS_OWN_USERS =
@@ -24,7 +28,7 @@ export function runsShovels(auth: string): boolean {
 }
 
 export function storedShovels(root: Management): readonly Parameter[] {
-  return root.settings?.parameters?.filter(({ component }) => component === SHOVEL) ?? [];
+  return root.settings?.parameters?.filter(({ component }) => component === SHOVEL || component === CALL_SHOVEL) ?? [];
 }
 
 export function findShovel(root: Management, vhost: string, name: string): Parameter | undefined {
@@ -33,15 +37,18 @@ export function findShovel(root: Management, vhost: string, name: string): Param
 
 /** The record to store for a value that a user gave. @throws InvalidShovel */
 export function toShovelParameter(root: Management, vhost: string, name: string, value: unknown): Parameter {
-  parseShovel(value);
+  (isCall(value) ? parseCall : parseShovel)(value);
+  const component = isCall(value) ? CALL_SHOVEL : SHOVEL;
   const stored = findShovel(root, vhost, name);
+  if (stored !== undefined && stored.component !== component)
+    throw new InvalidShovel("a shovel cannot gain or lose a NATS end: delete it first, or choose another name");
   const complete = withStoredPasswords(value, stored?.value);
-  return { ...(isDeepStrictEqual(complete, stored?.value) && stored), component: SHOVEL, vhost, name, value: complete };
+  return { ...(isDeepStrictEqual(complete, stored?.value) && stored), component, vhost, name, value: complete };
 }
 
 /** As RabbitMQ lists and exports it, but without passwords. */
-export function describeShovel({ component, vhost, name, value }: Parameter): JsonObject & { readonly vhost: string } {
-  return { component, vhost, name, value: withoutPasswords(value) };
+export function describeShovel({ vhost, name, value }: Parameter): JsonObject & { readonly vhost: string } {
+  return { component: SHOVEL, vhost, name, value: withoutPasswords(value) };
 }
 
 /** By the fields of RabbitMQ's `/api/shovels`. A shovel that no gateway reports is `starting`. */
@@ -50,9 +57,9 @@ export async function shovelStates(root: Management): Promise<readonly JsonObjec
   const reported = stored.length === 0 ? undefined : await SHOVEL_TOPIC.read(root.inspector);
   return stored.map(({ vhost, name, value }) => {
     const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
-    const { state = "starting", reason, since, forwarded, pending, remaining } = status ?? {};
+    const { state = "starting", reason, since, forwarded, pending, remaining, failed, lastError } = status ?? {};
     return {
-      ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending },
+      ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending, failed, last_error: lastError },
       ...((state === "running" || state === "blocked") && {
         blocked_status: state,
         remaining: remaining === undefined ? "unlimited" : Math.max(0, remaining - (pending ?? 0)),
@@ -66,6 +73,11 @@ export async function shovelStates(root: Management): Promise<readonly JsonObjec
 
 /** The source and the destination, without passwords. @throws InvalidShovel */
 export function describeEnds(value: unknown): JsonObject {
+  if (isCall(value)) {
+    const { natsEnd, subject, amqp } = parseCall(value);
+    const amqpEnd = describeEnd(natsEnd === "src" ? "dest" : "src", amqp);
+    return { [`${natsEnd}_protocol`]: "nats", [`${natsEnd}_subject`]: subject, ...amqpEnd };
+  }
   const { source, destination } = parseShovel(value);
   return { ...describeEnd("src", source), ...describeEnd("dest", destination) };
 }

@@ -55,7 +55,7 @@ function findIn(records: NamespaceRecords): string | undefined {
   if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
   if ((metadata.defaultQueueType ?? "classic") !== "classic") return "the default queue type";
   if (Math.max(metadata.maxConnections ?? -1, metadata.maxQueues ?? -1) >= 0) return "a limit";
-  const shovel = parameters?.find(({ component }) => component === "shovel");
+  const shovel = parameters?.find(({ component }) => component === "shovel" || component === "nats-shovel");
   if (shovel !== undefined) return `shovel '${shovel.name}'`;
   for (const exchange of records.exchanges())
     if (isRoutedKind(exchange.kind) || declaredKind(exchange) === DELAYED_KIND)

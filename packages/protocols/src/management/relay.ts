@@ -7,12 +7,15 @@ import {
   type ConsumerReport,
   Credit,
   type Delivery,
+  type DiscardReason,
   isRefusal,
+  type Outcome,
   type Refusal,
   type RoutedMessage,
   type Subscriber,
   type VirtualHost,
 } from "@amqp/core/ports";
+import { toWord } from "@amqp/translator";
 import { Count } from "@amqp/util";
 import { checkConsumerArguments, consumerArguments } from "../arguments/arguments.ts";
 import { contentOf } from "../message/content.ts";
@@ -48,6 +51,11 @@ export interface RelayReceiver {
   deliver(message: RelayedMessage, acknowledge: () => void): void;
   /** No further messages come. */
   failed(error: Error): void;
+}
+
+/** Takes a queue's deliveries in their stored format. */
+export interface DeliveryReceiver extends Pick<RelayReceiver, "failed"> {
+  deliver(delivery: Delivery, settle: (outcome: Outcome) => void): void;
 }
 
 /** How a source is read. */
@@ -91,7 +99,22 @@ export class Relay {
   }
 
   /** Resolves to the function that cancels the consumer and requeues its unacknowledged messages. */
-  async consume(queue: string, options: RelayConsumeOptions, receiver: RelayReceiver): Promise<() => Promise<void>> {
+  consume(queue: string, options: RelayConsumeOptions, receiver: RelayReceiver): Promise<() => Promise<void>> {
+    return this.subscribe(queue, options, {
+      deliver: (delivery, settle) => {
+        const { exchange, routingKey } = delivery;
+        receiver.deliver({ exchange, routingKey, ...contentOf(delivery) }, () => settle("complete"));
+      },
+      failed: (error) => receiver.failed(error),
+    });
+  }
+
+  /** As {@link consume}, for a receiver that may also reject or release a message. */
+  async subscribe(
+    queue: string,
+    options: RelayConsumeOptions,
+    receiver: DeliveryReceiver,
+  ): Promise<() => Promise<void>> {
     const virtualHost = this.#virtualHost;
     const table = toTable(options.arguments);
     const {
@@ -109,10 +132,9 @@ export class Relay {
         // There is no connection that a withdrawal of the right could close.
         const refusal = virtualHost.rights?.check("read", "queue", queue);
         if (refusal !== undefined) return receiver.failed(new Error(refusal.text));
-        const { exchange, routingKey } = delivery;
-        receiver.deliver({ exchange, routingKey, ...contentOf(delivery) }, () => {
+        receiver.deliver(delivery, (outcome) => {
           if (!held.delete(delivery)) return;
-          delivery.settle("complete");
+          delivery.settle(outcome);
           credit.grant(1);
         });
       },
@@ -171,6 +193,35 @@ export class Relay {
     const valid = (refused < 0 ? planned : planned.slice(0, refused)) as RoutedMessage[];
     if (valid.length > 0) await this.#commit(valid, stored);
     granted(planned[refused]);
+  }
+
+  /** Stores one message as a client's publish is stored: by the cached topology while that is current, and without a transaction. */
+  async send(outgoing: OutgoingMessage): Promise<void> {
+    const virtualHost = this.#virtualHost;
+    const isRouted = (planned: RoutedMessage | Refusal): boolean =>
+      !isRefusal(planned) && virtualHost.routable(planned.route, planned);
+    let planned = this.#plan(outgoing);
+    if (!virtualHost.isCurrent || !isRouted(planned)) {
+      await virtualHost.sync();
+      planned = this.#plan(outgoing);
+    }
+    const message = granted(planned);
+    if (message.mandatory && !isRouted(message)) {
+      this.#shovelGate.count("returned", message.route, message.properties);
+      throw new Error("no queue takes the message");
+    }
+    const failure = await storeSeparately(virtualHost, [message], () => undefined);
+    if (failure !== undefined) throw new Error(NOT_STORED[failure]);
+  }
+
+  /** Receives direct replies at the returned address, until it is closed. */
+  openReplies(deliver: (reply: Delivery) => void): { readonly address: string; close(): void } {
+    return this.#virtualHost.openReplies({ deliver, cancelled: () => undefined });
+  }
+
+  /** Records a discard for a message of that queue. */
+  recordDiscard(queue: string, message: Delivery, reason: DiscardReason): void {
+    this.#virtualHost.discards?.record({ kind: "queue", name: toWord("queue", queue), reason, message });
   }
 
   #plan(outgoing: OutgoingMessage): RoutedMessage | Refusal {

@@ -58,7 +58,11 @@ export class ListedHeaders implements NativeHeaders {
   }
 
   toNats(message: MessageContent): readonly NativeHeader[] {
-    const properties = propertiesOf(message);
+    return this.toHeaders(propertiesOf(message));
+  }
+
+  /** The first entry of a name counts. */
+  toHeaders(properties: Properties): readonly NativeHeader[] {
     const fields = new Map(properties.headers?.map(([name, field]) => [name.toLowerCase(), field] as const).reverse());
     const headers: NativeHeader[] = [];
     let freeBytes = MAX_LINES_BYTES;

@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { globalParameters } from "../../../definitions/export.ts";
 import { NO_FEDERATION } from "../../../definitions/parameters.ts";
 import { text } from "../../../input/fields.ts";
+import { FromNatsValue, isCall, ToNatsValue } from "../../../shovels/calls/definition.ts";
 import { hasSameEnds, parseShovel, ShovelValue, urisOf } from "../../../shovels/definition.ts";
 import {
   describeEnds,
@@ -88,6 +89,8 @@ async function clear(
 /** A shovel must not lend its author the gateway's files, a stored login, or rights that the author lacks. @throws Failure */
 function checkAuthor(author: User | undefined, value: unknown, before: Parameter | undefined): void {
   if (author === undefined || author.tags.includes("administrator")) return;
+  if (isCall(value) || isCall(before?.value))
+    throw forbidden("a shovel with a NATS end uses the gateway's NATS login, so it needs the tag administrator");
   for (const { host, user, password, vhost, query, shown } of urisOf(parseShovel(value))) {
     // Either end counts: a new destination would get the messages that the source's login reads.
     if (password === PASSWORD_MASK && before !== undefined && !hasSameEnds(value, before.value))
@@ -112,7 +115,7 @@ export const PARAMETER_ROUTES: readonly Route[] = [
   ),
   route("PUT parameters/:component/:vhost/:name", POLICYMAKER, {
     // Any other value passes here, so that the refusal can name its component or its key.
-    body: v.object({ value: v.optional(v.union([v.unknown(), ShovelValue])) }),
+    body: v.object({ value: v.optional(v.union([v.unknown(), ShovelValue, FromNatsValue, ToNatsValue])) }),
     run: async ({ signal, session, component, vhost, name, body }, { auth }) => {
       if (component !== SHOVEL)
         throw badRequest(

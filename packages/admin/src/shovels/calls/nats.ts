@@ -1,0 +1,119 @@
+/** The NATS end of a shovel for calls: a connection of its own with the gateway's login, so that callers cannot disturb the broker's. */
+
+import type { NativeHeader } from "@amqp/core/ports";
+import { within } from "@amqp/util";
+import {
+  type Msg,
+  type MsgHdrs,
+  MsgHdrsImpl,
+  type NatsConnection,
+  PermissionViolationError,
+  RequestError,
+  TimeoutError,
+} from "@nats-io/nats-core";
+
+/** NATS's micro services use this queue group too, so that a call gets one answer while a service moves between NATS and AMQP. */
+const QUEUE_GROUP = "q";
+const FLUSH_TIMEOUT_MS = 1_000;
+
+/** How shovels reach the gateway's NATS account. */
+export interface NatsAccess {
+  /** Opens a connection that reconnects by itself. */
+  connect(): Promise<NatsConnection>;
+  /** Resolves to the streams that store messages on a subject. */
+  streamsOn(subject: string): Promise<readonly string[]>;
+}
+
+export interface NatsMessage {
+  readonly headers: readonly NativeHeader[];
+  readonly body: Uint8Array;
+}
+
+export interface NatsRequest extends NatsMessage {
+  readonly subject: string;
+  /** Empty if there is none. */
+  readonly reply: string;
+}
+
+/** Why a request got no answer. Only after `timeout` may the service have run. */
+export type RequestFailure = "no-responders" | "denied" | "timeout";
+
+export class NatsEnd {
+  readonly #connection: NatsConnection;
+
+  /** `lost` is called if the connection ends, or NATS denies a subject for which `isFatal` holds. */
+  constructor(connection: NatsConnection, lost: (error: Error) => void, isFatal: (subject: string) => boolean) {
+    this.#connection = connection;
+    void connection.closed().then((error) => lost(new Error(`NATS closed the connection: ${error ?? "no reason"}`)));
+    void (async () => {
+      for await (const status of connection.status()) {
+        const error = status.type === "error" ? status.error : undefined;
+        if (error instanceof PermissionViolationError && isFatal(error.subject))
+          lost(new Error(`NATS does not permit the gateway's login the ${error.operation} ${error.subject}`));
+      }
+    })();
+  }
+
+  /** Resolves once NATS has the subscription, to the function that ends it after the requests that are on their way. */
+  async serve(subject: string, received: (request: NatsRequest) => void): Promise<() => Promise<void>> {
+    const subscription = this.#connection.subscribe(subject, {
+      queue: QUEUE_GROUP,
+      callback: (error, message) => {
+        if (error === null) received({ ...toMessage(message), subject: message.subject, reply: message.reply ?? "" });
+      },
+    });
+    await this.#connection.flush();
+    return () => unlessSlow(subscription.drain());
+  }
+
+  /** @throws if the message is too large for NATS, or the connection is closed */
+  publish(subject: string, { headers, body }: NatsMessage): void {
+    this.#connection.publish(subject, body, { headers: toBlock(headers) });
+  }
+
+  /** Rejects if the message is too large for NATS, or the connection is closed. */
+  async request(
+    subject: string,
+    { headers, body }: NatsMessage,
+    timeout: number,
+  ): Promise<NatsMessage | RequestFailure> {
+    try {
+      return toMessage(await this.#connection.request(subject, body, { headers: toBlock(headers), timeout }));
+    } catch (error) {
+      if (error instanceof TimeoutError) return "timeout";
+      if (error instanceof RequestError && error.isNoResponders()) return "no-responders";
+      if (error instanceof RequestError && error.cause instanceof PermissionViolationError) return "denied";
+      throw error;
+    }
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    await unlessSlow(this.#connection.flush());
+    await this.#connection.close().catch(() => undefined);
+  }
+}
+
+/** NATS may be away, and a shovel must stop all the same. */
+async function unlessSlow(work: Promise<unknown>): Promise<void> {
+  await within(
+    FLUSH_TIMEOUT_MS,
+    work.catch(() => undefined),
+  );
+}
+
+function toBlock(headers: readonly NativeHeader[]): MsgHdrs {
+  const block = new MsgHdrsImpl();
+  for (const [name, value] of headers) block.set(name, value);
+  return block;
+}
+
+/** Malformed headers count as absent. */
+function toMessage(message: Msg): NatsMessage {
+  try {
+    const headers = [...(message.headers ?? [])].map(([name, [value = ""]]): NativeHeader => [name, value]);
+    return { headers, body: message.data };
+  } catch {
+    return { headers: [], body: message.data };
+  }
+}
