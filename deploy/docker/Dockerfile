@@ -17,6 +17,8 @@ COPY --from=build /opt/amqp /opt/amqp
 COPY deploy/docker/docker-entrypoint.sh /usr/local/bin/
 # A new volume gets the owner of its folder in the image. The gateway also uses a volume that was meant for RabbitMQ.
 RUN install --directory --owner=node --group=node /data /var/lib/rabbitmq /var/lib/rabbitmq/mnesia
+RUN install --directory --owner=node --group=node /etc/rabbitmq /etc/rabbitmq/conf.d
+COPY --chown=1000:1000 deploy/docker/10-defaults.conf /etc/rabbitmq/conf.d/
 # The ports are open to other containers. docs/users/testing.md says which settings admit whom.
 ENV NODE_ENV=production AMQP_HOST=0.0.0.0 AMQP_OPS_HOST=0.0.0.0 AMQP_OPS_PORT=15692 AMQP_DATA_DIR=/data
 # For rabbitmqctl. /dev/shm is writable even where the root file system is not.
@@ -33,8 +35,7 @@ ENTRYPOINT ["sh", "/opt/amqp/deploy/docker/entrypoint.sh"]
 # Like RabbitMQ's image, this one admits guest:guest, and starts as root to take over its data folder.
 FROM gateway AS rabbitmq
 USER 0:0
-RUN echo 'rabbitmq:x:1000:1000::/var/lib/rabbitmq:/bin/sh' >>/etc/passwd && echo 'rabbitmq:x:1000:' >>/etc/group \
-  && install --directory --owner=node --group=node /etc/rabbitmq /etc/rabbitmq/conf.d
+RUN echo 'rabbitmq:x:1000:1000::/var/lib/rabbitmq:/bin/sh' >>/etc/passwd && echo 'rabbitmq:x:1000:' >>/etc/group
 ENV AMQP_PROFILE=rabbitmq GATEWAY_UID=1000
 CMD ["rabbitmq-server"]
 

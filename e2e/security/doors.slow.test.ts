@@ -1,5 +1,6 @@
 // Every door of the gateway: each authentication mode, with Service Bus on and off, against each port, protocol and HTTP route, from
 // this machine and from another address. A port without a row fails here, and a route in packages/admin/test/door-routes.test.ts.
+
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { app, DocumentedNats } from "../harness/documented-nats.ts";
+import { etcRabbitMq } from "../harness/etc-rabbitmq.ts";
 import { takeTurns } from "../harness/full-run.ts";
 import { type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { Http } from "../harness/http.ts";
@@ -62,7 +64,7 @@ const NO_MANAGEMENT = { AMQP_MANAGEMENT_PORT: "none", AMQP_MANAGEMENT_TLS_PORT: 
 /** The image's entry point, with a Config.json where the emulator has it. */
 const image = (env: Env): GatewayOptions => ({
   program: ["sh", join(import.meta.dirname, "../../deploy/docker/entrypoint.sh")],
-  env: { EMULATOR_CONFIG: entities(), ETC_RABBITMQ: temporaryFolder("etc-rabbitmq"), ...env },
+  env: { EMULATOR_CONFIG: entities(), ETC_RABBITMQ: etcRabbitMq(), ...env },
 });
 
 async function externalUsers(env: Env): Promise<GatewayOptions> {

@@ -3,6 +3,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
+import { etcRabbitMq } from "../harness/etc-rabbitmq.ts";
 import { failToStart, type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
 import { endTest, temporaryFolder } from "../harness/owned.ts";
 import { entityFile, tokenFor } from "../harness/servicebus/entity-file.ts";
@@ -89,9 +90,10 @@ const REFUSED: readonly (readonly [name: string, start: Start, remedy: string])[
 
 function optionsOf({ env, args = [], mounts = {}, dataDir }: Start): GatewayOptions {
   const root = temporaryFolder("image");
+  etcRabbitMq(join(root, "rabbitmq"));
   for (const [name, text] of Object.entries(mounts)) {
     const folder = join(root, name === "Config.json" ? "emulator" : "rabbitmq");
-    mkdirSync(folder);
+    mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, name), text);
   }
   const paths = { EMULATOR_CONFIG: join(root, "emulator/Config.json"), ETC_RABBITMQ: join(root, "rabbitmq") };

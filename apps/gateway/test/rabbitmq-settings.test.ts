@@ -1,8 +1,10 @@
 /** RabbitMQ's variables and rabbitmq.conf as settings. */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { matchesPassword } from "@amqp/broker/internal";
 import { expect, it } from "vitest";
+import { etcRabbitMq } from "../../../e2e/harness/etc-rabbitmq.ts";
 import { showConfig } from "../src/cli/config.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
 import { gatherSettings } from "../src/config/sources/gather.ts";
@@ -89,7 +91,7 @@ const HTTPS = "management.ssl.port = 15671\nmanagement.ssl.certfile = /m.pem\nma
 /** With the variables and the defaults of the image. */
 function inImage(conf: string, more: Env = {}): Env {
   const env = environment(conf, { AMQP_HOST: "0.0.0.0", AMQP_OPS_HOST: "0.0.0.0", ...more });
-  return { ...env, AMQP_IMAGE_DEFAULTS: "1", ETC_RABBITMQ: join(import.meta.dirname, "absent") };
+  return { ...env, AMQP_IMAGE_DEFAULTS: "1", ETC_RABBITMQ: etcRabbitMq() };
 }
 
 it.each<[string, object]>([
@@ -153,6 +155,19 @@ it.each<[string, readonly string[] | undefined, Env?]>([
   ["", ["a", "b"], { AMQP_LOOPBACK_USERS: "a,b" }],
 ])("in the image, %j sets the loopback users to %j", (conf, names, more = {}) => {
   expect(config([], inImage(conf, more)).loopbackUsers).toEqual(names);
+});
+
+it.each<[string, Env]>([
+  ["", { RABBITMQ_CONFIG_FILES: import.meta.dirname }],
+  ["", { ETC_RABBITMQ: import.meta.dirname }],
+  ["loopback_users.guest = true", {}],
+])("in the image, %j with %j listens, and keeps guest local", (conf, more) => {
+  const { host, auth, loopbackUsers = ["guest"] } = config([], { ...inImage(conf), ...more });
+  expect({ host, auth, loopbackUsers }).toMatchObject({
+    host: "0.0.0.0",
+    auth: { users: [{ name: "guest" }] },
+    loopbackUsers: ["guest"],
+  });
 });
 
 it.each<[string, string, Env?]>([
@@ -396,7 +411,7 @@ it("the image reads a mounted advanced.config, and `config` hides its secret", (
 
 /** The image without a profile, beside the emulator's Config.json. */
 function besideEntities(conf: string, more: Env = {}): Env {
-  mkdirSync(join(site.folder, "etc"), { recursive: true });
+  etcRabbitMq(join(site.folder, "etc"));
   file("etc/rabbitmq.conf", conf);
   const mounts = { ETC_RABBITMQ: join(site.folder, "etc"), EMULATOR_CONFIG: file("Config.json", "{}") };
   return { AMQP_IMAGE_DEFAULTS: "1", AMQP_HOST: "0.0.0.0", FILE: environment("").FILE ?? "", ...mounts, ...more };

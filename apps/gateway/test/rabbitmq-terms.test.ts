@@ -243,7 +243,6 @@ it.each<[string, string, string | Buffer]>([
   ["rabbitmq-env.conf", "is not run", "CONFIG_FILE=/etc/other"],
   ["rabbitmq-env.conf", "is not run", 'MORE="$MORE \\\n -rabbit load_definitions \\"/d.json\\""'],
   ["rabbitmq-env.conf", "is not run", "SERVER_START_ARGS='-rabbit ssl_options [{crl_check,true}]'"],
-  ["rabbitmq.config", "set AMQP_USER", '[{rabbit, [{loopback_users, [\n<<"guest">>]}]}].'],
   ["advanced.config", "not a list of pairs", '["/etc/more.config"].'],
   ["advanced.config", "after the final term at line 2", "[].\n[{rabbit, [{proxy_protocol, true}]}]."],
   ["advanced.config", "unclosed string at line 2", `[\n"${'\\"'.repeat(100_000)}`],

@@ -1,9 +1,11 @@
 // The image's entry point and health checks, as a RabbitMQ compose file uses them.
+
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
+import { etcRabbitMq } from "../../harness/etc-rabbitmq.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
@@ -13,8 +15,7 @@ import { temporaryFolder } from "../../harness/owned.ts";
 const docker = join(import.meta.dirname, "../../../deploy/docker");
 
 function start(env: Record<string, string>, conf = "", dataDir = temporaryFolder("data")): Promise<Gateway> {
-  const etc = temporaryFolder("etc-rabbitmq");
-  mkdirSync(join(etc, "conf.d"));
+  const etc = etcRabbitMq();
   writeFileSync(join(etc, "conf.d/port.conf"), "management.tcp.port = 0\nmanagement.tcp.ip = 127.0.0.1");
   writeFileSync(join(etc, "rabbitmq.conf"), conf);
   return startGateway({

@@ -57,6 +57,28 @@ it("the image's guest does not reset a password when the settings lose it", asyn
   expect(await admitted(await start(""), "guest:guest", "guest:secret")).toEqual(["guest:secret"]);
 });
 
+it("AMQP_AUTH=users alone keeps it, and a guest password does not take the place of AMQP_USER", async () => {
+  const start = restarter();
+  await start(admin("one"));
+  expect(await admitted(await start("", { AMQP_AUTH: "users" }), "admin:one")).toEqual(["admin:one"]);
+  await start("", { AMQP_USER: "ada:pw" });
+  for (const _ of [1, 2])
+    expect(await admitted(await start(admin("guest")), "admin:guest", "admin:one", "ada:pw")).toEqual([]);
+  expect(await admitted(await start(admin("two")), "admin:two")).toEqual(["admin:two"]);
+});
+
+it.each([
+  ["before it had a guest", []],
+  ["over its own guest", [""]],
+])("a guest that the image imported %s stays local without the definitions", async (_, earlier) => {
+  const start = restarter();
+  for (const conf of [...earlier, loading([{ ...ADA, name: "guest" }])]) await start(conf);
+  const guest = httpOf(await start("", { AMQP_TRUSTED_PROXIES: "127.0.0.1" }), "guest:pw");
+  const from = async (address: string) =>
+    (await guest.ask("GET", "whoami", undefined, { "x-forwarded-for": address })).status;
+  expect([await from("127.0.0.1"), await from("192.0.2.7")]).toEqual([200, 401]);
+});
+
 // Earlier releases stored a named default user with the record of AMQP_USER.
 it.each([
   ["admin", { AMQP_USER: "admin:admin" }, admin("admin")],

@@ -2,12 +2,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { BootedGateway, BootOptions } from "../../harness/booted.ts";
+import { etcRabbitMq } from "../../harness/etc-rabbitmq.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 
 /** `conf` is the mounted rabbitmq.conf. */
 export function inImage(conf: string, { env, args = [], ...options }: BootOptions = {}): BootOptions {
-  const etc = temporaryFolder("etc-rabbitmq");
+  const etc = etcRabbitMq();
   writeFileSync(join(etc, "rabbitmq.conf"), conf);
   return {
     ...options,

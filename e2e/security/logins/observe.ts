@@ -87,7 +87,7 @@ async function logIn(login: string, address: string): Promise<ChannelModel | und
   }
 }
 
-async function rightsOf(connection: ChannelModel): Promise<readonly string[]> {
+export async function rightsOf(connection: ChannelModel): Promise<readonly string[]> {
   const rights: string[] = [];
   for (const [right, use] of Object.entries(USES)) {
     const channel = await connection.createConfirmChannel();

@@ -1,19 +1,16 @@
 // Records in rabbitmq.json who can log in to a real RabbitMQ. It needs `.ci/clients`, root on Linux, and about ten minutes:
 //
 //     node e2e/security/logins/record.ts
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { prepareRabbitMq } from "../../clients/rabbitmq/rabbitmq.ts";
 import { freePorts } from "../../harness/free-ports.ts";
-import { disownOrphan, own, ownOrphan, releaseAll, temporaryFolder } from "../../harness/owned.ts";
+import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { startRemoteHost } from "../remote-host.ts";
 import { type Case, chooseCases, writeSettings } from "./cases.ts";
 import { type Broker, observe } from "./observe.ts";
-
-/** The line that RabbitMQ's image adds. */
-const IMAGE_DEFAULT = "loopback_users.guest = false";
+import { IMAGE_DEFAULT, startNode } from "./rabbitmq-node.ts";
 
 async function start(settings: Case, folder: string, node: NodeJS.ProcessEnv): Promise<Broker> {
   const [port = 0, managementPort] = await freePorts(2);
@@ -24,29 +21,13 @@ async function start(settings: Case, folder: string, node: NodeJS.ProcessEnv): P
     "management.tcp.ip = 127.0.0.1",
     `management.tcp.port = ${managementPort}`,
   ]);
-  const server = spawn("rabbitmq-server", [], { env: { ...node, ...variables, RABBITMQ_LOGS: "-" }, cwd: folder });
-  own(server);
-  await new Promise<void>((resolve, reject) => {
-    let output = "";
-    server.once("exit", () => reject(new Error(`RabbitMQ exited: ${output}`)));
-    for (const stream of [server.stdout, server.stderr])
-      stream.on("data", (chunk) => {
-        output += chunk;
-        if (output.includes("Server startup complete")) resolve();
-      });
-  });
-  const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
-  ownOrphan(pid);
+  const stop = await startNode(folder, { ...node, ...variables });
   const remote = await startRemoteHost();
   return {
     local: `127.0.0.1:${port}`,
     remote: `${remote.address}:${await remote.relay(port)}`,
     managementUrl: `http://127.0.0.1:${managementPort}`,
-    stop: async () => {
-      process.kill(pid, "SIGTERM");
-      await once(server, "exit");
-      disownOrphan(pid);
-    },
+    stop,
   };
 }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { managementUrl } from "../../harness/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { startProxy } from "../../harness/proxy.ts";
@@ -68,9 +68,4 @@ it("the record has every pair of values", () => {
 
 it("each exception differs from a recorded case", () => {
   for (const [name, admitted] of exceptions) expect(cases.get(name)?.admitted ?? admitted, name).not.toEqual(admitted);
-});
-
-it("a guest who may log in only locally requires no login, so the gateway refuses to serve other machines", async () => {
-  const options = inImage("loopback_users.guest = true", { args: ["--host=0.0.0.0"] });
-  expect(await refusalToBoot(options)).toContain("without authentication");
 });

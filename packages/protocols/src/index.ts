@@ -35,7 +35,7 @@ export {
 export { RefCounted } from "./auth/ref-counted.ts";
 export { isSharedSecret, SHARED_SECRET_ALGORITHMS, type SigningKey } from "./auth/signing-keys.ts";
 export { type OpenPermitted, UsersAuthenticator } from "./auth/users/authenticator.ts";
-export { hasInitialPassword } from "./auth/users/default-user.ts";
+export { hasChosenPassword, hasInitialPassword, isImportedGuest } from "./auth/users/default-user.ts";
 export { checkEnforceable, type Enforcer } from "./auth/users/enforcement.ts";
 export { GuardedVirtualHost } from "./auth/users/guarded-virtual-host.ts";
 export { Matcher } from "./auth/users/matcher.ts";
@@ -56,6 +56,7 @@ export {
   type User,
   type UserPermission,
   withoutTopicPermissions,
+  withoutVhost,
   withPermission,
   withTopicPermission,
 } from "./auth/users/user.ts";

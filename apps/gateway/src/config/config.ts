@@ -172,7 +172,7 @@ export interface ConfigOnNats extends Config {
 /** Adds the settings that follow from the data folder, the image, other settings, and those of RabbitMQ and the emulator. @throws BadSetting */
 export function resolveSettings(gathered: Gathered, machine: Machine, isDev: boolean = false): ResolvedSettings {
   const image = withImageDefaults(gathered, machine.env, isDev);
-  const rabbitMq = withRabbitMqSettings(withRememberedProfile(image.given, machine), image.env, image.replacesRabbitMq);
+  const rabbitMq = withRabbitMqSettings(withRememberedProfile(image.given, machine), image.env, image.rabbitMqDefaults);
   const { given, warnings } = withEmulatorSettings(withDevelopmentIdentity(rabbitMq.given), machine.env);
   return {
     ...rabbitMq,

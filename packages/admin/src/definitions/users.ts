@@ -77,7 +77,7 @@ function imported(definitions: Definitions, name: string, existing: User | undef
     if (permission.user === name) user = withPermission(user, permission.vhost, permission);
   for (const topic of definitions.topic_permissions)
     if (topic.user === name) user = withTopicPermission(user, topic.vhost, topic);
-  return user;
+  return name === "guest" && existing === undefined ? { ...user, isImported: true } : user;
 }
 
 /** RabbitMQ imports a hash that no password can match, and its user cannot log in. */

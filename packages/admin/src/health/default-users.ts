@@ -4,10 +4,10 @@ import { hasInitialPassword, matchesPassword } from "@amqp/protocols";
 import { type Trouble, trouble } from "./troubles.ts";
 
 /** Finds the users whose password is RabbitMQ's default, and who can log in from other machines. */
-export async function ofDefaultPasswords({ users, loopbackUsers = [] }: RunningBroker): Promise<readonly Trouble[]> {
+export async function ofDefaultPasswords({ users, isLoopbackUser }: RunningBroker): Promise<readonly Trouble[]> {
   if (users === undefined) return [];
   return (await users.list())
-    .filter(({ name, passwordHash }) => !loopbackUsers.includes(name) && matchesPassword(passwordHash, "guest"))
+    .filter((user) => isLoopbackUser?.(user.name, user) !== true && matchesPassword(user.passwordHash, "guest"))
     .map(({ name: user }) =>
       trouble("default-password", `other machines can log in as ${user} with the default password`, { user }),
     );

@@ -9,6 +9,7 @@ import { JetStreamUnavailable, type Need, serves } from "@amqp/core/ports";
 import {
   type Authenticator,
   GuardedVirtualHost,
+  hasChosenPassword,
   InvalidUser,
   type Issuers,
   isUnrestricted,
@@ -58,7 +59,7 @@ export async function openUsers(options: UsersOptions): Promise<OpenUsers> {
   const { callout } = broker;
   const hasCallout = visits === true ? broker.lacksCallout !== true : callout !== undefined;
   const enforcer = serves(root.profile, "gateway-permissions") ? "gateway" : hasCallout ? "callout" : "none";
-  const users = new UserStore(bucket, root, enforcer, () => virtualHosts.names());
+  const users = new UserStore(bucket, root, enforcer);
   const close = async (): Promise<void> => undefined;
   if (visits === true) return { authenticator: keysOnly(root), users, close };
   const { oauth } = broker;
@@ -112,12 +113,23 @@ async function configure(store: UserStore, { auth, root, broker, storage }: User
   await store.configure(users, audit, keptDefaultUser).catch((error: unknown) => {
     throw error instanceof InvalidUser ? new BootError(error.message) : error;
   });
-  for (const { name } of users.filter(({ followsSettings }) => followsSettings !== undefined))
-    if ((await store.find(name))?.followsSettings?.includes("password") !== true)
-      storage.virtualHost.log.warn(
-        {},
-        `the default password does not apply to ${name}, because the stored users have been changed: use amqp-gateway user set`,
-      );
+  if (auth.importsGuest === true)
+    await store.change("guest", (user) =>
+      user === undefined || user.isConfigured ? user : { ...user, isImported: true },
+    );
+  for (const user of users.filter(({ followsSettings }) => followsSettings !== undefined)) {
+    const stored = await store.find(user.name);
+    const reason = whyNotApplied(user, stored);
+    if (reason !== undefined)
+      storage.virtualHost.log.warn({}, `the default password does not apply to ${user.name}, because ${reason}`);
+  }
+}
+
+function whyNotApplied(wanted: User, stored: User | undefined): string | undefined {
+  if (!hasChosenPassword(wanted) && (stored === undefined || hasChosenPassword(stored)))
+    return "it is missing or guest, and the broker has users: set RABBITMQ_DEFAULT_PASS";
+  if (stored?.followsSettings?.includes("password") === true) return undefined;
+  return "the broker has other users, or they have been changed: use amqp-gateway user set";
 }
 
 /** Opens virtual hosts on NATS connections that the callout restricts. */

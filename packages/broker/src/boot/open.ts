@@ -20,6 +20,7 @@ import {
   amqp091,
   byProtocolHeader,
   type Issuers,
+  isImportedGuest,
   JwtAuthenticator,
   keysOnly,
   type Listening,
@@ -29,6 +30,7 @@ import {
   type Protocol,
   Server,
   Tokens,
+  type User,
   type Users,
   verify,
   withLoopbackUsers,
@@ -73,6 +75,8 @@ export interface RunningBroker extends BrokerManagement {
   listen(options: ListenOptions): Promise<Listening>;
   /** The users that may log in only from this machine. */
   readonly loopbackUsers?: readonly string[];
+  /** Whether a user may log in only from this machine, because of its name or because it is an imported `guest`. */
+  isLoopbackUser?(name: string, record?: User): boolean;
   /** Resolves to a text that changes when NATS returns with an empty store. Absent with NATS accounts. */
   storeId?(): Promise<string>;
   /** The URLs from which the keys for tokens could last not be read. A call also repeats the fetches that are due. */
@@ -212,6 +216,7 @@ export async function openBroker(given: OpenOptions): Promise<RunningBroker> {
       autoCreate: options.autoCreate,
       unconfirmed: options.unconfirmed,
       loopbackUsers: options.loopbackUsers,
+      keepsImportedGuestLocal: options.auth?.kind === "users" && options.auth.keepsImportedGuestLocal === true,
       connectTo: options.connectTo,
     });
   }
@@ -326,6 +331,7 @@ export interface Opened {
   readonly autoCreate?: boolean | undefined;
   readonly unconfirmed?: number | undefined;
   readonly loopbackUsers?: readonly string[] | undefined;
+  readonly keepsImportedGuestLocal?: boolean;
   readonly issuers?: Issuers;
   readonly connectTo?: OpenOptions["connectTo"];
   storeId?(): Promise<string>;
@@ -342,7 +348,10 @@ export interface Opened {
 export function toRunningBroker(opened: Opened): RunningBroker {
   const { log, lost, serviceBus, virtualHosts, monitored } = opened;
   const { loopbackUsers = serves(opened.profile, "loopback-guest") ? [ANONYMOUS_LOGIN.user] : [] } = opened;
-  const authenticator = withLoopbackUsers(opened.authenticator, loopbackUsers);
+  const isLoopbackUser = (name: string, record?: User): boolean =>
+    loopbackUsers.includes(name) ||
+    (opened.keepsImportedGuestLocal === true && record !== undefined && isImportedGuest(record));
+  const authenticator = withLoopbackUsers(opened.authenticator, isLoopbackUser);
   const protocols = {
     amqp091,
     amqp10: amqp10(serviceBus, opened.autoCreate === true, opened.unconfirmed ?? WINDOW_OCTETS),
@@ -364,6 +373,7 @@ export function toRunningBroker(opened: Opened): RunningBroker {
   return {
     ...toBrokerManagement(virtualHosts, server, monitored, opened.users),
     loopbackUsers,
+    isLoopbackUser,
     ...(opened.storeId && { storeId: opened.storeId }),
     failingIssuers: () =>
       [...(opened.issuers ?? [])].flatMap(([issuer, check]) => {

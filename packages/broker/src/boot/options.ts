@@ -176,6 +176,10 @@ export type AuthOptions =
       /** A default user that is not created, but stays if an earlier start has stored it. */
       readonly keptDefaultUser?: User;
       readonly keepsConfigured?: boolean;
+      /** The definitions of this start contain `guest`, so a stored one counts as imported from now on. */
+      readonly importsGuest?: boolean;
+      /** An imported `guest` may log in only from this machine, even if `loopbackUsers` does not name it. */
+      readonly keepsImportedGuestLocal?: boolean;
     }
   | { readonly kind: "keys"; readonly vhosts?: readonly string[] | "*" }
   | ({ readonly kind: "jwt"; readonly keys: string } & TokenRules);

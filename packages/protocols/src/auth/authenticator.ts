@@ -32,6 +32,8 @@ export function isLocalClient(credentials: Credentials): boolean {
 /** Why a login is refused: for the log, never for the client. Holds no secret. */
 export interface LoginRefused {
   readonly refused: string;
+  /** Only a user that exists is named: any other name is a stranger's text, or a password in the wrong field. */
+  readonly user?: string;
 }
 
 /** A user that is logged in, until {@link leave}. */

@@ -7,21 +7,28 @@ import {
   isLoginRefused,
   type LoginRefused,
 } from "./authenticator.ts";
+import type { User } from "./users/user.ts";
 
 /**
- * Restricts the named users to local connections.
+ * Restricts the chosen users to local connections.
  * Without logins a name proves nothing, so an authenticator that accepts everybody is returned as it is.
  */
-export function withLoopbackUsers(authenticator: Authenticator, names: readonly string[]): Authenticator {
-  if (names.length === 0 || authenticator.acceptsAnonymous === true) return authenticator;
+export function withLoopbackUsers(
+  authenticator: Authenticator,
+  names: readonly string[] | ((name: string, record?: User) => boolean),
+): Authenticator {
+  const isRestricted = (user: AuthenticatedUser): boolean =>
+    typeof names === "function" ? names(user.user, user.record) : names.includes(user.user);
+  if (authenticator.acceptsAnonymous === true) return authenticator;
   const { serviceBusHost } = authenticator;
   const authenticate = async (credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> => {
     const answer = await authenticator.authenticate(credentials);
-    if (isLoginRefused(answer) || !names.includes(answer.user)) return answer;
+    if (isLoginRefused(answer) || !isRestricted(answer)) return answer;
     if (isLocalClient(credentials)) return answer;
     answer.leave();
     return {
       refused: `the user ${answer.user} may log in only from loopback: use another user, or set AMQP_LOOPBACK_USERS=none`,
+      user: answer.user,
     };
   };
   return {

@@ -3,7 +3,6 @@
 import { SignJWT } from "jose";
 import { expect, it, vi } from "vitest";
 import { fake } from "../../../../e2e/harness/fake.ts";
-import { withOtherVhosts } from "../../src/auth/users/default-user.ts";
 import { openTokens } from "../../src/auth/users/oauth.ts";
 import { UserStore } from "../../src/auth/users/store.ts";
 import { permittedSubjects } from "../../src/auth/users/subjects.ts";
@@ -66,7 +65,7 @@ function emptyStore(): UserStore {
   const put = async (key: string, value: Uint8Array) => entries.set(key, { value }).size;
   const bucket = { create: put, update: put, remove: async (key: string) => Number(entries.delete(key)) };
   const root = { users: { entries }, sync: vi.fn(), appliedEverywhere: vi.fn() };
-  return new UserStore(fake(bucket), fake(root), "gateway", async () => []);
+  return new UserStore(fake(bucket), fake(root), "gateway");
 }
 
 it("a start deletes the users that have left the settings, and keeps what an operator has added or revoked", async () => {
@@ -94,12 +93,3 @@ it.for<Partial<User>>([{ passwordHash: "new" }, { tags: [] }, { permissions: "al
     await expect(store.change("ada", () => user("ada", fields))).rejects.toThrow("settings define");
   },
 );
-
-it("restricting a user of all virtual hosts in one keeps the others, and restores no revoked one", () => {
-  const before = user("ada", { permissions: "all", revokedVhosts: ["c"] });
-  const narrow = { vhost: "a", configure: "^$", write: "^$", read: "^q$" };
-  const edit = (permissions: User["permissions"]) =>
-    withOtherVhosts(before, user("ada", { permissions }), ["a", "b", "c"]).permissions;
-  expect(edit([narrow])).toMatchObject([narrow, { vhost: "b", read: ".*" }]);
-  expect(edit([])).toEqual([]);
-});

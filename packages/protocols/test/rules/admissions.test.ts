@@ -308,7 +308,7 @@ describe("a stored user", () => {
     const entries = new Map([["u.YWRh", { key: "u.YWRh", value: Buffer.from(JSON.stringify(user)), revision: 1 }]]);
     const root = { users: { entries }, sync: vi.fn(), appliedEverywhere: vi.fn() };
     const remove = vi.fn().mockResolvedValueOnce("conflict").mockResolvedValue(3);
-    return { root, store: new UserStore(fake({ remove }), fake(root), "gateway", async () => []) };
+    return { root, store: new UserStore(fake({ remove }), fake(root), "gateway") };
   }
 
   it("is deleted on every gateway despite a conflict", async () => {

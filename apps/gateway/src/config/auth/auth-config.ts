@@ -24,7 +24,8 @@ const AUTH_MODE_OF_SETTING: readonly (readonly [SettingName, AuthConfig["kind"]]
 const NATS_LOGIN_SETTINGS = ["natsCreds", "natsUser", "natsPassword", "natsToken", "natsNkey"] as const;
 
 /** @throws BadSetting */
-export function readAuth(given: Gathered, { defaultUser }: Logins = {}): AuthConfig {
+export function readAuth(given: Gathered, logins: Logins = {}): AuthConfig {
+  const { defaultUser, importedUsers, keepsImportedGuestLocal } = logins;
   const mode = read({ auth: readAuthMode(given) }, "auth");
   // These modes have the virtual hosts and Service Bus settings of `none`.
   const family = mode === "users" || mode === "keys" ? "none" : mode;
@@ -44,6 +45,8 @@ export function readAuth(given: Gathered, { defaultUser }: Logins = {}): AuthCon
       kind: "users",
       users,
       ...(defaultUser?.isCreated === false && { keptDefaultUser: defaultUser.user }),
+      ...(importedUsers?.includes("guest") && { importsGuest: true }),
+      ...(keepsImportedGuestLocal && { keepsImportedGuestLocal }),
     };
   }
   if (mode === "nats") return readNats(given);

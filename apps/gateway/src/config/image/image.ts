@@ -18,7 +18,13 @@ import { isJsonText } from "../servicebus/service-bus-config.ts";
 import { BadSetting, type Gathered, type Given } from "../sources/gather.ts";
 import { DEV, isChosen, withDefaults } from "../sources/presets.ts";
 import { read } from "../sources/values.ts";
-import { findRabbitMqRules, findRabbitMqSign, ignoredRabbitMqFiles, withRabbitMqFiles } from "./rabbitmq.ts";
+import {
+  findImageDefaults,
+  findRabbitMqRules,
+  findRabbitMqSign,
+  ignoredRabbitMqFiles,
+  withRabbitMqFiles,
+} from "./rabbitmq.ts";
 import { withRabbitMqVolume } from "./volume.ts";
 
 type Env = Machine["env"];
@@ -27,8 +33,8 @@ export interface ImageStart {
   readonly given: Gathered;
   /** With the variables that name RabbitMQ's mounted files. */
   readonly env: Env;
-  /** The defaults of RabbitMQ's image apply. */
-  readonly replacesRabbitMq: boolean;
+  /** The keys of RabbitMQ's image, if the gateway replaces it. */
+  readonly rabbitMqDefaults?: ReadonlyMap<string, Given>;
   /** A setting that names or discovers another node, in files that are not applied. */
   readonly peerSetting?: Given | undefined;
   readonly warnings: readonly string[];
@@ -39,7 +45,7 @@ const EVERY_ADDRESS = "0.0.0.0";
 
 /** Changes nothing outside the image. @throws BadSetting */
 export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = false): ImageStart {
-  if (!read(own, "imageDefaults")) return { given: own, env, replacesRabbitMq: false, warnings: [] };
+  if (!read(own, "imageDefaults")) return { given: own, env, warnings: [] };
   const warnings: string[] = [];
   let given = withEmulatorSigns(withRabbitMqVolume(own, warnings), env, warnings);
   const sign = findRabbitMqSign(env);
@@ -66,9 +72,8 @@ export function withImageDefaults(own: Gathered, env: Env, isDev: boolean = fals
   return {
     given,
     env,
-    replacesRabbitMq: rabbitMq !== undefined,
     warnings,
-    ...(rabbitMq === undefined && { peerSetting }),
+    ...(rabbitMq === undefined ? { peerSetting } : { rabbitMqDefaults: findImageDefaults(env) }),
   };
 }
 

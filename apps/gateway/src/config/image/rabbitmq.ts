@@ -1,8 +1,9 @@
 /** Finds the variables and the mounted files that were meant for RabbitMQ's image. */
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { delimiter, dirname, join, matchesGlob, resolve } from "node:path";
 import type { Machine } from "@amqp/embedded-nats/util";
-import { isFile } from "../rabbitmq/conf.ts";
+import { isFile, parseFile } from "../rabbitmq/conf.ts";
+import { IMAGE_DEFAULTS } from "../rabbitmq/listeners.ts";
 import { findPeerSetting } from "../rabbitmq/peers.ts";
 import { type AccessKeys, findAccessKeys } from "../rabbitmq/restrictions.ts";
 import { ADVANCED_FILE, PLUGINS_FILE, readSources, SHELL_FILE } from "../rabbitmq/sources.ts";
@@ -22,6 +23,10 @@ const FILES: readonly string[] = [
   "rabbitmq-env.conf",
 ];
 
+/** RabbitMQ's image opens `guest` in this file. Ours has the line as a comment, because it yields to all other settings. */
+const DEFAULTS_FILE = "conf.d/10-defaults.conf";
+const OPENS_GUEST = "# The image's default: loopback_users.guest = false";
+
 const folderOf = (env: Env): string => env.ETC_RABBITMQ || "/etc/rabbitmq";
 const findVariable = (env: Env, names: RegExp): string | undefined =>
   Object.keys(env).find((name) => names.test(name) && env[name]);
@@ -35,11 +40,34 @@ export function findRabbitMqRules(env: Env): AccessKeys & { readonly peerSetting
 /** A variable or a file that only RabbitMQ's image would be given. */
 export function findRabbitMqSign(env: Env): string | undefined {
   const files = FILES.map((name) => join(folderOf(env), name));
-  return findVariable(env, SERVER_VARIABLE) ?? files.find((path) => existsSync(path));
+  return findVariable(env, SERVER_VARIABLE) ?? files.find(isMounted);
+}
+
+function isMounted(path: string): boolean {
+  if (!existsSync(path)) return false;
+  const file = join(dirname(path), DEFAULTS_FILE);
+  if (dirname(file) !== path || !isFile(file) || readdirSync(path).length > 1) return true;
+  const lines = linesOf(file);
+  return !lines.includes(OPENS_GUEST) || lines.some((line) => /^\s*[^#\s]/.test(line));
+}
+
+function linesOf(path: string): readonly string[] {
+  return parseFile({ text: path, from: path }, (text) => text.split(/\r?\n/));
+}
+
+/** As in RabbitMQ's image, a mount or a variable that hides the defaults file keeps `guest` local. `env` names the mounted files. */
+export function findImageDefaults(env: Env): ReadonlyMap<string, Given> {
+  const file = resolve(folderOf(env), DEFAULTS_FILE);
+  const paths = (env.RABBITMQ_CONFIG_FILES ?? "").split(delimiter).flatMap((path) => (path ? resolve(path) : []));
+  const isRead = isFile(file) && paths.some((path) => path === dirname(file) || matchesGlob(file, path));
+  if (isRead && linesOf(file).includes(OPENS_GUEST)) return IMAGE_DEFAULTS;
+  return new Map([...IMAGE_DEFAULTS].filter(([key]) => key !== "loopback_users.guest"));
 }
 
 export function ignoredRabbitMqFiles(env: Env): readonly string[] {
-  return existsSync(folderOf(env)) ? [`${folderOf(env)} is ignored without AMQP_PROFILE=rabbitmq`] : [];
+  const folder = folderOf(env);
+  const isUsed = FILES.some((name) => isMounted(join(folder, name)));
+  return isUsed ? [`${folder} is ignored without AMQP_PROFILE=rabbitmq`] : [];
 }
 
 /** Names the mounted files in RabbitMQ's variables. @throws BadSetting */

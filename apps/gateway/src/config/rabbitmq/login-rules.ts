@@ -4,8 +4,8 @@ export interface LoginFacts {
   /** AMQP_USER is set, or AMQP_AUTH has another value than `users`. */
   readonly hasOwnLogin: boolean;
   /**
-   * `named`: a setting gives the default user's name, password or rights. `implied`: none does, but `guest` may log in from
-   * other machines, as in RabbitMQ's image, and no other way in is configured.
+   * `named`: a setting gives the default user's name, password or rights. `implied`: none does, and no other way in is
+   * configured, but `guest` may log in from other machines, or the gateway replaces RabbitMQ's image.
    */
   readonly defaultUser: "named" | "implied" | "none";
   /** Whose setting names the definitions. */

@@ -12,9 +12,13 @@ import { findLoginRule, type LoginFacts, type LoginRule } from "./login-rules.ts
 
 export const RIGHTS: readonly string[] = ["configure", "write", "read"];
 
+const THE_IMAGE: Given = { text: "", from: "the image" };
+
 interface Context {
   /** The definitions are named by RabbitMQ's settings, not by the gateway's. */
   readonly loadsDefinitions: boolean;
+  /** The gateway takes the place of RabbitMQ's image, which always has a default user. */
+  readonly isImage: boolean;
   readonly defaultVhost: string;
   readonly warnings: string[];
 }
@@ -29,6 +33,8 @@ export interface Logins {
   };
   /** The users of the definitions, if those take the default user's place. */
   readonly importedUsers?: readonly string[];
+  /** Only the image's default opens `guest` to other machines. */
+  readonly keepsImportedGuestLocal?: true;
 }
 
 /** Changes `given`, and takes the keys that it applies out of `conf`. @throws BadSetting */
@@ -48,8 +54,9 @@ export function applyLogins(given: Gathered, conf: Conf, context: Context): Logi
   const isGuestLocal = isImageDefault(remoteGuest) && !definesGuest(given, logins);
   const source = local[0]?.[1] ?? none ?? named.find(([, value]) => !(isGuestLocal && isImageDefault(value)))?.[1];
   const names = [...local.map(([name]) => name), ...(isGuestLocal ? ["guest"] : [])];
+  const isOpenedByImage = isImageDefault(remoteGuest) && !isGuestLocal && given.loopbackUsers === undefined;
   if (source !== undefined) given.loopbackUsers ??= { ...source, text: names.join(",") || "none" };
-  return logins;
+  return isOpenedByImage ? { ...logins, keepsImportedGuestLocal: true } : logins;
 }
 
 function definesGuest(given: Gathered, { defaultUser }: Logins): boolean {
@@ -62,7 +69,7 @@ function applyLoginRule(given: Gathered, conf: Conf, remoteGuest: Given | undefi
   const keys = takeDefaultUser(conf);
   const name = keys.user?.text ?? "guest";
   const ownLogin = findOwnLogin(given);
-  const implied = hasOtherAccess(given) ? undefined : remoteGuest;
+  const implied = hasOtherAccess(given) ? undefined : (remoteGuest ?? (context.isImage ? THE_IMAGE : undefined));
   const source = keys.source ?? implied ?? (context.loadsDefinitions ? given.definitions : undefined);
   // The files are read only where their users can change the result.
   const importedUsers = source !== undefined && ownLogin === undefined ? definedUsers(given) : [];
@@ -105,7 +112,8 @@ function warningsOf({ defaultUser }: LoginRule, keys: DefaultUserKeys, rival: Gi
       "on data without users, the administrator guest is created with the default password: set RABBITMQ_DEFAULT_PASS",
     ];
   if ((password?.text ?? "guest") !== "guest") return [];
-  return [`the ${rights ? "user" : "administrator"} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`];
+  const role = rights ? "user" : "administrator";
+  return [`on data without users, the ${role} ${name} has the default password: set RABBITMQ_DEFAULT_PASS`];
 }
 
 interface DefaultUserKeys {
@@ -135,7 +143,9 @@ function toUser({ user, password, rights, source }: DefaultUserKeys, vhost: stri
     password: password?.text ?? "guest",
     tags: rights?.tags ?? ["administrator"],
   });
-  const record: User = rights ? withPermission(login, vhost, rights.patterns) : { ...login, permissions: "all" };
+  const record: User = rights
+    ? withPermission(login, vhost, rights.patterns)
+    : { ...login, permissions: "all", grantedVhosts: [vhost] };
   return source === undefined ? { ...record, isDefault: true } : { ...record, followsSettings: ["password", "rights"] };
 }
 

@@ -13,7 +13,7 @@ import { bad, parseAs, profileHas, quoted, read } from "../sources/values.ts";
 import { applyBackends, takeInactive } from "./backends.ts";
 import { type Conf, take, takeAll } from "./conf.ts";
 import { takeDefaultLimits } from "./default-limits.ts";
-import { applyListeners, IMAGE_DEFAULTS } from "./listeners.ts";
+import { applyListeners } from "./listeners.ts";
 import { applyLogins, type Logins } from "./logins.ts";
 import { findPeerSetting } from "./peers.ts";
 import { checkRestrictions, restrictAnonymous, TRUST_STORE_PLUGIN } from "./restrictions.ts";
@@ -54,18 +54,18 @@ export interface ResolvedSettings extends Logins {
   readonly defaultLimits?: readonly InitialLimits[];
 }
 
-/** @throws BadSetting */
+/** `imageDefaults`: the keys that apply because the gateway replaces RabbitMQ's image. @throws BadSetting */
 export function withRabbitMqSettings(
   own: Gathered,
   env: Machine["env"],
-  hasImageDefaults: boolean = false,
+  imageDefaults?: ReadonlyMap<string, Given>,
 ): ResolvedSettings {
   if (!profileHas(own, "rabbitmq-configuration")) {
     const ignored = SUPPORTED_VARIABLES.filter((name) => env[name]);
     return { given: own, warnings: ignored.map((name) => `${name} is ignored without AMQP_PROFILE=rabbitmq`) };
   }
   const warnings: string[] = [];
-  const conf = readSources(env, warnings, { defaults: hasImageDefaults ? IMAGE_DEFAULTS : undefined });
+  const conf = readSources(env, warnings, { defaults: imageDefaults });
   const given = { ...own };
   applyDefinitions(given, conf);
   applyLimits(given, conf, warnings);
@@ -80,7 +80,8 @@ export function withRabbitMqSettings(
     given.vhosts = { ...vhost, text: own.vhosts ? `${own.vhosts.text},${vhost.text}` : vhost.text };
   applyBackends(given, conf);
   const loadsDefinitions = given.definitions !== own.definitions;
-  const logins = applyLogins(given, conf, { loadsDefinitions, defaultVhost: vhost?.text ?? "/", warnings });
+  const isImage = imageDefaults !== undefined;
+  const logins = applyLogins(given, conf, { loadsDefinitions, isImage, defaultVhost: vhost?.text ?? "/", warnings });
   const queueType = storesQueueType(given) ? take(conf, "default_queue_type") : undefined;
   if (queueType !== undefined) given.defaultQueueType ??= queueType;
   // A virtual host that appears when a client names it has no moment at which it could get its limits.

@@ -1,8 +1,15 @@
-/** The record of RabbitMQ's default user, which follows the settings only until it is edited. */
+/**
+ * The record of RabbitMQ's default user, which follows the settings only until it is edited. A setting that is absent looks like
+ * RabbitMQ's default value, so those values (`guest`, `administrator`, `.*`) never replace a stored one.
+ */
 import { isDeepStrictEqual } from "node:util";
-import { permissionIn, type User } from "./user.ts";
+import { matchesPassword } from "./passwords.ts";
+import { permissionIn, type User, type UserPermission } from "./user.ts";
 
 const ALL_PARTS = ["password", "rights"] as const;
+/** RabbitMQ's default for both the name and the password. */
+const GUEST = "guest";
+const ADMINISTRATOR = "administrator";
 
 export function isDefaultUser({ isDefault, followsSettings }: User): boolean {
   return isDefault === true || followsSettings !== undefined;
@@ -13,6 +20,23 @@ export function hasInitialPassword(user: User): boolean {
   return followedParts(user).includes("password");
 }
 
+/** Whether the password is neither empty nor `guest`. */
+export function hasChosenPassword({ passwordHash }: User): boolean {
+  return passwordHash !== "" && !matchesPassword(passwordHash, GUEST);
+}
+
+/** Earlier releases did not mark imports, so a `guest:guest` that no setting created counts as imported too. */
+export function isImportedGuest(user: User): boolean {
+  if (user.name !== GUEST || user.isConfigured) return false;
+  return user.isImported === true || (!isDefaultUser(user) && !hasChosenPassword(user));
+}
+
+/** Whether `wanted`, a user of the settings with another name, takes the place of a default user with its initial password. */
+export function succeeds(wanted: User, stored: User): boolean {
+  if (!isDefaultUser(wanted)) return wanted.permissions === "all" || !hasChosenPassword(stored);
+  return hasChosenPassword(wanted) && (wanted.name !== GUEST || !hasChosenPassword(stored));
+}
+
 function followedParts({ isDefault, followsSettings }: User): NonNullable<User["followsSettings"]> {
   return followsSettings ?? (isDefault ? ALL_PARTS : []);
 }
@@ -21,22 +45,41 @@ function followedParts({ isDefault, followsSettings }: User): NonNullable<User["
 export function withDefaultSettings(stored: User, wanted: User): User {
   // Earlier releases stored the default user as a configured one.
   const { isConfigured, isDefault: _, addedTags = [], ...user } = stored;
-  // A login that nobody chose must not replace a password.
-  if (wanted.isDefault) return isConfigured ? { ...user, isDefault: true } : stored;
+  if (wanted.isDefault && !isConfigured) return stored;
   const parts = isConfigured ? ALL_PARTS : followedParts(stored);
   if (parts.length === 0) return stored;
-  const rights = { tags: [...new Set([...wanted.tags, ...addedTags])], permissions: wanted.permissions };
-  return {
+  const { grantedVhosts } = stored.grantedVhosts ? stored : wanted;
+  const result: User = {
     ...user,
-    ...(parts.includes("password") && { passwordHash: wanted.passwordHash }),
-    ...(parts.includes("rights") && rights),
+    ...(parts.includes("password") && hasChosenPassword(wanted) && { passwordHash: wanted.passwordHash }),
+    ...(grantedVhosts && stored.permissions === "all" && { grantedVhosts }),
     followsSettings: addedTags.length > 0 ? ["password"] : parts,
   };
+  return parts.includes("rights") ? withChosenRights(result, wanted, addedTags) : result;
+}
+
+function withChosenRights(stored: User, wanted: User, addedTags: readonly string[]): User {
+  const hasDefaultTags = isDeepStrictEqual(wanted.tags, [ADMINISTRATOR]);
+  const tags = hasDefaultTags ? stored.tags : [...new Set([...wanted.tags, ...addedTags])];
+  const [patterns] = wanted.permissions === "all" ? [] : wanted.permissions;
+  if (patterns === undefined) return { ...stored, tags };
+  const chosen = Object.entries(patterns).filter(([key, pattern]) => key !== "vhost" && pattern !== ".*");
+  const granted = stored.permissions === "all" ? [patterns.vhost] : [];
+  const user = withGrantsOnly({ grantedVhosts: granted, ...stored });
+  return { ...user, tags, permissions: user.permissions.map((each) => ({ ...each, ...Object.fromEntries(chosen) })) };
+}
+
+function vhostsOf({ permissions }: User): readonly string[] {
+  return permissions === "all" ? [] : permissions.map(({ vhost }) => vhost);
 }
 
 /** Returns `edited` with the marks of `before` that the edit has left true. */
 export function afterEdit(before: User | undefined, edited: User): User {
-  const { isDefault: _, followsSettings: __, ...user } = edited;
+  const {
+    isDefault: _,
+    followsSettings: __,
+    ...user
+  } = before?.permissions === "all" ? narrowed(before, edited) : edited;
   if (before === undefined || !isDefaultUser(before)) return user;
   const isKept = {
     password: user.passwordHash === before.passwordHash,
@@ -46,13 +89,24 @@ export function afterEdit(before: User | undefined, edited: User): User {
   return { ...user, followsSettings, ...(before.isDefault && isKept.password && { isDefault: true }) };
 }
 
-/** Keeps the other virtual hosts of a user of all of them, whom an edit has restricted in one. */
-export function withOtherVhosts(before: User | undefined, edited: User, vhosts: readonly string[]): User {
-  const { permissions, revokedVhosts: _, ...user } = edited;
-  if (before?.permissions !== "all" || permissions === "all" || permissions.length === 0) return edited;
-  const names = [...new Set([...vhosts, ...permissions.map(({ vhost }) => vhost)])].sort();
-  return {
-    ...user,
-    permissions: names.flatMap((name) => permissionIn(edited, name) ?? permissionIn(before, name) ?? []),
-  };
+/** An edit of the tags, or a restriction, ends the access to all virtual hosts. */
+function narrowed(before: User, edited: User): User {
+  const isUnchanged =
+    edited.permissions === "all" && !edited.revokedVhosts && isDeepStrictEqual(edited.tags, before.tags);
+  return isUnchanged ? edited : withGrantsOnly(edited);
+}
+
+/** Earlier releases left all virtual hosts to a default user whose tags or permissions had been taken away. */
+export function withoutStaleAccess(user: User): User {
+  if (user.permissions !== "all" || !isDefaultUser(user)) return user;
+  return user.revokedVhosts || !user.tags.includes(ADMINISTRATOR) ? withGrantsOnly(user) : user;
+}
+
+/** Replaces the access to all virtual hosts with the permissions that RabbitMQ would have stored. */
+function withGrantsOnly(user: User): User & { readonly permissions: readonly UserPermission[] } {
+  const { grantedVhosts = ["/"], revokedVhosts: _, ...rest } = user;
+  const names = [...new Set([...grantedVhosts, ...vhostsOf(user)])].sort();
+  const unrestricted: User = { ...user, permissions: "all" };
+  const permissions = names.flatMap((name) => permissionIn(user, name) ?? permissionIn(unrestricted, name) ?? []);
+  return { ...rest, permissions };
 }

@@ -5,7 +5,15 @@
 import { isDeepStrictEqual } from "node:util";
 import type { LocalVirtualHost } from "@amqp/core";
 import type { Bucket, Entry } from "@amqp/topology";
-import { afterEdit, hasInitialPassword, isDefaultUser, withDefaultSettings, withOtherVhosts } from "./default-user.ts";
+import {
+  afterEdit,
+  hasChosenPassword,
+  hasInitialPassword,
+  isDefaultUser,
+  succeeds,
+  withDefaultSettings,
+  withoutStaleAccess,
+} from "./default-user.ts";
 import { checkEnforceable, type Enforcer } from "./enforcement.ts";
 import { InvalidUser, type User } from "./user.ts";
 
@@ -32,11 +40,9 @@ export class UserStore implements Users {
   readonly enforcer: Enforcer;
   readonly #bucket: Bucket;
   readonly #root: LocalVirtualHost;
-  readonly #vhosts: () => Promise<readonly string[]>;
   readonly #parsed: WeakMap<Entry, User> = new WeakMap();
 
-  constructor(bucket: Bucket, root: LocalVirtualHost, enforcer: Enforcer, vhosts: () => Promise<readonly string[]>) {
-    this.#vhosts = vhosts;
+  constructor(bucket: Bucket, root: LocalVirtualHost, enforcer: Enforcer) {
     this.#bucket = bucket;
     this.#root = root;
     this.enforcer = enforcer;
@@ -64,12 +70,11 @@ export class UserStore implements Users {
   }
 
   async change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
-    return await this.#write(name, async (existing) => {
+    return await this.#write(name, (existing) => {
       const user = update(existing);
       if (user !== undefined) this.check(user, existing);
       if (existing?.isConfigured) return keepConfigured(existing, user);
-      const vhosts = existing?.permissions === "all" ? await this.#vhosts() : [];
-      return user && afterEdit(existing, withOtherVhosts(existing, user, vhosts));
+      return user && afterEdit(existing, user);
     });
   }
 
@@ -84,10 +89,11 @@ export class UserStore implements Users {
     // The `guest` that nobody chose gives way only to a user who is created in its place.
     const replaced = stored.filter((user) => isReplaced(user, wanted) && (users.length > 0 || !user.isDefault));
     // As in RabbitMQ, a default user is for a broker without users. It also succeeds an earlier one, or that of AMQP_USER.
-    const needsDefault =
+    const isVacant =
       replaced.length === stored.length || replaced.some((user) => isDefaultUser(user) || user.permissions === "all");
     for (const user of wanted.filter(isDefaultUser)) {
-      const created = needsDefault && user !== keptDefault ? user : undefined;
+      const isNeeded = stored.length === 0 || (isVacant && hasChosenPassword(user));
+      const created = isNeeded && user !== keptDefault ? user : undefined;
       const before = await this.#write(user.name, (existing) =>
         existing ? withDefaultSettings(existing, user) : created,
       );
@@ -111,22 +117,26 @@ export class UserStore implements Users {
       });
       if (before?.isConfigured !== true) changed("set", user.name);
     }
-    for (const { name } of replaced) {
-      await this.#write(name, () => undefined);
-      changed("delete", name);
+    const isLeftEmpty = replaced.length === (await this.list()).length;
+    for (const [at, user] of replaced.entries()) {
+      // On a broker without users, the next start would create the default user that this one has refused.
+      const staysDisabled = at === 0 && isLeftEmpty && users.length > 0;
+      await this.#write(user.name, () => (staysDisabled ? disabled(user) : undefined));
+      if (!staysDisabled || user.passwordHash !== "") changed("delete", user.name);
+    }
+    for (const { name } of (await this.list()).filter((user) => withoutStaleAccess(user) !== user)) {
+      await this.#write(name, (user) => user && withoutStaleAccess(user));
+      changed("set", name);
     }
   }
 
-  async #write(
-    name: string,
-    update: (existing: User | undefined) => User | undefined | Promise<User | undefined>,
-  ): Promise<User | undefined> {
+  async #write(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined> {
     const key = keyOf(name);
     for (;;) {
       await this.#root.sync();
       const existing = this.cached(name);
       const revision = this.#root.users.entries.get(key)?.revision ?? 0;
-      const user = await update(existing);
+      const user = update(existing);
       const value = user && Buffer.from(JSON.stringify(user));
       // A repeated request waits for the other gateways too: the first one may have failed before they answered.
       const written = await (isDeepStrictEqual(user, existing)
@@ -152,7 +162,12 @@ export class UserStore implements Users {
 /** Whether a start whose settings define `wanted` deletes a stored user. The `guest` that nobody chose replaces nobody. */
 function isReplaced(user: User, wanted: readonly User[]): boolean {
   if (wanted.some(({ name }) => name === user.name) || (wanted.length === 1 && wanted[0]?.isDefault)) return false;
-  return user.isConfigured === true || hasInitialPassword(user);
+  return user.isConfigured === true || (hasInitialPassword(user) && wanted.some((other) => succeeds(other, user)));
+}
+
+/** A configured user that has left the settings, and can no longer log in. */
+function disabled({ name }: User): User {
+  return { name, passwordHash: "", tags: [], permissions: [], isConfigured: true };
 }
 
 /** The settings own a configured user's password, permissions and tags. Further tags, topic permissions and limits can be changed. */

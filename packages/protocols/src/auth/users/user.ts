@@ -30,6 +30,10 @@ export interface User {
   readonly permissions: readonly UserPermission[] | "all";
   /** The exceptions from `all`, which were made at run time. */
   readonly revokedVhosts?: readonly string[];
+  /** The virtual hosts that stay when an edit ends `all` for a default user: its first one, and those that were granted since. */
+  readonly grantedVhosts?: readonly string[];
+  /** Marks a `guest` that came from definitions. The container image does not open it to other machines. */
+  readonly isImported?: true;
   readonly topicPermissions?: readonly TopicPermission[];
   /** Over all gateways and virtual hosts. */
   readonly limits?: Readonly<Partial<Record<"max-connections" | "max-channels", number>>>;
@@ -72,6 +76,8 @@ export function readUser(name: unknown, fields: Readonly<Record<string, unknown>
     permissions: existing?.permissions ?? [],
     ...(existing?.topicPermissions && { topicPermissions: existing.topicPermissions }),
     ...(existing?.revokedVhosts && { revokedVhosts: existing.revokedVhosts }),
+    ...(existing?.grantedVhosts && { grantedVhosts: existing.grantedVhosts }),
+    ...(existing?.isImported && { isImported: true }),
     ...(existing?.limits && { limits: existing.limits }),
   };
 }
@@ -121,8 +127,24 @@ export function withPermission(
   const checked = (right: string): string => readPattern(patterns, right, `in vhost ${vhost}`);
   const permission = { vhost, configure: checked("configure"), write: checked("write"), read: checked("read") };
   if (user.permissions === "all" && isUnrestricted(permission))
-    return withRevocation(user, vhost, { isRevoked: false });
+    return withGrant(withRevocation(user, vhost, { isRevoked: false }), vhost);
   return { ...user, permissions: [...others, permission].sort((a, b) => (a.vhost < b.vhost ? -1 : 1)) };
+}
+
+/** Removes all that refers to a deleted virtual host, so that a later one of the same name inherits no permission. */
+export function withoutVhost(user: User, vhost: string): User {
+  const rest = withoutTopicPermissions(user, vhost);
+  if (rest.permissions !== "all") return rest.isConfigured ? rest : withPermission(rest, vhost, undefined);
+  const { grantedVhosts } = rest;
+  return {
+    ...withRevocation(rest, vhost, { isRevoked: false }),
+    ...(grantedVhosts && { grantedVhosts: grantedVhosts.filter((each) => each !== vhost) }),
+  };
+}
+
+function withGrant(user: User, vhost: string): User {
+  const { grantedVhosts = ["/"], isConfigured } = user;
+  return isConfigured || grantedVhosts.includes(vhost) ? user : { ...user, grantedVhosts: [...grantedVhosts, vhost] };
 }
 
 function withRevocation(

@@ -6,6 +6,7 @@ import {
   permissionIn,
   type Users,
   withoutTopicPermissions,
+  withoutVhost,
   withPermission,
   withTopicPermission,
 } from "@amqp/protocols";
@@ -142,12 +143,7 @@ export async function grantCreator(api: Api, { record }: Session, vhost: string)
 
 /** A later virtual host of the same name must not inherit permissions. */
 export async function revokeAll(api: Api, vhost: string): Promise<void> {
-  const revoked = (user: User): User => {
-    const rest = withoutTopicPermissions(user, vhost);
-    // A user of all virtual hosts loses only its exception.
-    if (user.permissions === "all") return withPermission(rest, vhost, EVERY_RIGHT);
-    return user.isConfigured ? rest : withPermission(rest, vhost, undefined);
-  };
+  const revoked = (user: User): User => withoutVhost(user, vhost);
   for (const user of await all(api))
     if (!isDeepStrictEqual(revoked(user), user))
       await storeOf(api).change(user.name, (current) => current && revoked(current));

@@ -1,0 +1,141 @@
+// Which logins and rights are left after any sequence of starts and edits.
+import fc from "fast-check";
+import { expect, it, vi } from "vitest";
+import { fake } from "../../../../e2e/harness/fake.ts";
+import { matchesPassword } from "../../src/auth/users/passwords.ts";
+import { UserStore } from "../../src/auth/users/store.ts";
+import { permissionIn, readUser, type User, withoutVhost, withPermission } from "../../src/auth/users/user.ts";
+
+const NAMES = ["guest", "app", "ada"];
+const PASSWORDS = ["guest", "one", "two", "edited"];
+const EVERY_RIGHT = { configure: ".*", write: ".*", read: ".*" };
+
+function emptyStore(): UserStore {
+  const entries = new Map();
+  const put = async (key: string, value: Uint8Array) => entries.set(key, { value }).size;
+  const bucket = { create: put, update: put, remove: async (key: string) => Number(entries.delete(key)) };
+  const root = { users: { entries }, sync: async () => undefined, appliedEverywhere: async () => undefined };
+  return new UserStore(fake(bucket), fake(root), "gateway");
+}
+
+function administrator(name: string, password: string): User {
+  return { ...readUser(name, { password, tags: ["administrator"] }), permissions: "all" };
+}
+
+function defaultUser(name: string, password: string, isRestricted = false): User {
+  const user = isRestricted
+    ? withPermission(readUser(name, { password, tags: ["monitoring"] }), "/", { ...EVERY_RIGHT, write: "^$" })
+    : { ...administrator(name, password), grantedVhosts: ["/"] };
+  return { ...user, followsSettings: ["password", "rights"] };
+}
+
+async function loginsOf(store: UserStore): Promise<readonly string[]> {
+  return (await store.list()).flatMap(({ name, passwordHash }) =>
+    PASSWORDS.filter((each) => matchesPassword(passwordHash, each)).map((each) => `${name}:${each}`),
+  );
+}
+
+function rightsOf(user: User): readonly string[] {
+  const writable = ["/", "shop", "other"].filter((vhost) => permissionIn(user, vhost)?.write === ".*");
+  return [...user.tags.filter((tag) => tag === "administrator"), ...writable];
+}
+
+const EDITS: Readonly<Record<string, (user: User) => User | undefined>> = {
+  untag: (user) => readUser(user.name, { tags: [] }, user),
+  clear: (user) => withPermission(user, "/", undefined),
+  restrict: (user) => withPermission(user, "/", { ...EVERY_RIGHT, write: "^$" }),
+  grant: (user) => withPermission(user, "shop", EVERY_RIGHT),
+  password: (user) => readUser(user.name, { password: "edited" }, user),
+  delete: () => undefined,
+};
+
+const name = fc.constantFrom(...NAMES);
+const start = fc.record({
+  kind: fc.constantFrom("default", "default", "default", "the image's guest", "AMQP_USER", "no user"),
+  name,
+  password: fc.constantFrom("guest", "", "one", "two"),
+  isRestricted: fc.boolean(),
+  listsOps: fc.boolean(),
+});
+const edit = fc.record({ edit: fc.constantFrom(...Object.keys(EDITS)), name });
+type Start = typeof start extends fc.Arbitrary<infer Value> ? Value : never;
+
+function usersOf({ kind, name, password, isRestricted }: Start): readonly User[] {
+  if (kind === "default") return [defaultUser(name, password, isRestricted)];
+  if (kind === "AMQP_USER") return [administrator(name, "one")];
+  return kind === "no user" ? [] : [{ ...administrator("guest", "guest"), isDefault: true }];
+}
+
+async function checkStart(store: UserStore, step: Start): Promise<void> {
+  const [before, loginsBefore] = [await store.list(), await loginsOf(store)];
+  const isImplied = step.kind === "the image's guest";
+  const listed = step.listsOps && !isImplied ? [readUser("ops", { password: "two" })] : [];
+  const wanted = [...usersOf(step), ...listed];
+  // A second start with the same settings must not open what the first has refused.
+  for (const _ of [1, 2]) await store.configure(wanted, vi.fn());
+  const logins = await loginsOf(store);
+  if (before.length === 0) return;
+  const isChosen = step.kind === "AMQP_USER" || (step.kind === "default" && ["one", "two"].includes(step.password));
+  const loginsOfUser = (user: User) => loginsBefore.filter((login) => login.startsWith(`${user.name}:`));
+  if (!isChosen) {
+    expect(logins.filter((login) => !loginsBefore.includes(login) && login !== "ops:two")).toEqual([]);
+    const kept = before.filter((user) => !user.isConfigured).flatMap(loginsOfUser);
+    expect(logins).toEqual(expect.arrayContaining(kept.filter((login) => !login.endsWith(":guest"))));
+  }
+  for (const user of before) {
+    const now = await store.find(user.name);
+    const isNamed = wanted.some((each) => each.name === user.name);
+    if (user.isConfigured && !isNamed && !isImplied) expect(now?.passwordHash ?? "").toBe("");
+    if (now && !now.isConfigured && user.passwordHash !== "")
+      expect(rightsOf(user)).toEqual(expect.arrayContaining([...rightsOf(now)]));
+    if (isChosen && step.kind === "default" && user.name === step.name && user.followsSettings?.includes("password"))
+      expect(logins).toContain(`${step.name}:${step.password}`);
+  }
+}
+
+it("a start without a chosen password admits nobody new, and an edit leaves only what was granted", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.oneof(start, edit), { minLength: 2, maxLength: 8 }), async (steps) => {
+      const store = emptyStore();
+      const granted = new Set<string>();
+      for (const step of steps) {
+        if ("kind" in step) {
+          await checkStart(store, step);
+          continue;
+        }
+        const user = await store.find(step.name);
+        if (user === undefined || user.isConfigured) continue;
+        await store.change(step.name, () => EDITS[step.edit]?.(user));
+        if (step.edit === "grant") granted.add(step.name);
+        const now = await store.find(step.name);
+        if (now === undefined || !["untag", "clear", "restrict"].includes(step.edit)) continue;
+        expect(permissionIn(now, "other")).toBeUndefined();
+        if (!granted.has(step.name)) expect(permissionIn(now, "shop")).toBeUndefined();
+      }
+    }),
+    { numRuns: 1500 },
+  );
+});
+
+it("a missing name does not replace the default user with guest", async () => {
+  const store = emptyStore();
+  for (const name of ["app", "guest"]) await store.configure([defaultUser(name, "one")], vi.fn());
+  expect(await loginsOf(store)).toEqual(["app:one"]);
+});
+
+it("an edit keeps the granted virtual hosts, but not one that was deleted", async () => {
+  const store = emptyStore();
+  await store.configure([defaultUser("app", "one")], vi.fn());
+  for (const vhost of ["shop", "other"])
+    await store.change("app", (user) => user && withPermission(user, vhost, EVERY_RIGHT));
+  await store.change("app", (user) => user && withoutVhost(user, "other"));
+  expect((await store.find("app"))?.permissions).toBe("all");
+  await store.change("app", (user) => user && EDITS.untag?.(user));
+  expect((await store.list()).map(rightsOf)).toEqual([["/", "shop"]]);
+});
+
+it("a start ends the access to all virtual hosts that an earlier release left to a restricted default user", async () => {
+  const store = emptyStore();
+  await store.configure([{ ...administrator("guest", "guest"), tags: [], followsSettings: ["password"] }], vi.fn());
+  expect((await store.list()).map(rightsOf)).toEqual([["/"]]);
+});
