@@ -1,6 +1,6 @@
 /** How much a number has risen in the last five minutes, or another window. A fall cancels the latest rises. */
 
-const WINDOW_MS = 300_000;
+export const RISE_WINDOW_MS = 300_000;
 
 export class Rise {
   readonly #windowMs: number;
@@ -8,7 +8,7 @@ export class Rise {
   /** The value before each recent rise, the oldest first. */
   #before: { readonly at: number; readonly value: number }[] = [];
 
-  constructor(value: number, windowMs: number = WINDOW_MS) {
+  constructor(value: number, windowMs: number = RISE_WINDOW_MS) {
     this.#windowMs = windowMs;
     this.#value = value;
   }

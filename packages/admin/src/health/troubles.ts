@@ -126,7 +126,7 @@ const KINDS = {
   "logins-refused": [
     "warning",
     "Logins refused",
-    "correct or block the clients whose addresses the gateway's log names",
+    "give the clients their current password or key, or block them; the gateway's log names their users and addresses",
   ],
   "issuer-unavailable": [
     "warning",

@@ -21,7 +21,7 @@ import { freeBytesIn, ofDisk } from "./disk.ts";
 import { ofKeys } from "./keys.ts";
 import { LARGEST_TOPIC, Largest } from "./largest.ts";
 import { type Outage, OutageWatch, type ServerProbe } from "./outage.ts";
-import { Rise } from "./rise.ts";
+import { RISE_WINDOW_MS, Rise } from "./rise.ts";
 import { KEYS_REMEDY, nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 
 const INTERVAL_MS = 10_000;
@@ -198,7 +198,7 @@ export class HealthWatch {
       const start = performance.now();
       this.#share();
       this.#readCounters();
-      this.#refusedConnections.record(this.#broker.statistics().refusals, start);
+      this.#refusedConnections.record(this.#broker.statistics(), start);
       this.#expectedGateways = await this.#options.readExpectedGateways().catch(() => this.#expectedGateways);
       this.#freeDiskBytes = await freeBytesIn(this.#options.storeDir);
       if ((await this.#broker.problems()).length > 0) this.#applications.interrupt();
@@ -275,7 +275,7 @@ export class HealthWatch {
   /** The troubles of this process, which need no request to NATS. */
   own(): readonly Trouble[] {
     this.#readCounters();
-    const { fullStreams = [] } = this.#broker.statistics();
+    const { fullStreams = [], lastRefusedLogin: last } = this.#broker.statistics();
     const troubles: Trouble[] = [];
     for (const { account, name: stream, queue, limit } of fullStreams) {
       const owner = queue === undefined ? "" : ` of ${nameOf({ vhost: queue.vhost ?? account, queue: queue.name })}`;
@@ -291,10 +291,10 @@ export class HealthWatch {
     );
     troubles.push(...this.#leftDefaultUsers, ...(this.#options.settingTroubles ?? []));
     troubles.push(...this.#verdicts().troubles);
-    const recently = (kind: Trouble["kind"], { recent }: Rise, what: string): void => {
+    const recently = (kind: Trouble["kind"], { recent }: Rise, what: string, more: string = ""): void => {
       if (recent > 0)
         troubles.push(
-          trouble(kind, `${recent} ${what.replace("(s)", recent === 1 ? "" : "s")} in the last five minutes`),
+          trouble(kind, `${recent} ${what.replace("(s)", recent === 1 ? "" : "s")} in the last five minutes${more}`),
         );
     };
     const here = `on ${hostname()} (process ${process.pid})`;
@@ -304,7 +304,9 @@ export class HealthWatch {
           issuer,
         }),
       );
-    recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`);
+    const isRecent = last !== undefined && Date.now() - last.time < RISE_WINDOW_MS;
+    const example = isRecent ? `, among them the user ${last.user} from ${last.origin}` : "";
+    recently("logins-refused", this.#refusedLogins, `refused login(s) ${here}`, example);
     recently("disk-sync-failing", this.#failedSyncs, `failed sync(s) to disk ${here}`);
     if (this.#refusedReaders.recent > 0) troubles.push(NO_CONSUMER_LEFT);
     for (const { file, certificate } of this.#options.servedCertificates())

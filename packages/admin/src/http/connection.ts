@@ -270,7 +270,8 @@ function observed(services: Services, opened: () => void): Services {
   return {
     ...services,
     loginDelay: (atMost, user) => services.loginDelay(atMost, user),
-    loginFailed: (credentials) => services.loginFailed(credentials),
+    loginFailed: (credentials, knownUser) => services.loginFailed(credentials, knownUser),
+    userRefused: (name, user) => services.userRefused?.(name, user),
     tokenRefused: () => services.tokenRefused?.(),
     opened: (user) => {
       const refusal = services.opened(user);

@@ -132,10 +132,10 @@ export class Handshake {
     this.#connection.pauseLogin();
     if (credentials === undefined) {
       login.failed();
-      return this.#loginRefused(mechanism, isOffered ? NO_CERTIFICATE : "this mechanism is not offered");
+      return this.#loginRefused(mechanism, { refused: isOffered ? NO_CERTIFICATE : "this mechanism is not offered" });
     }
     const decided = (refused: LoginRefused | undefined): Refusal | undefined =>
-      refused === undefined ? this.#authenticated() : this.#loginRefused(mechanism, refused.refused);
+      refused === undefined ? this.#authenticated() : this.#loginRefused(mechanism, refused);
     const answer = login.authenticate({
       ...credentials,
       mechanism,
@@ -212,9 +212,9 @@ export class Handshake {
   }
 
   /** A client that would not understand connection.close here is dropped after a while. */
-  #loginRefused(mechanism: string, reason: string): Refusal | undefined {
+  #loginRefused(mechanism: string, { refused: reason, user }: LoginRefused): Refusal | undefined {
     if (this.#state !== "authenticating") return undefined;
-    this.#connection.warn({ mechanism, reason }, "login refused");
+    this.#connection.warn({ mechanism, reason, user }, "login refused");
     if (this.#client.authenticationFailureClose) return refuse("login-refused", { wanted: mechanism });
     this.#timer.cancel();
     const { refusal } = this.#connection.services.limits;

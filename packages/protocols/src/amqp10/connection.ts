@@ -21,7 +21,7 @@ import {
 } from "@amqp/core/ports";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
 import { atMostUntil, Deadline, nextTurn } from "@amqp/util";
-import type { Credentials } from "../auth/authenticator.ts";
+import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
 import { ANONYMOUS_LOGIN, NODE_NAME, RABBITMQ_VERSION } from "../server/identity.ts";
@@ -48,6 +48,7 @@ import {
   yieldsContainer,
 } from "./sole-connection.ts";
 import { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
+import { TokenWait } from "./token-wait.ts";
 import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
@@ -58,7 +59,8 @@ const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
 const ANONYMOUS = { mechanism: "ANONYMOUS", ...ANONYMOUS_LOGIN } as const;
 const LOGIN_REQUIRED: ErrorInput = {
   condition: "amqp:unauthorized-access",
-  description: "queues and exchanges need a username and password; without them only Service Bus entities are served",
+  description:
+    "queues and exchanges need a username and password; without them only Service Bus entities are served, after a token was put at $cbs",
 };
 /** Does not reach Service Bus entities. A JMS client that is not offered it attaches a link to each destination. */
 const ANONYMOUS_RELAY = "ANONYMOUS-RELAY";
@@ -85,7 +87,9 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   readonly #began: number = performance.now();
   readonly #handshake: Deadline;
   #ticker: NodeJS.Timeout | undefined;
-  /** Set once the connection is open, and kept while its resources are released. */
+  /** Set while the connection is open, but its client has shown no right. */
+  #tokenWait: TokenWait | undefined;
+  /** Set once the client has logged in and the connection is open, and kept while its resources are released. */
   #opened: { readonly virtualHost: VirtualHost; readonly client: Client } | undefined;
   /** The requests in progress, and the cleanup of detached links. */
   readonly #finishing: Set<Promise<unknown>> = new Set<Promise<unknown>>();
@@ -143,6 +147,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       peer: () => this.#engine.peer,
       remote: transport.remote,
       isServiceBusOnly: () => this.#login.isServiceBusOnly,
+      awaitsToken: () => this.#tokenWait !== undefined,
+      tokenAccepted: () => this.#tokenAccepted(),
       tokenRefused: () => services.tokenRefused?.(),
       traffic: this.traffic,
       input: this.input,
@@ -189,13 +195,13 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   // --- for the server ---
 
   receive(chunk: Buffer): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#tokenWait?.use("bytes", chunk.length) === false) return;
     this.#pauses.received(chunk.length);
     this.#engine.feed(chunk);
     this.#handleEvents();
     // Frames behind the client's open wait in the socket until the open is answered.
-    if (this.#opened === undefined && this.#engine.peer !== undefined && !this.#engine.closed)
-      this.#pauses.pause("login");
+    const isAnswered = (this.#opened ?? this.#tokenWait) !== undefined;
+    if (!isAnswered && this.#engine.peer !== undefined && !this.#engine.closed) this.#pauses.pause("login");
     this.#watchUnsent();
   }
 
@@ -292,6 +298,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   // --- for its links ---
 
   get virtualHost(): VirtualHost {
+    if (this.#tokenWait !== undefined) return this.#login.virtualHost;
     if (this.#opened === undefined) throw new Error("a connection that is not open has no virtual host");
     return this.#opened.virtualHost;
   }
@@ -411,6 +418,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
         return;
       case "attach":
         this.traffic.links++;
+        if (this.#tokenWait?.use("links") === false) return;
         if (refusesLifetime(event.link) || this.#nodes?.attach(event.link) === true) return;
         if (this.#login.isServiceBusOnly) event.link.refuse(LOGIN_REQUIRED);
         else void attach(event.link, this);
@@ -437,6 +445,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       case "begin":
         this.traffic.channels++;
         this.traffic.channelsOpened++;
+        this.#tokenWait?.use("sessions");
         return;
       case "end":
         this.traffic.channels--;
@@ -457,9 +466,11 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     const credentials = readCredentials(mechanism, response, certificateUser(this.#services, this.#transport));
     if (credentials === undefined) this.#login.failed();
     const fault = mechanism === "EXTERNAL" ? NO_CERTIFICATE : "its response is malformed";
-    const refused = credentials === undefined ? fault : await this.#logIn(credentials);
+    const answer: LoginRefused | undefined =
+      credentials === undefined ? { refused: fault } : await this.#logIn(credentials);
+    const { refused, user } = answer ?? {};
     if (refused !== undefined)
-      this.#services.log.warn({ ...this.#fields(), mechanism, reason: refused }, "login refused");
+      this.#services.log.warn({ ...this.#fields(), user, mechanism, reason: refused }, "login refused");
     // Clients retry after a temporary failure, but not after bad credentials.
     const failure = refused === LOGIN_UNAVAILABLE ? SaslCode.SYS_TEMP : SaslCode.AUTH;
     if (refused === undefined) this.#transport.authenticated?.();
@@ -467,8 +478,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#handleEvents();
   }
 
-  /** Returns the reason if the login is refused. */
-  async #logIn(credentials: Omit<Credentials, "peer">): Promise<string | undefined> {
+  async #logIn(credentials: Omit<Credentials, "peer">): Promise<LoginRefused | undefined> {
     if (credentials === ANONYMOUS && this.#nodes !== undefined && this.#login.admitToServiceBus()) {
       this.#isLoggedIn = true;
       return undefined;
@@ -482,10 +492,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
       const peer = this.#transport.remote;
       const answer = await this.#login.authenticate({ ...credentials, peer }, mayBeKey ? isKey : undefined);
       this.#isLoggedIn = answer === undefined;
-      return answer?.refused;
+      return answer;
     } catch (error) {
       this.broke(error);
-      return LOGIN_UNAVAILABLE;
+      return { refused: LOGIN_UNAVAILABLE };
     }
   }
 
@@ -503,7 +513,8 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#mayBeGuest(open)) await this.#login.tryUser({ ...ANONYMOUS, peer: this.#transport.remote }, this.vhost);
     const isThere = await this.#login.enter(vhost);
     if (this.#engine.closed) return;
-    const refusal = isThere ? this.#login.open() : this.#login.refusalOf(vhost);
+    const needsToken = this.#login.isServiceBusOnly && !this.#hasKey;
+    const refusal = !isThere ? this.#login.refusalOf(vhost) : needsToken ? undefined : this.#login.open();
     if (refusal !== undefined) {
       if (serves(this.#services.profile, "rabbitmq-errors") && !this.#login.isServiceBusOnly)
         this.#dropRefused(refusal);
@@ -517,21 +528,10 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     if (this.#engine.closed) return;
     this.#handshake.cancel();
     const { virtualHost } = this.#login;
-    const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
-    const opened = {
-      vhost,
-      user: this.user,
-      peer,
-      local,
-      isEncrypted,
-      tls: this.#transport.tls,
-      mechanism: this.#mechanism,
-    };
-    const isAsRabbitMq = serves(virtualHost.profile, "rabbitmq-errors");
-    const close = (reason: string): void =>
-      this.fail(isAsRabbitMq ? refuseByOperator(`Connection forced: ${reason}`) : refuse("forced", { text: reason }));
-    const described = describing(this.#engine, this.traffic, opened, close, this.#login);
-    this.#opened = { virtualHost, client: virtualHost.openClient(described) };
+    if (needsToken) this.#tokenWait = new TokenWait(this.#services.limits.handshake, (error) => this.#close(error));
+    else this.#register();
+    // A client without SASL has not been given room on a WebSocket yet.
+    if (needsToken && this.#mechanism === undefined) this.#transport.authenticated?.();
     const { clusterName, product, version } = this.#services;
     const platform = `Node.js ${process.versions.node}`;
     const properties = { product, version: RABBITMQ_VERSION, "product-version": version, platform };
@@ -550,6 +550,38 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
     this.#pauses.resume("login");
     this.#tick();
     this.#handleEvents();
+  }
+
+  #tokenAccepted(): void {
+    if (this.#tokenWait === undefined || this.#engine.closed) return;
+    const refusal = this.#login.open();
+    if (refusal !== undefined) {
+      this.fail(refusal);
+      return;
+    }
+    this.#tokenWait.end();
+    this.#tokenWait = undefined;
+    this.#register();
+  }
+
+  /** Makes the connection a client of its virtual host, which monitoring lists. */
+  #register(): void {
+    const { virtualHost } = this.#login;
+    const { remote: peer, local, encrypted: isEncrypted } = this.#transport;
+    const opened = {
+      vhost: this.vhost,
+      user: this.user,
+      peer,
+      local,
+      isEncrypted,
+      tls: this.#transport.tls,
+      mechanism: this.#mechanism,
+    };
+    const isAsRabbitMq = serves(virtualHost.profile, "rabbitmq-errors");
+    const close = (reason: string): void =>
+      this.fail(isAsRabbitMq ? refuseByOperator(`Connection forced: ${reason}`) : refuse("forced", { text: reason }));
+    const described = describing(this.#engine, this.traffic, opened, close, this.#login);
+    this.#opened = { virtualHost, client: virtualHost.openClient(described) };
   }
 
   /** As RabbitMQ does: its clients for Python and Go take an open for success, and then reconnect without end. */
@@ -609,6 +641,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
 
   async #release(): Promise<void> {
     this.#handshake.cancel();
+    this.#tokenWait?.end();
     clearTimeout(this.#ticker);
     this.#releaseContainer?.();
     this.#nodes?.closed();

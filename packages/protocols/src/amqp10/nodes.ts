@@ -62,8 +62,11 @@ export interface NodeConnection
   peer(): Open | undefined;
   /** Whether the client may use no queue or exchange. */
   isServiceBusOnly(): boolean;
+  /** Whether the client has shown no right yet. It must then learn no names. */
+  awaitsToken(): boolean;
+  tokenAccepted(): void;
   tokenRefused(): void;
-  /** For monitoring; undefined until the connection is open. */
+  /** For monitoring; undefined until the client has logged in. */
   described(): DescribedConnection | undefined;
   /** Adds an error that the client has received to the recent refusals. */
   recordError(error: Pick<RefusalReport, "name" | "code" | "text" | "object">): void;

@@ -31,8 +31,12 @@ export interface ConnectionStatistics {
   readonly opened: number;
   readonly failedLogins: number;
   readonly droppedHandshakes: number;
+  /** The latest refused login of a user that exists, with its address and its time in milliseconds since the epoch. */
+  readonly lastRefusedLogin?: { readonly user: string; readonly origin: string; readonly time: number };
   /** Since the start, by the name of the refusal: what closed a channel or a connection. */
   readonly refusals: Readonly<Partial<Record<RefusalName, number>>>;
+  /** By the name of the refusal: the latest user whose connection it has refused. */
+  readonly refusedUsers?: Readonly<Partial<Record<RefusalName, string>>>;
 }
 
 export class ConnectionRegistry {
@@ -44,6 +48,7 @@ export class ConnectionRegistry {
   readonly #origins: Map<string, number> = new Map<string, number>();
   readonly #users: Map<string, number> = new Map<string, number>();
   readonly #refusals: Map<RefusalName, number> = new Map<RefusalName, number>();
+  readonly #refusedUsers: Map<RefusalName, string> = new Map<RefusalName, string>();
   /** The traffic of the current connections, and the totals of the closed ones. */
   readonly #traffic: Map<Traffic, ProtocolName> = new Map<Traffic, ProtocolName>();
   readonly #formerTraffic: Readonly<Record<ProtocolName, Traffic>> = { amqp091: new Traffic(), amqp10: new Traffic() };
@@ -52,6 +57,7 @@ export class ConnectionRegistry {
   #opened = 0;
   #failedLogins = 0;
   #droppedHandshakes = 0;
+  #lastRefusedLogin: ConnectionStatistics["lastRefusedLogin"];
 
   /** A socket was accepted; false where too many are open, of whatever state. */
   accepted(connection: RegisteredConnection, limits: Limits): boolean {
@@ -120,8 +126,14 @@ export class ConnectionRegistry {
     return { amqp091: { ...all.amqp091 }, amqp10: { ...all.amqp10 } };
   }
 
-  loginFailed(): void {
+  /** `user` is given only if it exists. */
+  loginFailed(user?: string, origin: string = ""): void {
     this.#failedLogins++;
+    if (user !== undefined) this.#lastRefusedLogin = { user, origin, time: Date.now() };
+  }
+
+  userRefused(name: RefusalName, user: string): void {
+    this.#refusedUsers.set(name, user);
   }
 
   refused(name: RefusalName): void {
@@ -137,7 +149,9 @@ export class ConnectionRegistry {
       opened: this.#opened,
       failedLogins: this.#failedLogins,
       droppedHandshakes: this.#droppedHandshakes,
+      ...(this.#lastRefusedLogin && { lastRefusedLogin: this.#lastRefusedLogin }),
       refusals: Object.fromEntries(this.#refusals),
+      ...(this.#refusedUsers.size > 0 && { refusedUsers: Object.fromEntries(this.#refusedUsers) }),
     };
   }
 

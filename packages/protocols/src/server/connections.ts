@@ -162,12 +162,16 @@ class AcceptedConnection implements Services, RegisteredConnection {
     return this.#rateLimiter.delay(this.origin, performance.now(), atMost, user);
   }
 
+  userRefused(name: RefusalName, user: string): void {
+    this.#registry.userRefused(name, user);
+  }
+
   tokenRefused(): void {
     this.#registry.loginFailed();
   }
 
-  loginFailed(...[credentials]: Parameters<Services["loginFailed"]>): void {
-    this.#registry.loginFailed();
+  loginFailed(...[credentials, knownUser]: Parameters<Services["loginFailed"]>): void {
+    this.#registry.loginFailed(knownUser, this.origin);
     this.#rateLimiter.failed(this.origin, performance.now(), credentials);
   }
 

@@ -138,7 +138,12 @@ export class Login implements FrontEnd {
 
   /** Why {@link enter} has failed. */
   refusalOf(vhost: string): Refusal {
-    return this.#enterRefusal ?? refuse("no-vhost", { wanted: vhost });
+    return this.#reported(this.#enterRefusal ?? refuse("no-vhost", { wanted: vhost }));
+  }
+
+  #reported(refusal: Refusal): Refusal {
+    if (this.user !== "") this.#services.userRefused?.(refusal.name, this.user);
+    return refusal;
   }
 
   async #refused(vhost: string): Promise<false> {
@@ -235,10 +240,11 @@ export class Login implements FrontEnd {
 
   /** The handshake is complete: the connection counts as this user's. Refuses where a limit is reached. */
   open(): Refusal | undefined {
-    const refusal = this.#user?.virtualHost.connectionLimits?.checkConnection();
-    if (refusal !== undefined) return refusal;
-    // The same name in another namespace is another user.
-    return this.#services.opened(`${this.#user?.vhosts.join(" ") ?? ""}\0${this.user}`);
+    const refusal =
+      this.#user?.virtualHost.connectionLimits?.checkConnection() ??
+      // The same name in another namespace is another user.
+      this.#services.opened(`${this.#user?.vhosts.join(" ") ?? ""}\0${this.user}`);
+    return refusal && this.#reported(refusal);
   }
 
   /** Takes a fresh secret, or says why it is not one of the same user. */
@@ -281,7 +287,7 @@ export class Login implements FrontEnd {
 
   #accept(answer: AuthenticatedUser | LoginRefused, credentials?: Credentials): LoginRefused | undefined {
     if (isLoginRefused(answer)) {
-      if (!this.#left) this.#services.loginFailed(credentials);
+      if (!this.#left) this.#services.loginFailed(credentials, answer.user);
       return answer;
     }
     if (this.#left) {

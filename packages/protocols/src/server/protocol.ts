@@ -76,10 +76,12 @@ export interface Services {
    * undefined where that is more than `atMost`, and the login is to be refused.
    */
   loginDelay(atMost: number, user?: string): number | undefined;
-  /** With the password, a repeat of the same credentials delays nobody. */
-  loginFailed(credentials?: { readonly user: string; readonly password?: string }): void;
+  /** With the password, a repeat of the same credentials delays nobody. `knownUser` is set if that user exists. */
+  loginFailed(credentials?: { readonly user: string; readonly password?: string }, knownUser?: string): void;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
   tokenRefused?(): void;
+  /** For the statistics: a user that has logged in is refused a connection. */
+  userRefused?(name: RefusalName, user: string): void;
   /** The handshake is complete: from now on the connection counts as that user's. Refuses where a limit is reached. */
   opened(user: string): Refusal | undefined;
   /** The connection ends, once; `released` resolves when everything that it held is given back. */

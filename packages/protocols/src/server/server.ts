@@ -149,8 +149,8 @@ export class Server {
     const answer = await this.#options.authenticator.authenticate(credentials);
     if (!isLoginRefused(answer)) return answer;
     const { peer, mechanism } = credentials;
-    this.#options.log.warn({ peer, mechanism, reason: answer.refused }, "login refused");
-    this.#registry.loginFailed();
+    this.#options.log.warn({ peer, user: answer.user, mechanism, reason: answer.refused }, "login refused");
+    this.#registry.loginFailed(answer.user, origin);
     this.#rateLimiter.failed(origin, performance.now(), credentials);
     return answer;
   }

@@ -339,7 +339,7 @@ it.for([
   [undefined, "ANONYMOUS", false],
   [undefined, "EXTERNAL", false],
 ] as const)("with the mechanisms %j, a login by %s is checked: %s", ([mechanisms, mechanism, isChecked]) => {
-  const login = { authenticate: vi.fn(() => ({ refused: "wrong" })), failed: vi.fn() };
+  const login = { authenticate: vi.fn(() => ({ refused: "wrong", user: undefined })), failed: vi.fn() };
   const services = {
     mechanisms,
     limits: DEFAULT_LIMITS,

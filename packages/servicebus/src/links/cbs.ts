@@ -13,6 +13,7 @@ export interface CbsContext {
   authorize(token: string, path: string): Promise<Authorization | string>;
   /** Whether a path, including its namespace, leads to any entity. */
   exists(path: string): Promise<boolean>;
+  accepted(): void;
   refused(reason: string): void;
   /** Reports a valid token for an entity that does not exist. */
   notFound(path: string): void;
@@ -33,7 +34,7 @@ export function openCbs(authorizations: Authorizations, context: CbsContext): Re
 async function putToken(
   { operation, properties, body }: Request,
   authorizations: Authorizations,
-  { authorize, exists, notFound }: CbsContext,
+  { authorize, accepted, exists, notFound }: CbsContext,
 ): Promise<Answer> {
   if (operation !== "put-token") return refused(501, `$cbs has the operation put-token, not '${operation}'`);
   const audience = nameOf(properties);
@@ -46,6 +47,7 @@ async function putToken(
     return refused(401, "this connection was opened with the key of another namespace");
   }
   authorizations.grant(authorization);
+  accepted();
   // Clients derive their "entity not found" error from this status. If NATS does not answer, the attach reports that.
   const isFound =
     path === "" || (path === withoutNamespace(path) && (await exists(inNamespace(namespace, path)).catch(() => true)));

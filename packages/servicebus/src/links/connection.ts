@@ -176,6 +176,7 @@ export class ServiceBusConnection implements ConnectionNodes {
           const { entities } = this.#shared;
           return (await entities.read(audience)) !== undefined || entities.hasBelow(audience);
         },
+        accepted: () => this.#connection.tokenAccepted(),
         refused: (reason) => {
           this.#connection.tokenRefused();
           log.warn({ peer, reason }, "token refused");
@@ -185,6 +186,12 @@ export class ServiceBusConnection implements ConnectionNodes {
       return true;
     }
 
+    if (this.#connection.awaitsToken()) {
+      // The answer must not depend on whether the entity exists. Other clients are told that they need a login.
+      const reason = this.#usesTokens ? this.#authorizations.check(path, "Listen") : undefined;
+      if (reason !== undefined) link.refuse(errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, reason));
+      return reason !== undefined;
+    }
     const node = this.#find(path);
     if (node !== undefined) this.#attachTo(link, node, path, part);
     else if (this.#isServiceBusClient) this.#answerLater(link, this.#attachLate(link, terminus.address));

@@ -1,4 +1,5 @@
 /** The rule for clients that keep being refused. */
+import type { BrokerStatistics } from "@amqp/broker";
 import { type RefusalReport, textIn } from "@amqp/core/ports";
 import { describeClients } from "../clients.ts";
 import { needsProfile, refusalRemedy } from "../refusal-remedies.ts";
@@ -119,14 +120,17 @@ export class RefusedConnections {
     this.#periods = periods;
   }
 
-  record(totals: Readonly<Record<string, number | undefined>>, at: number): void {
+  record(statistics: Pick<BrokerStatistics, "refusals" | "refusedUsers">, at: number): void {
+    const totals: Readonly<Record<string, number | undefined>> = statistics.refusals;
+    const users: Readonly<Record<string, string | undefined>> = statistics.refusedUsers ?? {};
     const troubles: Trouble[] = [];
     for (const [refusal, cause] of Object.entries(OF_CONNECTIONS)) {
       const streak = this.#streaks.get(refusal) ?? new Streak(MAX_PAUSE_PERIODS * this.#periods.periodMs);
       this.#streaks.set(refusal, streak);
       streak.record((totals[refusal] ?? 0) - (this.#totals[refusal] ?? 0), at);
       if (!persists(streak, at, this.#periods)) continue;
-      const found = trouble("clients-refused", `${streak.count} connections were refused, because ${cause}.`, {
+      const latest = users[refusal] === undefined ? "" : ` The latest had the user ${users[refusal]}.`;
+      const found = trouble("clients-refused", `${streak.count} connections were refused, because ${cause}.${latest}`, {
         refusal,
       });
       troubles.push({

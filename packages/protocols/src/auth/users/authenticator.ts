@@ -71,7 +71,7 @@ export class UsersAuthenticator implements Authenticator {
     if (record !== undefined && (isCertified === true || matchesPassword(record.passwordHash, password)))
       return this.#asStored(record);
     if (this.#tokens !== undefined && isToken(password)) return await this.#withToken(credentials, this.#tokens);
-    if (record !== undefined) return { refused: "the password is wrong" };
+    if (record !== undefined) return { refused: "the password is wrong", user: record.name };
     return { refused: isCertified ? `the certificate's user ${user} does not exist` : "the user does not exist" };
   }
 
