@@ -67,6 +67,18 @@ export {
   refuseAccess,
   refuseTopic,
 } from "./ports/needs.ts";
+export {
+  type Bypass,
+  checkOutlet,
+  type ExchangeInNats,
+  MAX_OUTLET_EXPIRES_SECONDS,
+  type NatsConsumerReport,
+  type NatsInspector,
+  type NatsReaders,
+  OUTLET_COMPONENT,
+  type Outlet,
+  type OutletReport,
+} from "./ports/outlets.ts";
 export { type Profile, SettingsMismatch } from "./ports/profile.ts";
 export { ReplicatedQueues } from "./ports/replicated-queues.ts";
 export type {

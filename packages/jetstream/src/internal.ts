@@ -16,6 +16,7 @@ export {
 } from "./api/errors.ts";
 export { moveConsumerLeaders, moveLeaderOff } from "./api/leaders.ts";
 export { limitIn } from "./api/limits.ts";
+export { readNames } from "./api/paging.ts";
 export { isFromStreamLeader } from "./api/quorum.ts";
 export { askServers, canPurge, checkServer, versionRisks } from "./api/servers.ts";
 export { isAuthorizationError, isNoResponders, isTimeout, permissionViolationIn } from "./connection/client-errors.ts";

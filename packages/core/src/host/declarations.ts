@@ -6,6 +6,7 @@ import { difference } from "../leader/queues.ts";
 import { queueChurn } from "../monitoring/queue-churn.ts";
 import { serves } from "../ports/behaviours.ts";
 import { ignoredArguments } from "../ports/difference.ts";
+import type { Outlet } from "../ports/outlets.ts";
 import { usesReader } from "../ports/queue-storage.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
@@ -22,6 +23,7 @@ import { uniqueId } from "../replicas/replica-lease.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { type Access, bindingNeeds } from "./access.ts";
 import type { Names } from "./names.ts";
+import { createOutlet, deleteOutlet } from "./outlets.ts";
 import type { Replica } from "./replica.ts";
 import { isUnused } from "./unused-queue.ts";
 import { toAsker, useQueue } from "./use-queue.ts";
@@ -51,6 +53,22 @@ export class Declarations {
       (await this.#access.mayConfigure(SETTINGS_KEY)) ??
       this.#replica.leaderClient.call("changeSettings", change, { signal })
     );
+  }
+
+  async changeOutlet(name: string, outlet: Outlet | undefined, signal?: AbortSignal): Promise<Refusal | undefined> {
+    const refusal =
+      (await this.#access.mayConfigure(SETTINGS_KEY)) ??
+      (outlet && this.#names.check("exchange", outlet.exchange || "_"));
+    if (refusal !== undefined) return refusal;
+    signal?.throwIfAborted();
+    const {
+      context: { topology, jetstream },
+      leaderClient,
+    } = this.#replica;
+    const changeSettings = (change: SettingsChange): Promise<Refusal | undefined> =>
+      leaderClient.call("changeSettings", change);
+    const context = { topology, jetstream, changeSettings };
+    return await (outlet === undefined ? deleteOutlet(context, name) : createOutlet(context, outlet));
   }
 
   async closeClient(client: Client): Promise<void> {

@@ -26,6 +26,7 @@ import type { DiscardRecorder } from "../ports/discards.ts";
 import type { LoginJetStream, Permissions, PublishSink, StreamState } from "../ports/jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties } from "../ports/message.ts";
 import type { NatsPrincipal } from "../ports/needs.ts";
+import type { Outlet } from "../ports/outlets.ts";
 import { declaredKind, type Profile } from "../ports/profile.ts";
 import type { DelayedQuery, DelayedReport, DescribedConnection, Inspector } from "../ports/reports.ts";
 import type { SettingsChange } from "../ports/settings-change.ts";
@@ -57,7 +58,7 @@ import type { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { hasSilentPeer } from "../replicas/silent-peers.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
-import { commit } from "../storage/transaction.ts";
+import { commit, recordSubjects } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
 import { VirtualHostConnectionLimit } from "./connection-limit.ts";
@@ -270,6 +271,10 @@ export class LocalVirtualHost implements VirtualHost {
 
   changeSettings(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined> {
     return this.#declarations.changeSettings(change, signal);
+  }
+
+  changeOutlet(name: string, outlet: Outlet | undefined, signal?: AbortSignal): Promise<Refusal | undefined> {
+    return this.#declarations.changeOutlet(name, outlet, signal);
   }
 
   async purgeDelayed(): Promise<Refusal | undefined> {
@@ -498,7 +503,11 @@ export class LocalVirtualHost implements VirtualHost {
     const { topology } = this.#replica.context;
     const stored = messages.filter(({ route, others = [] }) => route.isReply !== true || others.length > 0);
     const place = { jetstream: this.#jetstream, topology, holdsLease: () => this.#replica.holdsLease };
-    const outcome = await this.#routing.commit(stored, (publications) => commit(place, publications, settlements));
+    const outcome = await this.#routing.commit(
+      stored,
+      (publications) => commit(place, publications, settlements),
+      () => recordSubjects(topology, settlements),
+    );
     if (outcome !== "stored") return outcome;
     for (const message of messages) {
       const { route, others = [], mandatory } = message;

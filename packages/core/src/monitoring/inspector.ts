@@ -19,6 +19,7 @@ import {
 } from "../ports/discards.ts";
 import type { ConsumerState, StreamState, WholeMessage } from "../ports/jetstream.ts";
 import { type Mute, mutesIn } from "../ports/mutes.ts";
+import type { Bypass, NatsInspector } from "../ports/outlets.ts";
 import { declaredKind } from "../ports/profile.ts";
 import { usesReader } from "../ports/queue-storage.ts";
 import type {
@@ -52,6 +53,7 @@ import { intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.
 import { flowOf, readFlow } from "../util/meter.ts";
 import type { Clients, OpenClient } from "./clients.ts";
 import type { MonitoringContext } from "./context.ts";
+import { ReplicaNatsInspector, withKeepers } from "./nats-inspector.ts";
 import { queueChurn } from "./queue-churn.ts";
 import { type LevelStates, sum, toReport, toStreamReport } from "./queue-reports.ts";
 import { QueueSizes } from "./queue-sizes.ts";
@@ -96,6 +98,7 @@ export class ReplicaInspector implements Inspector {
   timestampOf: (message: WholeMessage) => number | undefined = () => undefined;
   deadLetterUses: () => readonly QueueUse[] = () => [];
   readonly queueSizes: QueueSizes;
+  readonly nats: NatsInspector;
   readonly #context: MonitoringContext;
   readonly #routing: Routing;
   readonly #clients: Clients;
@@ -111,6 +114,8 @@ export class ReplicaInspector implements Inspector {
     this.#routing = routing;
     this.#clients = clients;
     this.queueSizes = new QueueSizes(context, scan, async () => (await this.held()).items);
+    this.nats = new ReplicaNatsInspector(context, routing, async () => (await this.shared<Bypass>("bypasses")).items);
+    this.share("bypasses", () => routing.bypasses.list(context.replicas.self));
     this.#refreshes.set("shared:published-keys" satisfies Listing, async () => clients.takeKeySample());
   }
 
@@ -326,13 +331,8 @@ export class ReplicaInspector implements Inspector {
 
   async discards(query: DiscardQuery): Promise<Gathered<DiscardReport>> {
     const { items, missing } = await this.#list("shared:discards", query);
-    return {
-      items: items
-        .toReversed()
-        .sort((a, b) => b.time - a.time)
-        .slice(0, query.count),
-      missing,
-    };
+    const latest = items.toReversed().sort((a, b) => b.time - a.time);
+    return { items: await withKeepers(latest.slice(0, query.count), this.nats), missing };
   }
 
   connections(): Promise<Gathered<ConnectionReport>> {
@@ -529,6 +529,7 @@ export class ReplicaInspector implements Inspector {
         this.#context.replicas.wantReader("classic") === true ||
         (this.#context.replicas.wantCheckpoints === true && this.#context.jetstream.allowsMemoryConsumers),
       replicatedQueues: this.#context.replicatedQueues?.usage,
+      servesOutlets: true,
       memory: process.memoryUsage.rss(),
       ...processResources(),
       isFull: this.#context.jetstream.isFull === true,

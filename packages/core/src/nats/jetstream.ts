@@ -46,6 +46,7 @@ import type {
   TrimmedStream,
   WholeMessage,
 } from "../ports/jetstream.ts";
+import { ForeignConsumers } from "./foreign-consumers.ts";
 import { decode, toPulledMessage } from "./headers.ts";
 import { TrimCalls } from "./peers/rpc.ts";
 import { provisionDeployment, provisionTenantStream } from "./provision/deployment.ts";
@@ -118,6 +119,7 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
   readonly #pulls: Pulls<PulledMessage>;
   readonly #acks: Acks;
   readonly #consumers: QueueConsumers;
+  readonly #foreignConsumers: ForeignConsumers;
   readonly #elections: Subscription;
   #trimCalls: TrimCalls | undefined;
   #bucketGuard: StreamGuard | undefined;
@@ -151,6 +153,7 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     this.outageTimeoutMs = Math.max(timeout, ELECTION_TIMEOUT_MS);
     delivering.wire.mayWrite = () => listener.mayWrite?.() ?? true;
     this.#consumers = new QueueConsumers(stream);
+    this.#foreignConsumers = new ForeignConsumers(this.#consumers);
     this.#acks = new Acks(delivering, stream, timeout);
     const expires = options.pullExpires ?? DEFAULT_TIMEOUT_MS;
     const pulling = {
@@ -356,6 +359,14 @@ export class NatsJetStream extends NatsPublisher implements JetStream, TrimmedSt
     return (await this.#consumers.durable(offline)).filter(
       ({ queueId, isLeaderless }) => isLeaderless === true || queueId > 0,
     );
+  }
+
+  foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]> {
+    return this.#foreignConsumers.list(isQueue, isFresh);
+  }
+
+  locate(consumer: string): { readonly stream: string; readonly consumer: string } {
+    return { stream: this.stream.name, consumer: fittedName(consumer) };
   }
 
   async count(filters: readonly string[], above: number | Date): Promise<number> {

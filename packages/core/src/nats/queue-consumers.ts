@@ -14,8 +14,9 @@ import { fittedName, isHashedName } from "@amqp/jetstream/util";
 import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer } from "../ports/jetstream.ts";
 
+const SECOND_NS = 1_000_000_000;
 /** HIP §2. */
-const ACK_WAIT_NS: number = 300 * 1_000_000_000;
+const ACK_WAIT_NS: number = 300 * SECOND_NS;
 const QUEUE_ID_KEY = "amqp-queue-id";
 /** The whole name, if the consumer's own is hashed. */
 const QUEUE_KEY = "amqp-queue";
@@ -111,6 +112,7 @@ export class QueueConsumers {
 
 function toConfig(spec: ConsumerSpec): ConsumerConfig {
   const name = fittedName(spec.queue);
+  if (spec.outlet !== undefined) return toOutletConfig(name, spec.filters, spec.outlet);
   return {
     name,
     durable_name: name,
@@ -129,6 +131,23 @@ function toConfig(spec: ConsumerSpec): ConsumerConfig {
       ...(spec.isInMemory === true && spec.isDurable === true && { [DURABLE_KEY]: "true" }),
       ...(name !== spec.queue && { [QUEUE_KEY]: spec.queue }),
     },
+  };
+}
+
+function toOutletConfig(
+  name: string,
+  filters: readonly string[],
+  { expires, deliverSubject }: NonNullable<ConsumerSpec["outlet"]>,
+): ConsumerConfig {
+  return {
+    name,
+    durable_name: name,
+    deliver_policy: "new",
+    ...toFilters(filters),
+    ...(expires !== undefined && { inactive_threshold: expires * SECOND_NS }),
+    ...(deliverSubject === undefined
+      ? { ack_policy: "explicit" }
+      : { ack_policy: "flow_control", deliver_subject: deliverSubject, flow_control: true, idle_heartbeat: SECOND_NS }),
   };
 }
 
@@ -157,6 +176,9 @@ function toState(info: ConsumerInfo): ConsumerState {
     ...(config.deliver_policy === "all" && { deliversAll: true }),
     ...(config.opt_start_seq !== undefined && { startsAbove: config.opt_start_seq - 1 }),
     ...(config.ack_wait !== undefined && config.ack_wait !== ACK_WAIT_NS && { ackWaitMs: config.ack_wait / 1_000_000 }),
+    ...(config.metadata?.[QUEUE_ID_KEY] === undefined && {
+      isRead: info.push_bound === true || Boolean(info.num_waiting),
+    }),
     created: info.created,
     isReplicated: (info.cluster?.replicas?.length ?? 0) > 0,
     pending: info.num_pending,

@@ -79,6 +79,8 @@ export interface DiscardReport extends DiscardPlace, MessageIdentity {
   readonly outcome: DiscardOutcome;
   readonly messages: number | null;
   readonly publisher?: DiscardPublisher | undefined;
+  /** The NATS consumers that get this unroutable message. */
+  readonly keptFor?: readonly string[];
 }
 
 /** One gateway's count for a place, a reason and an outcome, with the latest listed discard. */

@@ -71,7 +71,7 @@ export interface Routed {
   readonly formerFailures?: number | undefined;
   /** The routing keys of `BCC`. Clients do not see them, but the dead letter follows them. */
   readonly hiddenKeys?: readonly string[] | undefined;
-  /** It goes to a priority level, which NATS permissions cannot name. This field is not stored. */
+  /** The gateway's login stores it, because a client's has no right to a priority level or an outlet. This field is not stored. */
   readonly isForLevel?: boolean;
 }
 
@@ -109,6 +109,8 @@ export interface ConsumerSpec {
   readonly startsAbove?: number | undefined;
   /** Instead of the five minutes of HIP §2. */
   readonly ackWaitMs?: number | undefined;
+  /** The consumer is an outlet, and has the defaults of NATS. `expires` is in seconds. */
+  readonly outlet?: { readonly expires: number | undefined; readonly deliverSubject: string | undefined };
 }
 
 /** The actual state of a queue's consumer. */
@@ -136,6 +138,8 @@ export interface ConsumerState extends ConsumerSpec {
   readonly isLeaderless?: boolean;
   /** NATS has no such consumer: this is the position of a queue that uses the reader. */
   readonly isReader?: boolean;
+  /** A pull request waits for its messages, or a subscriber is bound to it. */
+  readonly isRead?: boolean;
 }
 
 /** The placement and start of a consumer that was just created. */
@@ -291,6 +295,13 @@ export interface QueueConsumers {
   consumerState(queue: string, isInMemory?: boolean): Promise<ConsumerState | undefined>;
   /** The consumers of all queues, known by their metadata; not those of native readers. The `offline` ones are not asked. */
   queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]>;
+  /**
+   * The durable consumers of the whole stream that are no queues, with their whole names. `isQueue` saves the requests for known
+   * queues. The list may be two seconds old, unless `isFresh`.
+   */
+  foreignConsumers?(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]>;
+  /** The names by which a NATS application finds one of this virtual host's consumers. */
+  locate?(consumer: string): { readonly stream: string; readonly consumer: string };
 }
 
 /** The stream as its leader has it. */

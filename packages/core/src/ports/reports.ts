@@ -16,6 +16,7 @@ import type {
   DiscardsByReason,
 } from "./discards.ts";
 import type { Mute } from "./mutes.ts";
+import type { NatsInspector } from "./outlets.ts";
 import type { BindingSpec, ExchangeBindingSpec, ExchangeSpec, QueueSpec } from "./specs.ts";
 
 /** A message that has come back this often is in a loop. The default retries of the common frameworks end earlier. */
@@ -193,6 +194,8 @@ export interface GatewayReport {
   readonly quorumUsesCheckpoints?: boolean;
   /** The queues and Service Bus entities of the whole deployment that cost a Raft group, if they are replicated or limited. */
   readonly replicatedQueues?: { readonly count: number; readonly limit: number | undefined } | undefined;
+  /** Absent from a gateway of an earlier release, which adds no copies for outlets. */
+  readonly servesOutlets?: boolean;
   /** The process's memory use, in bytes. */
   readonly memory: number;
   /** The bytes of memory that its container or machine has. */
@@ -417,6 +420,8 @@ export interface Inspector {
   mutes?(): readonly Mute[];
   /** A number that differs for a later object of the same name; undefined if there is no such object. */
   idOf?(kind: "queue" | "exchange", name: string): number | undefined;
+  /** Outlets and other NATS consumers. */
+  readonly nats?: NatsInspector;
   /** The limits of the virtual host. */
   readonly limits?: Pick<VirtualHostMetadata, "maxConnections" | "maxQueues">;
   /** Whether this replica is the topology leader. */

@@ -15,6 +15,7 @@ import type { Credit } from "./credit.ts";
 import type { DiscardedMessage, DiscardRecorder, DiscardReport } from "./discards.ts";
 import type { PublishSink } from "./jetstream.ts";
 import type { Delivery, MessageContent, MessageFormat, Properties, Published } from "./message.ts";
+import type { Outlet } from "./outlets.ts";
 import type { Profile } from "./profile.ts";
 import type {
   ConsumerActivity,
@@ -287,6 +288,8 @@ export interface VirtualHost {
   /** Policies and metadata, as of the last {@link sync}. */
   readonly settings?: Settings;
   changeSettings?(change: SettingsChange, signal?: AbortSignal): Promise<Refusal | undefined>;
+  /** Creates the outlet of that name or, without a definition, deletes it. Resolves when the change applies on every gateway. */
+  changeOutlet?(name: string, outlet: Outlet | undefined, signal?: AbortSignal): Promise<Refusal | undefined>;
   /** Deletes the delayed messages that are not due yet. */
   purgeDelayed?(): Promise<Refusal | undefined>;
   readDelayed?(query: DelayedQuery): Promise<Refusal | DelayedReport>;

@@ -18,6 +18,10 @@ export interface Reach {
   readonly queues: readonly string[];
   /** The one subject that reaches exactly these queues, apart from stream queues, if there is one. */
   readonly subject: string | undefined;
+  /** The exchange of that subject. */
+  readonly via: string | undefined;
+  /** The exchanges that route the message now. */
+  readonly passed: readonly string[];
   readonly delays: readonly Delay[] | undefined;
   /** Another message with the same route may reach other queues. */
   readonly readsProperties: boolean;
@@ -60,12 +64,12 @@ export class ExchangeGraph {
     if (known !== undefined && !(known.readsProperties && content !== undefined)) return known;
     let fields: RoutingFields | undefined;
     const keys = routes.map(({ routingKey }) => routingKey);
-    const { queues, via, delays } = walk(this.#nodeOf, first.exchange, keys, () => {
+    const { queues, via, passed, delays } = walk(this.#nodeOf, first.exchange, keys, () => {
       fields ??= (content && this.#codec.routingFields?.(content)) ?? NO_FIELDS;
       return hasWaited ? withoutDelay(fields) : fields;
     });
     const subject = via === undefined ? undefined : this.#subjectOf(via, first.routingKey);
-    const reach = { queues: [...queues], subject, delays, readsProperties: fields !== undefined };
+    const reach = { queues: [...queues], subject, via, passed, delays, readsProperties: fields !== undefined };
     if (routes.length === 1 && (fields === undefined || content === undefined)) {
       if (this.#reaches.size >= MAX_CACHED_SUBJECTS) this.#reaches.clear();
       this.#reaches.set(first.subject, reach);

@@ -30,11 +30,14 @@ import { delayedTypeOf, type Profile } from "../ports/profile.ts";
 import type { Route, RoutedMessage } from "../ports/virtual-host.ts";
 import type { LeaderOperations } from "../replicas/rpc.ts";
 import { Admission, type AdmissionSource, type Load, rejectsPublishes } from "./admission.ts";
+import { Bypasses } from "./bypasses.ts";
 import type { Delayed, DelayedAddress } from "./delayed.ts";
 import { Delays } from "./delays.ts";
 import { ExchangeGraph, type Reach, type Routes } from "./graph.ts";
 import { keysByCopy } from "./hidden-keys.ts";
 import { Levels } from "./levels.ts";
+import { OutletCopies } from "./outlet-copies.ts";
+import { delayTarget, type Plan, targetsOf } from "./plan.ts";
 import { PublishRights } from "./publish-rights.ts";
 import { RoutedCopies } from "./routed-copies.ts";
 import { SideTargets, type StreamTarget } from "./side-targets.ts";
@@ -47,7 +50,7 @@ interface Message extends MessageContent {
   readonly formerFailures?: number | undefined;
   /** As in `Routed`. */
   readonly hiddenKeys?: readonly string[] | undefined;
-  /** Queues that must not receive it, and the {@link delayTarget} of each exchange that holds it already. */
+  /** Queues that must not receive it, and the targets of the outlets and delayed exchanges that have it already. */
   readonly excluded?: ReadonlySet<string>;
   /** Of a delayed message that is due. `hasWaited`: for its `x-delay`. The other fields are as in `Routed`. */
   readonly due?: { readonly hasWaited: boolean } & Pick<Routed, "origin" | "failures" | "releases">;
@@ -88,23 +91,6 @@ export interface RoutingOptions {
   writable(): void;
 }
 
-/** How a message is to be stored. */
-interface Plan {
-  readonly subjects: readonly string[];
-  /** The stream queues that get a copy. */
-  readonly streams?: readonly StreamTarget[];
-  /** The copies that are routed later. */
-  readonly delayed?: readonly DelayedAddress[];
-  /** A subject that the login may not publish to; then nothing is stored. */
-  readonly denied?: string;
-  /** The queues that take it, where they had to be looked up. */
-  readonly queues?: readonly string[];
-  /** Those of them that `subjects` reach: all by one subject, or each by the subject at its index. */
-  readonly subjectQueues?: readonly string[];
-  /** The queues that reject it. */
-  readonly full?: readonly Queue[];
-}
-
 /** Bytes that every message leaves free for its origin: the longest exchange and routing key, escaped. */
 export const ORIGIN_RESERVE_BYTES = 1_100;
 
@@ -116,10 +102,18 @@ const RESERVED_KEY: Fault = {
 };
 const NONE: readonly never[] = [];
 const NOT_DUE: Partial<NonNullable<Message["due"]>> = {};
-const UNREACHED: Reach = { queues: NONE, subject: undefined, delays: undefined, readsProperties: false };
+const UNREACHED: Reach = {
+  queues: NONE,
+  subject: undefined,
+  via: undefined,
+  passed: NONE,
+  delays: undefined,
+  readsProperties: false,
+};
 
 export class Routing {
   readonly levels: Levels;
+  readonly bypasses: Bypasses;
   readonly #options: RoutingOptions;
   readonly #topology: Topology;
   readonly #jetstream: LoginJetStream;
@@ -128,6 +122,7 @@ export class Routing {
   readonly #sides: SideTargets;
   readonly #delays: Delays;
   readonly #rights: PublishRights | undefined;
+  readonly #outlets: OutletCopies;
   readonly #status: TaskStatus;
   readonly #inFlight: RoutedCopies;
   /** Of the queues that reject publishes at a limit. */
@@ -153,8 +148,10 @@ export class Routing {
     this.#sides = new SideTargets(options.topology, options.jetstream, options.writable);
     const delayStream = () => options.jetstream.sideStreams.ofDelays(options.topology.root);
     this.#delays = new Delays(delayStream, options.openDelays, options.log);
-    const permissions = serves(options.profile, "gateway-routes-all") ? options.permissions : undefined;
-    this.#rights = permissions && new PublishRights(permissions);
+    const rights = options.permissions && new PublishRights(options.permissions);
+    this.#rights = serves(options.profile, "gateway-routes-all") ? rights : undefined;
+    this.#outlets = new OutletCopies(options.topology, this.#graph, rights, () => this.flushed());
+    this.bypasses = shared?.bypasses ?? new Bypasses();
     this.#status = new TaskStatus({ name: "routing", failure: "a message could not be routed", log: options.log });
     for (const queue of options.topology.queues()) this.queueChanged(queue.name, queue);
   }
@@ -215,11 +212,22 @@ export class Routing {
     return this.#graph.reach(routes, content).queues;
   }
 
+  /** The words of the exchanges that route a message without properties. */
+  exchangesFor(route: Route): readonly string[] {
+    return this.#graph.reach([route]).passed;
+  }
+
+  /** `exchange` is a word. */
+  hasOutlet(exchange: string): boolean {
+    return this.#outlets.exchanges.has(exchange);
+  }
+
   publish(route: Route, publish: Publish): void {
     const { properties, body, sink, tag, format } = publish;
     if (
       !serves(this.#options.profile, "gateway-routes-all") &&
       route.hasAlternate !== true &&
+      !this.#outlets.maySwitchLogin &&
       !this.#backlog.has(sink.publisher ?? sink)
     ) {
       if (this.#expires(publish)) this.#options.expiring(this.queuesFor([route]));
@@ -238,15 +246,16 @@ export class Routing {
     return await new Promise((resolve) => this.#delays.store(delayed, { published: (_, known) => resolve(known) }, 0));
   }
 
-  /** Routes the messages of a transaction, and calls `store` in the same tick. */
+  /** Routes the messages of a transaction, and calls `store` in the same tick. `recordSubjects` lists what `store` adds to them. */
   async commit(
     messages: readonly RoutedMessage[],
     store: (publications: readonly Publication[]) => Promise<CommitOutcome>,
+    recordSubjects: () => readonly string[] = () => NONE,
   ): Promise<CommitOutcome> {
     const arrival = ++this.#arrivals.count;
     await this.#backlog.routed();
     for (;;) {
-      const planned = this.#planAll(messages, arrival);
+      const planned = this.#planAll(messages, arrival, recordSubjects);
       if (typeof planned === "string") return planned;
       if (planned instanceof Promise) {
         await planned;
@@ -301,9 +310,12 @@ export class Routing {
     const plan = (isSynced ? undefined : this.#syncFor(routes[0], arrival)) ?? this.#plan(routes, publish, arrival);
     if (plan instanceof Promise) return plan;
     const { properties, body, tag, format, isDeadLetter = false } = publish;
-    const { subjects, streams = NONE, delayed = NONE, denied, queues, full } = plan;
-    const copies = subjects.length + streams.length + delayed.length;
-    const wait = copies > subjects.length ? this.#awaitSideStreams(publish, streams, delayed.length > 0) : undefined;
+    const { subjects, streams = NONE, delayed = NONE, outlets = NONE, denied, queues, full } = plan;
+    const usesGatewayLogin = this.#outlets.usesGatewayLogin(plan, publish.sink);
+    if (usesGatewayLogin instanceof Promise) return usesGatewayLogin;
+    const sides = streams.length + delayed.length;
+    const copies = subjects.length + sides + outlets.length;
+    const wait = sides > 0 ? this.#awaitSideStreams(publish, streams, delayed.length > 0) : undefined;
     if (wait !== undefined) return wait;
     const sink = full === undefined || full.length === 0 ? publish.sink : this.#reject(routes[0], publish, plan);
     if (this.#admissions.size > 0)
@@ -318,10 +330,25 @@ export class Routing {
     const formerFailures = (serves(this.#options.profile, "former-failures") && publish.formerFailures) || undefined;
     const stored = this.#onStored(plan, publish);
     const tracked = this.#inFlight.track(sink, tag, copies, stored);
-    let copy = 0;
+    this.bypasses.record(plan, routes[0].routingKey);
+    // The outlets come first, so that a crash leaves no message in a queue that an outlet lacks.
+    let copy = subjects.length + sides;
+    for (const exchange of outlets) {
+      const routed = { origin, isDeadLetter, isForLevel: usesGatewayLogin };
+      this.#jetstream.publish(
+        this.#outlets.subjectOf(exchange, routes[0]),
+        properties,
+        body,
+        tracked,
+        copy++,
+        format,
+        routed,
+      );
+    }
+    copy = 0;
     for (const subject of subjects) {
       const routed =
-        isMarked || subject !== origin
+        isMarked || usesGatewayLogin || subject !== origin
           ? {
               origin,
               isDeadLetter,
@@ -329,7 +356,7 @@ export class Routing {
               releases,
               formerFailures,
               hiddenKeys: keysFor?.(targetsOf(plan, copy)),
-              isForLevel: this.#graph.isLevel(subject),
+              isForLevel: usesGatewayLogin || this.#graph.isLevel(subject),
             }
           : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
@@ -395,9 +422,14 @@ export class Routing {
     };
   }
 
-  #planAll(messages: readonly RoutedMessage[], arrival: number): readonly Publication[] | CommitOutcome | Wait {
+  #planAll(
+    messages: readonly RoutedMessage[],
+    arrival: number,
+    recordSubjects: () => readonly string[],
+  ): readonly Publication[] | CommitOutcome | Wait {
     const publications: Publication[] = [];
     const loads = new Map<Admission, Load>();
+    const plans: Plan[] = [];
     for (const { route, others = NONE, ...message } of messages) {
       const routes: Routes = [route, ...others];
       // Further routes reach only the queues that the cache knows.
@@ -415,7 +447,11 @@ export class Routing {
         loads.set(admission, { messages: before.messages + 1, bytes: before.bytes + bodySize(message) });
       }
       publications.push(...this.#toPublications(routes, message, plan));
+      plans.push(plan);
+      this.bypasses.record(plan, route.routingKey);
     }
+    const isPermitted = this.#outlets.permitsTransaction(plans, recordSubjects);
+    if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
     return admitAll(loads, arrival) ?? publications;
   }
 
@@ -423,11 +459,19 @@ export class Routing {
     const origin = routes[0].subject;
     const shown = message.routed ?? { origin, isDeadLetter: false };
     const keysFor = this.#hiddenKeysByCopy(routes, message);
-    return plan.subjects.map((subject, copy) => {
+    const publications = plan.subjects.map((subject, copy): Publication => {
       if (subject === origin && keysFor === undefined) return { ...message, subject };
       const routed = keysFor === undefined ? shown : { ...shown, hiddenKeys: keysFor(targetsOf(plan, copy)) };
       return { ...message, subject, routed, isForLevel: this.#graph.isLevel(subject) };
     });
+    for (const exchange of plan.outlets ?? NONE)
+      publications.push({
+        ...message,
+        subject: this.#outlets.subjectOf(exchange, routes[0]),
+        routed: shown,
+        isForLevel: true,
+      });
+    return publications;
   }
 
   #hiddenKeysByCopy(routes: Routes, message: Message): ReturnType<typeof keysByCopy> | undefined {
@@ -473,8 +517,9 @@ export class Routing {
     const shared = queues.length === reach.queues.length ? reach.subject : undefined;
     const subjects = streams.length > 0 && others.length === 0 ? NONE : this.#place(others, shared, message);
     if (subjects instanceof Promise) return subjects;
-    const plan = { subjects, streams, delayed: toDelayed(routes, message, reach), queues, subjectQueues: others, full };
-    if (this.#rights === undefined || message.isDeadLetter === true) return plan;
+    const delayed = toDelayed(routes, message, reach);
+    const plan = { subjects, streams, delayed, queues, subjectQueues: others, full, reach };
+    if (this.#rights === undefined || message.isDeadLetter === true) return this.#outlets.addTo(plan, message);
     // A rejected message can become a dead letter, which the gateway's login stores.
     const unstored = full.map(({ name }) => reach.subject ?? this.#graph.queueSubject(name));
     for (const subject of [...routes.map((route) => route.subject), ...unstored]) {
@@ -482,7 +527,7 @@ export class Routing {
       const isPermitted = isCheckedByNats || this.#rights.permits(subject);
       if (isPermitted !== true) return isPermitted === false ? { subjects: [], denied: subject } : isPermitted;
     }
-    return plan;
+    return this.#outlets.addTo(plan, message);
   }
 
   /** Removes the excluded queues, and separates the full ones. */
@@ -514,6 +559,7 @@ export class Routing {
       routes.length > 1 ||
       routes[0].dueAt !== undefined ||
       message.excluded !== undefined ||
+      (message.hiddenKeys !== undefined && this.hasOutlet(routes[0].exchange)) ||
       !this.#graph.isPlain(routes[0]) ||
       this.#priorityOf(message) !== undefined
     );
@@ -563,21 +609,6 @@ function toDelayed(routes: Routes, message: Message, { delays }: Reach): readonl
   const missing = (delays ?? NONE).filter(({ exchange }) => message.excluded?.has(delayTarget(exchange)) !== true);
   // The clock counts whole milliseconds, so one more keeps a message from being early.
   return missing.map((delay) => ({ ...common, ...delay, dueAt: natsNow() + delay.delayMs + 1 }));
-}
-
-/** Stands for a delayed exchange among queues, whose words contain no dot. */
-function delayTarget(exchange: string): string {
-  return `delayed.${exchange}`;
-}
-
-/** The targets of one copy. The copies are numbered through `subjects`, `streams` and `delayed`. */
-function targetsOf(
-  { subjects, subjectQueues = NONE, streams = NONE, delayed = NONE }: Plan,
-  copy: number,
-): readonly string[] {
-  if (copy < subjects.length) return subjects.length === 1 ? subjectQueues : subjectQueues.slice(copy, copy + 1);
-  const sides = [...streams.map(({ queue }) => queue), ...delayed.map(({ exchange }) => delayTarget(exchange))];
-  return sides.splice(copy - subjects.length, 1);
 }
 
 function bodySize({ body }: MessageContent): number {

@@ -18,6 +18,8 @@ export interface Walked {
   readonly queues: ReadonlySet<string>;
   /** The exchange whose subject, with the first key, reaches exactly these queues. Undefined if the message needs copies. */
   readonly via: string | undefined;
+  /** The exchanges that route the message now. */
+  readonly passed: readonly string[];
   /** The exchanges that hold the message back, and route it after so many milliseconds. */
   readonly delays?: readonly Delay[];
 }
@@ -46,6 +48,7 @@ export function walk(
   const queues = new Set<string>();
   const exchanges = new Set([start]);
   const delays: Delay[] = [];
+  const passed: string[] = [];
   let via = start;
   let needsCopies = false;
   let hasFollowedBinding = false;
@@ -58,6 +61,7 @@ export function walk(
       delays.push({ exchange, delayMs });
       continue;
     }
+    passed.push(exchange);
     const isIndirect: boolean = hasFollowedBinding;
     let isMatched = false;
     for (const [index, key] of keys.entries()) {
@@ -77,6 +81,6 @@ export function walk(
     if (!isMatched && node.alternate !== undefined) exchanges.add(node.alternate);
   }
   // On the subject of an exchange that holds it back, the message would reach that exchange's queues at once.
-  if (delays.length > 0) return { queues, via: undefined, delays };
-  return { queues, via: needsCopies ? undefined : via };
+  if (delays.length > 0) return { queues, passed, via: undefined, delays };
+  return { queues, passed, via: needsCopies ? undefined : via };
 }

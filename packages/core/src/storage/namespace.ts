@@ -249,6 +249,15 @@ export class NamespacedJetStream implements JetStream {
     return own.map((state) => ({ ...state, queue: state.queue.slice(prefix.length) }));
   }
 
+  async foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]> {
+    return (await this.#jetstream.foreignConsumers?.(isQueue, isFresh)) ?? [];
+  }
+
+  locate(name: string): { readonly stream: string; readonly consumer: string } {
+    const consumer = this.#prefix + name;
+    return this.#jetstream.locate?.(consumer) ?? { stream: "", consumer };
+  }
+
   count(filters: readonly string[], above: number | Date): Promise<number> {
     return this.#jetstream.count(filters, above);
   }

@@ -23,6 +23,22 @@ const RECORD_TOKEN = "$txn";
 const MARKER_TOKEN = "keep";
 const NO_PROPERTIES = new Uint8Array(0);
 
+/** The subjects of a transaction's records that need the client's own right. */
+export function recordSubjects(topology: Topology, settlements: readonly Settlement[]): readonly string[] {
+  return settlements
+    .filter((each) => needsRecord(each) && topology.queue(each.delivery.queue)?.level === undefined)
+    .map((each) => recordSubject(topology.root, each));
+}
+
+/** A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted. */
+function needsRecord({ outcome, delivery }: Settlement): boolean {
+  return outcome === "complete" && !delivery.isRetained;
+}
+
+function recordSubject(root: string, { delivery: { queue, sequence } }: Settlement): string {
+  return `${root}.${RECORD_TOKEN}.${queue}.${sequence}`;
+}
+
 /** `holdsLease`: whether this replica may acknowledge, in this tick. */
 export async function commit(
   {
@@ -36,12 +52,9 @@ export async function commit(
   const { root } = topology;
   const isHeld = (): boolean => holdsLease() && settlements.every(({ delivery }) => delivery.isPending);
   if (!isHeld()) return "lost";
-  // A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted.
-  const removed = settlements.filter(({ outcome, delivery }) => outcome === "complete" && !delivery.isRetained);
+  const removed = settlements.filter(needsRecord);
   // A client may state a delivery's outcome more than once.
-  const queues = new Map(
-    removed.map(({ delivery: { queue, sequence } }) => [`${root}.${RECORD_TOKEN}.${queue}.${sequence}`, queue]),
-  );
+  const queues = new Map(removed.map((each) => [recordSubject(root, each), each.delivery.queue]));
   const toRecord = (subject: string, queue: string): Publication => {
     const isForLevel = topology.queue(queue)?.level !== undefined;
     return { subject, properties: NO_PROPERTIES, body: [], first: true, isForLevel };

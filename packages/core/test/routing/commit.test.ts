@@ -26,6 +26,7 @@ function stage({ isProfile = true, holdsLease = true, outcome = "stored" as Publ
     root: "amqp",
     version: 1,
     sync: vi.fn(),
+    settings: () => ({ parameters: [] }),
     exchange: vi.fn(),
     queues: () => QUEUES,
     queue: (name: string) => QUEUES.find((queue) => queue.name === name),

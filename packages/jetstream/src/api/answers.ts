@@ -49,6 +49,10 @@ export interface ConsumerInfo extends StreamLeadership {
   readonly num_ack_pending: number;
   /** Messages not yet delivered, as far as the consumer's leader knows the stream. */
   readonly num_pending: number;
+  /** The pull requests that wait for messages. */
+  readonly num_waiting?: number;
+  /** A subscriber listens to the subject of a push consumer. */
+  readonly push_bound?: boolean;
 }
 
 /** A message in the answer to `STREAM.MSG.GET`, with its headers and payload in base64. */

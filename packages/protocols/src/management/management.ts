@@ -21,6 +21,7 @@ import {
   isRefusal,
   type Mute,
   muteChange,
+  type Outlet,
   type Published,
   type PublishOutcome,
   type QueueCounts,
@@ -167,6 +168,16 @@ export class Management {
   /** Stores or removes a muted health warning, in either profile. */
   async changeMute(action: "set" | "clear", mute: Mute): Promise<Refusal | undefined> {
     return await this.#virtualHost.changeSettings?.(muteChange(action, mute), this.#client.signal);
+  }
+
+  /** Creates an outlet, or the lost consumer of one, in either profile. */
+  async setOutlet(outlet: Outlet): Promise<Refusal | undefined> {
+    return await this.#virtualHost.changeOutlet?.(outlet.name, outlet, this.#client.signal);
+  }
+
+  /** Deletes an outlet with its backlog. */
+  async deleteOutlet(name: string): Promise<Refusal | undefined> {
+    return await this.#virtualHost.changeOutlet?.(name, undefined, this.#client.signal);
   }
 
   /** Deletes the delayed messages that are not due yet. */

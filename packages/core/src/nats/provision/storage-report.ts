@@ -1,7 +1,7 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
 
 import type { StreamInfo } from "@amqp/jetstream/internal";
-import { accountUsage, clientRequests, type Deployment, orUnlimited } from "@amqp/jetstream/internal";
+import { accountUsage, clientRequests, type Deployment, orUnlimited, readNames } from "@amqp/jetstream/internal";
 import { diskSpace } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { queueOfSubject } from "../side/specs.ts";
@@ -33,6 +33,8 @@ export interface StoredStream {
   readonly configuredReplicas: number;
   /** Its server belongs to a cluster. */
   readonly isClustered?: boolean;
+  /** The streams that capture the subjects on which this one republishes its messages. */
+  readonly republishedInto?: readonly string[];
   /** Empty while the stream has no leader. */
   readonly replicas: readonly StreamReplica[];
 }
@@ -53,6 +55,11 @@ export async function readStorage(
   const listed = await deploymentStreams(requests, deployment);
   const account = await requests.account();
   const disk = storeDir === undefined ? undefined : await diskSpace(storeDir);
+  const captured = new Map<string, readonly string[]>();
+  for (const [name, info] of listed) {
+    const subject = republishedSubjects(info);
+    if (subject !== undefined) captured.set(name, await readNames(requests, "STREAM.NAMES", "streams", { subject }));
+  }
   return [...listed].map(([name, info]) => {
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
     const bytes = info?.state.bytes ?? Number.NaN;
@@ -81,9 +88,16 @@ export async function readStorage(
       configuredReplicas: replicas,
       // A single leaf node names its cluster after itself.
       isClustered: (info?.cluster?.name ?? info?.cluster?.leader) !== info?.cluster?.leader,
+      ...(captured.has(name) && { republishedInto: captured.get(name) ?? [] }),
       replicas: info === undefined ? [] : replicasOf(info, connection.info?.server_name ?? ""),
     };
   });
+}
+
+/** The filter for a stream's republished messages. A mapping function counts as one token. */
+function republishedSubjects(info: StreamInfo | undefined): string | undefined {
+  const { dest }: { readonly dest?: string } = info?.config.republish ?? {};
+  return dest?.replaceAll(/\{\{.*?\}\}|(?<=^|\.)\$\d+(?=\.|$)/g, "*");
 }
 
 function replicasOf({ cluster }: StreamInfo, ownServer: string): readonly StreamReplica[] {

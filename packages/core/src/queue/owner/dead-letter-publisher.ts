@@ -16,6 +16,7 @@ import { keepsDeadLetters } from "../../policies/effective.ts";
 import type { DiscardOutcome, DiscardRecorder } from "../../ports/discards.ts";
 import { ELECTION_TIMEOUT_MS, type PublishOutcome } from "../../ports/jetstream.ts";
 import type { DeathReason, Delivery, MessageContent, PastDeath, PropertyCodec } from "../../ports/message.ts";
+import { isOutletTarget } from "../../ports/outlets.ts";
 import { LOOP_RETURNS, NO_TRAFFIC, type QueueUse } from "../../ports/reports.ts";
 import { shownName } from "../../ports/shown-name.ts";
 import type { Route } from "../../ports/virtual-host.ts";
@@ -148,7 +149,7 @@ export class DeadLetterPublisher {
       this.#waiting.delete(message);
       if (isTaken === undefined) return false;
       if (isTaken || source === undefined || !keepsDeadLetters(source)) {
-        const hasCopy = excluded.size > cycle.size;
+        const hasCopy = [...excluded].some((each) => !cycle.has(each) && !isOutletTarget(each));
         this.#discards?.record({
           kind: "queue",
           name,

@@ -146,8 +146,12 @@ export class Publisher implements IncomingLink {
       if (!isCurrent) return false;
       // The sender of a settled message does not learn of its release.
       const isDropped = delivery.settled || isForTopic(this.#link, message);
-      this.#gate.count(isDropped ? "dropped" : "returned", route, stored.head, "amqp-1.0");
-      this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
+      // NATS consumers of the exchange may read a dropped message.
+      if (isDropped && dueAt === undefined) this.#store(delivery, message, route, others, stored, "dropped");
+      else {
+        this.#gate.count(isDropped ? "dropped" : "returned", route, stored.head, "amqp-1.0");
+        this.#confirms.settle(delivery, isDropped ? ACCEPTED : RELEASED);
+      }
     } else this.#store(delivery, message, dueAt === undefined ? route : { ...route, dueAt }, others, stored);
     if (!delivery.settled) this.#connection.traffic.receivedConfirm++;
     return true;
@@ -159,12 +163,13 @@ export class Publisher implements IncomingLink {
     route: Route,
     others: readonly Route[],
     stored: StoredMessage,
+    fate: "routed" | "dropped" = "routed",
   ): void {
     const properties = stored.head;
     const body = [stored.payload];
     const format = "amqp-1.0";
     if (delivery.state?.type === "transactional-state") {
-      const mandatory = !mayBeUnbound(route, route.dueAt) && !isForTopic(this.#link, message);
+      const mandatory = fate === "routed" && !mayBeUnbound(route, route.dueAt) && !isForTopic(this.#link, message);
       const routed = this.#gate.forCommit({ route, others, mandatory, properties, body, format });
       const error = this.#connection.transactions.publish(delivery.state, routed, delivery.message.length);
       if (error === undefined) this.#confirms.settle(delivery, ACCEPTED);
@@ -172,8 +177,8 @@ export class Publisher implements IncomingLink {
       return;
     }
     const tag = this.#confirms.expect(delivery);
-    if (others.length === 0) this.#gate.publish("routed", route, properties, body, this.#confirms, tag, format);
-    else this.#gate.publishToAll("routed", { route, others, properties, body, format }, this.#confirms, tag);
+    if (others.length === 0) this.#gate.publish(fate, route, properties, body, this.#confirms, tag, format);
+    else this.#gate.publishToAll(fate, { route, others, properties, body, format }, this.#confirms, tag);
     this.#connection.published();
   }
 

@@ -123,6 +123,10 @@ export class GuardedVirtualHost implements Host, UserRights {
     return (await this.#checkAdministrator()) ?? this.#host.changeSettings(...args);
   }
 
+  async changeOutlet(...args: Args<"changeOutlet">): Result<"changeOutlet"> {
+    return (await this.#checkAdministrator()) ?? this.#host.changeOutlet(...args);
+  }
+
   async purgeDelayed(): Result<"purgeDelayed"> {
     return (await this.#checkAdministrator()) ?? this.#host.purgeDelayed();
   }
