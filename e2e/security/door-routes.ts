@@ -52,7 +52,8 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET channels  GET channels/*  GET vhosts/*/channels  GET consumers  GET consumers/*  GET discards  GET discards/*
     GET discard-groups  GET discard-groups/*
     GET queues  GET queues/detailed  GET queues/*  GET queues/*/*  GET queues/*/*/bindings  GET queues/*/*/history
-    GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route
+    GET exchanges  GET exchanges/*  GET exchanges/*/*  GET exchanges/*/*/route  GET exchanges/*/*/nats
+    GET outlets  GET outlets/*
     GET exchanges/*/*/bindings/source  GET exchanges/*/*/bindings/destination
     GET bindings  GET bindings/*  GET bindings/*/e/*/q/*  GET bindings/*/e/*/q/*/*
     GET bindings/*/e/*/e/*  GET bindings/*/e/*/e/*/*
@@ -81,7 +82,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
     PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
-    POST,DELETE vhosts/*/deletion/protection
+    POST,DELETE vhosts/*/deletion/protection  PUT,DELETE outlets/*/*
     GET check  GET users/without-permissions  POST users/bulk-delete
     GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions
     GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions

@@ -82,6 +82,11 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   for (const path of ["hints", "mutes", "mutes/{vhost}"]) await check(`GET ${path}`);
   await check("DELETE mutes/{vhost}/{type}/{name}/{kind}", mute);
 
+  await check("PUT outlets/{vhost}/{name}", { name: "audit" }, { exchange: "later", pattern: "eu.#", expires: 600 });
+  for (const path of ["outlets", "outlets/{vhost}"]) await check(`GET ${path}`);
+  await check("GET exchanges/{vhost}/{exchange}/nats", { exchange: "later" });
+  await check("DELETE outlets/{vhost}/{name}", { name: "audit" });
+
   const lists = [
     "discard-groups",
     "discard-groups/{vhost}",

@@ -38,6 +38,7 @@ function snapshot(parts: object): Snapshot {
   return fake({
     vhost: "/",
     at: 0,
+    nats: undefined,
     limits: { maxConnections: undefined, maxQueues: undefined },
     ...Object.fromEntries(lists.map((name) => [name, []])),
     ...parts,
@@ -90,6 +91,7 @@ it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes:
       bindings: () =>
         minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created", arguments: "" }] : [],
       queuesFor: async () => [],
+      nats: undefined,
       exchangeBindings: undefined,
     });
     const parts = {
@@ -161,6 +163,7 @@ it("suggests a name only for the warnings that are shown, and lets other work ru
     exchanges: () => [],
     bindings: () => [],
     queuesFor: async () => [],
+    nats: undefined,
     exchangeBindings: undefined,
   });
   const queue = {

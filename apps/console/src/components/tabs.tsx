@@ -9,6 +9,7 @@ const LABELS = {
   messages: "Messages",
   consumers: "Consumers",
   routing: "Bindings",
+  nats: "NATS",
   discarded: "Discarded",
   settings: "Settings",
 } as const;

@@ -190,8 +190,10 @@ const DETAILS: readonly Column<Row>[] = [
     isWide: true,
     cell: ({ reason, outcome, explanation }) => (
       <>
-        {outcome === "dead_lettered" ? (
-          <span class="badge">{labelOf(reason)}, dead-lettered</span>
+        {outcome === "dead_lettered" || outcome === "kept_for_nats" ? (
+          <span class="badge">
+            {labelOf(reason)}, {outcome === "dead_lettered" ? "dead-lettered" : "kept for NATS"}
+          </span>
         ) : (
           <span class="badge bad">{labelOf(reason)}</span>
         )}

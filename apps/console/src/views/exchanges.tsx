@@ -17,6 +17,7 @@ import { Bind, DeclareExchange, Publish, Remove, Unbind } from "../dialogs/topol
 import { change, linkTo, type Route } from "../route.ts";
 import { count, json, yesOrNo } from "../words.ts";
 import { DiscardedLink, Discards } from "./discards.tsx";
+import { ExchangeNats } from "./exchange-nats.tsx";
 
 interface ExchangesProps {
   readonly route: Route;
@@ -187,6 +188,7 @@ export function ExchangePage({ route, vhost, name }: ExchangesProps & { readonly
           overview: { content: overview },
           messages: isDelaying && { content: <Delayed path={path} isExpected /> },
           routing: { count: bindings.data?.total_count, content: routing },
+          nats: { content: <ExchangeNats vhost={vhost} name={name} /> },
           discarded: {
             count: totalOf(data, "drop_unroutable"),
             content: <Discards route={route} vhost={vhost} of={{ exchange: name }} />,

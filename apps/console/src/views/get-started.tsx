@@ -1,7 +1,7 @@
 /** Shows how to connect in each protocol, and sends a first message. It is also the overview of an empty broker. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { get, type Overview, pathOf, send } from "../api/api.ts";
+import { type ExchangeInNats, get, type Overview, pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { Waiting } from "../components/table.tsx";
@@ -16,6 +16,7 @@ export function GetStarted({ vhost }: { readonly vhost: string }): JSX.Element {
   const overview = useLive<Pick<Overview, "listeners">>("overview?columns=listeners", 0);
   const auth = useLive<{ readonly mode: string }>("auth", 0);
   const me = useLive<{ readonly name: string }>("whoami", 0);
+  const nats = useLive<ExchangeInNats>(pathOf("exchanges", vhost, "amq.default", "nats"), 0);
   if (!overview.data || !auth.data || !me.data) return <Waiting error={overview.error ?? auth.error ?? me.error} />;
   const isOpen = auth.data.mode === "none";
   const login = isOpen ? "guest:guest" : `${encodeURIComponent(me.data.name)}:PASSWORD`;
@@ -40,6 +41,12 @@ export function GetStarted({ vhost }: { readonly vhost: string }): JSX.Element {
             For rhea, Qpid Proton and Qpid JMS. A queue's address is <code>/queues/NAME</code>.
             {vhost !== "/" && ` Set the connection's hostname to vhost:${vhost}.`}
           </Protocol>
+          {nats.data && (
+            <Protocol name="NATS" strings={[`nats publish --jetstream ${nats.data.subject}.hello "Hello, world!"`]}>
+              For NATS clients, which connect to the gateway's NATS server. This command publishes to the queue hello.
+              The NATS tab of an exchange shows its subject and its outlets.
+            </Protocol>
+          )}
           {servicebus && (
             <Protocol
               name="Azure Service Bus"

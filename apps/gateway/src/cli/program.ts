@@ -28,6 +28,7 @@ import { addExploring } from "./explore.ts";
 import { consume, type PublishOptions, publish, publishLines, trace } from "./messages.ts";
 import { addMigrate } from "./migrate.ts";
 import { addMutes } from "./mutes.ts";
+import { addInlets, addOutlets } from "./outlets.ts";
 import { PROGRAM, print, printJson, warn } from "./output.ts";
 import { addPolicies } from "./policies.ts";
 import { serve } from "./serve.ts";
@@ -69,6 +70,8 @@ export function program(): Command {
   addMutes(line, machine, examples);
   addDiscards(line, machine, examples);
   addShovels(line, machine, examples);
+  addOutlets(line, machine, examples);
+  addInlets(line, machine, examples);
   addMigrate(line, machine, examples);
   addUsers(line, machine, examples);
   addQueue(line);

@@ -148,27 +148,27 @@ groups:
           description: "The dead-letter exchange is missing, or routes them to no queue. Declare it, and bind a queue to it."
 
       - alert: AmqpConsumersMissing
-        expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="consumers-missing"})
+        expr: max by (job, namespace, vhost, queue, entity, outlet, client) (amqp_trouble{kind="consumers-missing"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: messages wait without a consumer"
+          summary: "{{ or $labels.queue $labels.entity $labels.outlet `Further queues` }}: messages wait without a consumer"
           description: "Start the consumer{{ with $labels.client }}, last seen as {{ . }},{{ end }} and read its log. If the wait is intended, mute the warning."
 
       - alert: AmqpConsumersStuck
-        expr: max by (job, namespace, vhost, queue, entity, client) (amqp_trouble{kind="consumers-stuck"})
+        expr: max by (job, namespace, vhost, queue, entity, outlet, client) (amqp_trouble{kind="consumers-stuck"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: {{ or $labels.client `a consumer` }} does not acknowledge its messages"
+          summary: "{{ or $labels.queue $labels.entity $labels.outlet `Further queues` }}: {{ or $labels.client `a consumer` }} does not acknowledge its messages"
           description: "Restart that client or close its connection, which requeues its messages. For long jobs, raise AMQP_QUEUE_TROUBLE_AFTER."
 
       - alert: AmqpBacklogGrowing
-        expr: max by (job, namespace, vhost, queue, entity) (amqp_trouble{kind="backlog-growing"})
+        expr: max by (job, namespace, vhost, queue, entity, outlet) (amqp_trouble{kind="backlog-growing"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.queue $labels.entity `Further queues` }}: messages arrive faster than the consumers settle them"
+          summary: "{{ or $labels.queue $labels.entity $labels.outlet `Further queues` }}: messages arrive faster than the consumers settle them"
           description: "Add consumers or raise their prefetch. amqp-gateway status says when the storage will be full."
 
       - alert: AmqpRedeliveryLoop
@@ -202,6 +202,30 @@ groups:
         annotations:
           summary: "The gateways have different values of AMQP_NATS_HEADERS"
           description: "amqp-gateway status shows the lists."
+
+      - alert: AmqpNatsConsumerBypassed
+        expr: max by (job, namespace, vhost, exchange, consumer) (amqp_trouble{kind="nats-consumer-bypassed"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The NATS consumer {{ $labels.consumer }} misses messages of the exchange {{ $labels.exchange }}"
+          description: "Read an outlet instead. amqp-gateway status has the command that creates one."
+
+      - alert: AmqpOutletBroken
+        expr: max by (job, namespace, vhost, outlet) (amqp_trouble{kind="outlet-broken"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.outlet `Outlets` }}: a NATS application misses messages"
+          description: "A consumer or exchange is missing, or a gateway runs an earlier release. amqp-gateway status says which."
+
+      - alert: AmqpRepublishRefused
+        expr: max by (job, namespace, stream) (amqp_trouble{kind="republish-refused"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The stream {{ $labels.stream }} republishes into another stream, which refuses some copies"
+          description: "Remove the republish setting, and give the other stream an outlet as its source."
 
       - alert: AmqpCertificateExpiring
         expr: max by (job, namespace, instance, file) (amqp_trouble{kind="certificate-expiring"})

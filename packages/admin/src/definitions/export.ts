@@ -8,6 +8,7 @@ import { describeShovel, storedShovels } from "../shovels/store.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { listedBindings } from "./bindings.ts";
 import type { BindingDefinition, ExchangeDefinition, PolicyDefinition, QueueDefinition } from "./format.ts";
+import { exportOutlets } from "./outlets.ts";
 import { fromMetadata } from "./settings.ts";
 
 /** The parts of the file that concern one virtual host. */
@@ -41,6 +42,7 @@ export async function exportDefinitions(
       value,
     })),
     ...(limits === undefined ? [] : [{ vhost, component: "vhost-limits", name: "limits", value: limits }]),
+    ...exportOutlets(vhost, management),
     ...storedShovels(root)
       .filter((shovel) => shovel.vhost === vhost)
       .map((shovel) => ({ ...describeShovel(shovel), ...(hasSecrets && { value: shovel.value }) })),

@@ -11,6 +11,7 @@ import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
+import { isOutlet, planOutlets } from "./outlets.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
 import { metadataIn, planSettings, toStep } from "./settings.ts";
@@ -55,6 +56,7 @@ export async function planImport(
     queues: [],
     bindings: [],
   };
+  const outlets: Step[] = [];
   const { exchanges, queues, bindings } = definitions;
   const names = [...exchanges, ...queues].map(({ name }) => name);
   const root = await manage("/");
@@ -99,12 +101,15 @@ export async function planImport(
     append(steps.exchanges, planned.exchanges);
     append(steps.queues, planned.queues);
     append(steps.bindings, planned.bindings);
+    append(outlets, planOutlets(here(definitions.parameters), management));
   }
   const types = steps.queues.flatMap(({ state, durableType }) => (state === "new" ? (durableType ?? []) : []));
   const lack = root && (await lackOfReplicatedRoom(root, types));
   if (lack !== undefined) problems.push(lack);
   const { steps: users, notes } = await planUsers(definitions, store);
-  const { steps: parameters, notes: leftOut } = planParameters(definitions, root, hasShovels);
+  const others = { ...definitions, parameters: definitions.parameters.filter((each) => !isOutlet(each)) };
+  const { steps: ofRoot, notes: leftOut } = planParameters(others, root, hasShovels);
+  const parameters = [...outlets, ...ofRoot];
   for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
     if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
   if (!isLive) append(problems, vhostProblemsWithoutProfile(definitions));
@@ -157,7 +162,7 @@ export function vhostsIn(definitions: Definitions, isLive: boolean): readonly st
   const { exchanges, queues, bindings, policies, operatorPolicies, vhosts, parameters } = definitions;
   const settings = isLive
     ? [...policies, ...operatorPolicies, ...parameters, ...vhosts.map(({ name }) => ({ vhost: name }))]
-    : [];
+    : parameters.filter(isOutlet);
   return [...new Set([...exchanges, ...queues, ...bindings, ...settings].map(({ vhost }) => vhost))];
 }
 

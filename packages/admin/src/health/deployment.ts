@@ -5,6 +5,7 @@ import type { GatewayReport, Gathered } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
 import { SHOVEL_TOPIC, type ShovelStatus } from "../shovels/store.ts";
 import { readLargest } from "./largest.ts";
+import { ofGatewaysWithoutOutlets, ofRepublishing } from "./nats-streams.ts";
 import { isOfStorage, withStorageCauses } from "./storage-causes.ts";
 import { nameOf, ordered, type Trouble, trouble } from "./troubles.ts";
 import { ofWriteErrors } from "./write-errors.ts";
@@ -89,6 +90,8 @@ export async function readDeployment(
     ...ofWriteErrors(streams ?? [], await broker.writeErrors?.(account, streams ?? [])),
     ...ofSingleCopies(streams ?? [], processes),
     ...ofGateways(gateways, processes),
+    ...ofRepublishing(streams ?? []),
+    ...ofGatewaysWithoutOutlets(gateways.items, root),
     ...ofNatsHeaders(processes),
     ...(shovels?.items ?? []).flatMap(ofShovel),
     ...(queues?.isHigh === true ? [trouble("replicated-queues", queues.text)] : []),

@@ -34,8 +34,9 @@ export const DISCARD_REASONS = Object.keys(REASONS) as readonly DiscardReason[];
 
 /** A discard with the field names of the management API. */
 export interface DiscardJson
-  extends Pick<DiscardReport, "time" | "kind" | "name" | "reason" | "outcome" | "messages" | "exchange"> {
+  extends Pick<DiscardReport, "time" | "kind" | "name" | "reason" | "messages" | "exchange"> {
   readonly vhost: string;
+  readonly outcome: DiscardOutcome | "kept_for_nats";
   readonly explanation: string;
   readonly routing_key: string | undefined;
   readonly message_id: string | undefined;
@@ -44,13 +45,17 @@ export interface DiscardJson
 
 /** Adds the explanation, and names the publisher. */
 export function discardToJson(
-  { routingKey, messageId, publisher, ...report }: DiscardReport,
+  { routingKey, messageId, publisher, keptFor, ...report }: DiscardReport,
   vhost: string,
 ): DiscardJson {
   return {
     ...report,
     vhost,
     explanation: [REASONS[report.reason], OUTCOMES[report.outcome]].join(" ").trim(),
+    ...(keptFor !== undefined && {
+      outcome: "kept_for_nats",
+      explanation: `No queue matched; kept for the NATS ${keptFor.length === 1 ? "consumer" : "consumers"} ${keptFor.join(", ")}.`,
+    }),
     routing_key: routingKey,
     message_id: messageId,
     publisher: publisher && { client: toClient(publisher).name, user: publisher.user, peer: publisher.peer },

@@ -12,7 +12,11 @@ const OF_WORK = [
 
 export const MUTABLE_KINDS: Readonly<Record<"queue" | "exchange" | "entity" | "client", readonly string[]>> = {
   queue: [...OF_WORK, "messages-dropped", "dead-letters-lost", "dead-letters-waiting", "due-message-late"],
-  exchange: ["messages-unroutable", "clients-refused", "due-message-late"],
+  exchange: [
+    ...["messages-unroutable", "clients-refused", "due-message-late", "nats-consumer-bypassed"],
+    // These apply to its outlets.
+    ...["outlet-broken", "consumers-missing", "consumers-stuck", "backlog-growing"],
+  ],
   entity: [...OF_WORK, "messages-unroutable", "due-message-late"],
   client: ["clients-refused", "limit-near"],
 };

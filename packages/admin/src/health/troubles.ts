@@ -123,6 +123,13 @@ const KINDS = {
     "Header lists differ",
     "start all gateways with the same AMQP_NATS_HEADERS, because each converts only the headers that it lists",
   ],
+  "nats-consumer-bypassed": ["warning", "NATS consumer misses messages", "Read an outlet of the exchange instead."],
+  "outlet-broken": ["warning", "Outlet misses messages", "Create the outlet again, or delete it."],
+  "republish-refused": [
+    "warning",
+    "Republished messages refused",
+    "remove the republish setting, and give that stream the source that `amqp-gateway outlet set --for-stream` prints",
+  ],
   "logins-refused": [
     "warning",
     "Logins refused",

@@ -4,6 +4,7 @@ import { Clients, QueueTraffic } from "@amqp/core";
 import { LOOP_RETURNS, type Mute, type RefusalName, refuse } from "@amqp/core/ports";
 import { keyMatches, toWord } from "@amqp/translator";
 import { fake, real } from "../../../../e2e/harness/fake.ts";
+import { NatsModel } from "./nats-model.ts";
 
 export interface QueueOptions {
   readonly type?: "classic" | "quorum" | "entity";
@@ -78,6 +79,7 @@ class Queue {
 /** Times are in seconds. */
 export class Model {
   now: number = 0;
+  readonly nats: NatsModel = new NatsModel();
   readonly #queues: Map<string, Queue> = new Map();
   readonly #exchanges: Map<string, "direct" | "topic" | "fanout"> = new Map();
   #bindings: { exchange: string; target: string; key: string; isToQueue: boolean }[] = [];
@@ -304,6 +306,7 @@ export class Model {
     this.#clients.takeKeySample();
     const inspector = {
       leads: true,
+      nats: this.nats.toInspector(),
       mutes: () => this.#mutes,
       idOf: () => 0,
       exchanges: () => [...this.#exchanges].map(([name, kind]) => ({ name, kind, alternate: undefined })),

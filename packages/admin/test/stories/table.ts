@@ -99,6 +99,13 @@ function topic(b: Model, matches: () => boolean): void {
   b.every(2, () => (matches() ? b.publish("", subscription) : b.miss("events")));
 }
 
+/** A NATS application reads an exchange, whose messages are stored as copies from that second on. */
+function readInNats(b: Model, consumer: "plain" | "outlet", copiesFrom: number): void {
+  b.exchange("events", "fanout");
+  b.nats.consumer = consumer;
+  b.every(1, () => b.nats.publish({ asCopies: b.now >= copiesFrom }));
+}
+
 export const HEALTHY: Readonly<Record<string, Story>> = {
   "Celery: one task has a countdown of ten minutes": (b) =>
     serve(
@@ -209,11 +216,22 @@ export const HEALTHY: Readonly<Record<string, Story>> = {
     events(b, "sensor1.eu.created", () => ["sensor2.eu.created", "sensor1.us.created", "sensor1.eu.updated"]),
   "a publisher uses two keys that look alike": (b) => events(b, "item.liked", () => ["item.liked", "item.linked"]),
   "a monitor asks for a queue that does not exist": (b) => b.every(5, () => b.refuse("no-queue", { isProbe: true })),
+  "a NATS consumer reads an exchange with plain routes": (b) => readInNats(b, "plain", Number.POSITIVE_INFINITY),
+  "a NATS application reads an outlet": (b) => readInNats(b, "outlet", 0),
 };
 
 type Row = readonly [kind: TroubleKind, story: Story];
 
 export const INCIDENTS: Readonly<Record<string, Row>> = {
+  "a new binding cuts a NATS consumer off": ["nats-consumer-bypassed", (b) => readInNats(b, "plain", ONSET)],
+  "an outlet's reader dies": [
+    "consumers-missing",
+    (b) => [readInNats(b, "outlet", 0), b.after(ONSET, () => Object.assign(b.nats, { isRead: false }))],
+  ],
+  "an outlet loses its consumer": [
+    "outlet-broken",
+    (b) => [readInNats(b, "outlet", 0), b.after(ONSET, () => Object.assign(b.nats, { consumer: "lost" }))],
+  ],
   "the only consumer dies": ["consumers-missing", (b) => b.after(ONSET, serve(b, ack).close)],
   "the consumer was never deployed": ["consumers-missing", (b) => fill(b, { each: 20 })],
   "the consumer dies, and its messages expire": [

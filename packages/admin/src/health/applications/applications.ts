@@ -17,7 +17,7 @@ type Opened = ReturnType<Broker["inspectors"]>[number];
 interface Followed {
   /** Only while this gateway leads. */
   judge?: Judge | undefined;
-  previous?: Pick<Snapshot, "queues" | "entities" | "at">;
+  previous?: Pick<Snapshot, "queues" | "entities" | "nats" | "at">;
   /** A copy from the leader, because its consumers may be gone when this gateway takes over. */
   consumed: readonly Consumed[];
   findings: readonly Finding[];
@@ -68,7 +68,7 @@ export class Applications {
     const snapshot = await readSnapshot(broker, opened.vhost, opened.inspector, followed.previous);
     const judge = followed.judge ?? new Judge(this.#periods, followed.consumed);
     followed.judge = judge;
-    followed.previous = { queues: snapshot.queues, entities: snapshot.entities, at: snapshot.at };
+    followed.previous = { queues: snapshot.queues, entities: snapshot.entities, nats: snapshot.nats, at: snapshot.at };
     const findings = await judge.judge(snapshot, opened.inspector);
     const grows = ({ kind, isHarm }: Finding): boolean => kind === "backlog-growing" && isHarm;
     const weigh = findings.some(grows) ? await readWeights(broker, opened, snapshot).catch(() => undefined) : undefined;

@@ -9,6 +9,7 @@ import { Drops } from "./drops.ts";
 import type { Finding, Periods } from "./finding.ts";
 import { nearLimits } from "./limits.ts";
 import { Losses } from "./losses.ts";
+import { keysWithoutKept, NatsConsumers, outletReadings, withOutletExchanges } from "./nats-consumers.ts";
 import { depthOf } from "./reading.ts";
 import { entityReadings, queueReadings, type Read } from "./readings.ts";
 import { lastErrorOf, Refusals } from "./refusals.ts";
@@ -28,6 +29,7 @@ export class Judge {
   readonly #losses: Losses;
   readonly #unroutable: Unroutable;
   readonly #refusals: Refusals;
+  readonly #natsConsumers: NatsConsumers;
   readonly #inherited: Map<string, ConsumerKind>;
   /** By labels, the longest first. Undefined before the first snapshot. */
   #backlogs: ReadonlyMap<string, Backlog> | undefined;
@@ -40,6 +42,7 @@ export class Judge {
     this.#losses = new Losses(periods, this.#routes);
     this.#unroutable = new Unroutable(periods, this.#routes);
     this.#refusals = new Refusals(periods);
+    this.#natsConsumers = new NatsConsumers(periods, this.#routes);
   }
 
   get consumed(): readonly Consumed[] {
@@ -59,15 +62,23 @@ export class Judge {
     for (const backlog of this.#backlogs?.values() ?? []) backlog.interrupt();
   }
 
-  async judge(snapshot: Snapshot, inspector: RouteSource & Pick<Inspector, "queuesFor">): Promise<readonly Finding[]> {
+  async judge(
+    snapshot: Snapshot,
+    inspector: RouteSource & Pick<Inspector, "queuesFor" | "nats">,
+  ): Promise<readonly Finding[]> {
     const { vhost, at, queues } = snapshot;
     this.#routes.record(inspector, queues, at);
     const roles = new Roles(queues, this.#routes, (queue) => {
       const key = JSON.stringify({ vhost, queue });
       return (this.#backlogs?.get(key)?.absence.lastConsumer ?? this.#inherited.get(key)) !== undefined;
     });
-    const readings = [...(await queueReadings(snapshot, roles)), ...entityReadings(snapshot)];
-    const waiting = await new Slices().run(this.#record(readings), OBJECT_COST);
+    const readings = [
+      ...(await queueReadings(snapshot, roles)),
+      ...entityReadings(snapshot),
+      ...outletReadings(snapshot),
+    ];
+    const waiting = withOutletExchanges(await new Slices().run(this.#record(readings), OBJECT_COST), snapshot);
+    const keys = await keysWithoutKept(snapshot, inspector.nats);
     const drops = await this.#drops.judge(snapshot);
     const withError = (finding: Finding): Finding => {
       const lastedMs = at - (finding.since ?? at) + this.#periods.recentMs;
@@ -77,7 +88,8 @@ export class Judge {
       ...(await this.#losses.judge(snapshot, roles, inspector)),
       ...[...waiting, ...drops].map(withError),
       ...this.#deadLetters.judge(snapshot, roles),
-      ...(await this.#unroutable.judge(snapshot, inspector)),
+      ...(await this.#unroutable.judge({ ...snapshot, keys }, inspector)),
+      ...(await this.#natsConsumers.judge(snapshot, inspector.nats)),
       ...this.#refusals.judge(snapshot),
       ...nearLimits(snapshot),
     ];

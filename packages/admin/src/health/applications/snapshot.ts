@@ -1,6 +1,7 @@
 /** Gathers from all gateways what the rules need to know of one virtual host. The virtual host `/` also has Service Bus. */
 import type { EntityStatus, EntityUse, QueueReport, RunningBroker } from "@amqp/broker";
 import type {
+  Bypass,
   ChannelReport,
   ConnectionReport,
   ConsumerReport,
@@ -10,6 +11,7 @@ import type {
   Gathered,
   HeldReport,
   Inspector,
+  NatsReaders,
   PublishedKey,
 } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
@@ -39,6 +41,8 @@ export interface Snapshot {
   readonly discards: readonly DiscardCount[];
   readonly publishes: readonly ExchangeTraffic[];
   readonly keys: readonly PublishedKey[];
+  /** `bypasses` are read only while a consumer is no outlet. */
+  readonly nats?: (NatsReaders & { readonly bypasses: readonly Bypass[] }) | undefined;
   readonly limits: NonNullable<Inspector["limits"]>;
 }
 
@@ -53,7 +57,7 @@ export async function readSnapshot(
   broker: Broker,
   vhost: string,
   inspector: Inspector,
-  previous: Pick<Snapshot, "queues" | "entities"> | undefined,
+  previous: Pick<Snapshot, "queues" | "entities" | "nats"> | undefined,
 ): Promise<Snapshot> {
   const [queues, entities] = await Promise.all([
     itemsOf(inspector.queues({ allowUncounted: true, isSample: true })).catch(
@@ -66,7 +70,7 @@ export async function readSnapshot(
       : [],
   ]);
   const isHeld = queues.some(({ unacked }) => unacked > 0);
-  const [gateways, connections, channels, consumers, held, discards, publishes, keys] = await Promise.all([
+  const [gateways, connections, channels, consumers, held, discards, publishes, keys, nats] = await Promise.all([
     itemsOf(inspector.gateways()),
     itemsOf(inspector.connections()),
     isHeld ? itemsOf(inspector.channels()) : [],
@@ -75,6 +79,7 @@ export async function readSnapshot(
     itemsOf(inspector.discardCounts?.()),
     itemsOf(inspector.publishes?.()),
     itemsOf(inspector.takePublishedKeys?.()),
+    readNats(inspector).catch(() => previous?.nats),
   ]);
   const clients = { gateways, connections, channels, consumers, held };
   return {
@@ -86,8 +91,16 @@ export async function readSnapshot(
     discards,
     publishes,
     keys,
+    nats,
     limits: inspector.limits ?? {},
   };
+}
+
+async function readNats({ nats }: Inspector): Promise<Snapshot["nats"]> {
+  if (nats === undefined) return undefined;
+  const readers = await nats.readers();
+  const hasOthers = readers.consumers.some(({ outlet }) => outlet === undefined);
+  return { ...readers, bypasses: hasOthers ? await nats.bypasses() : [] };
 }
 
 async function readEntities(broker: Broker, inspector: Inspector): Promise<readonly Entity[]> {

@@ -23,7 +23,7 @@ export function toVerdicts(findings: readonly Finding[]): Verdicts {
   for (const { isHarm, since, ...found } of findings.toSorted((a, b) => Number(b.isHarm) - Number(a.isHarm))) {
     const { kind, labels } = found;
     const key = JSON.stringify(
-      OF_WAITING_WORK.includes(kind) ? [labels.vhost, labels.queue, labels.entity] : [kind, labels],
+      OF_WAITING_WORK.includes(kind) ? [labels.vhost, labels.queue, labels.entity, labels.outlet] : [kind, labels],
     );
     if (!seen.has(key)) (isHarm ? troubles : hints).push(found);
     seen.add(key);

@@ -249,7 +249,7 @@ export const Discard = v.object({
   kind: v.picklist(["queue", "exchange", "entity"]),
   name: text,
   reason: text,
-  outcome: about(text, "The message still exists only if this is `dead_lettered`."),
+  outcome: about(text, "The message still exists only if this is `dead_lettered` or `kept_for_nats`."),
   explanation: text,
   messages: about(count, "More than 1 for a purge or a deletion; null if the number is unknown."),
   exchange: v.optional(text),
@@ -267,6 +267,42 @@ export const DiscardGroup = v.object({
   other_keys: number,
 });
 export type DiscardGroup = Readonly<v.InferOutput<typeof DiscardGroup>>;
+
+const BACKLOG = { messages_ready: count, messages_unacknowledged: count };
+
+export const Outlet = v.object({
+  vhost: text,
+  name: text,
+  exchange: text,
+  pattern: text,
+  expires: about(v.nullable(number), "NATS deletes the consumer when nobody has read it for this many seconds."),
+  stream: text,
+  consumer: about(text, "The durable JetStream consumer that the application reads."),
+  deliver_subject: about(v.nullable(text), "Set if the outlet is the source of another stream."),
+  state: about(v.picklist(["read", "idle", "missing", "unavailable"]), "The state of the consumer."),
+  ...BACKLOG,
+});
+export type Outlet = Readonly<v.InferOutput<typeof Outlet>>;
+
+export const ExchangeInNats = v.object({
+  stream: text,
+  subject: about(text, "The subject for an empty routing key. Any other key follows it after a dot."),
+  outlets: listOf(Outlet),
+  inlets: listOf(text),
+  consumers: about(listOf(v.object({ name: text, filters: listOf(text), ...BACKLOG })), "The other durable consumers."),
+  unreached: about(
+    listOf(
+      v.object({
+        destination_type: v.picklist(["queue", "exchange"]),
+        destination: text,
+        routing_key: v.nullable(text),
+      }),
+    ),
+    "The first 100 routes that a NATS publish does not take. The alternate exchange has no key.",
+  ),
+  unreached_count: number,
+});
+export type ExchangeInNats = Readonly<v.InferOutput<typeof ExchangeInNats>>;
 
 export const TakenMessage = v.object({
   ...Payload.entries,

@@ -5,8 +5,10 @@ import * as v from "valibot";
 import { exportDefinitions, globalParameters } from "../../../definitions/export.ts";
 import { BadDefinitions, checkDefinitions, type Definitions } from "../../../definitions/format.ts";
 import { planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
+import { isOutlet } from "../../../definitions/outlets.ts";
 import { exportUsers } from "../../../definitions/users.ts";
 import { oneOf, table } from "../../../input/fields.ts";
+import { NOT_FOR_TOKENS } from "../../../outlets/outlets.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
 import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok } from "../answer.ts";
@@ -72,6 +74,7 @@ async function readDefinitions(
   { auth, log, broker, limits }: Api,
 ): Promise<Answer> {
   const definitions = await parse(body, vhost);
+  if (auth === "jwt" && definitions.parameters.some(isOutlet)) throw badRequest(NOT_FOR_TOKENS);
   const root = await session.manage("/");
   const present = await session.virtualHosts();
   const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");

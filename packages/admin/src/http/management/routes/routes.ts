@@ -7,6 +7,7 @@ import { QUEUE_EXPLORER_ROUTES } from "./explorer.ts";
 import { HEALTH_ROUTES } from "./health.ts";
 import { LIMIT_ROUTES } from "./limits.ts";
 import { MESSAGE_ROUTES } from "./messages.ts";
+import { OUTLET_ROUTES } from "./outlets.ts";
 import { PARAMETER_ROUTES } from "./parameters.ts";
 import { SERVICE_BUS_ROUTES } from "./servicebus.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
@@ -27,6 +28,7 @@ export const ROUTES: readonly Route[] = [
   ...SETTINGS_ROUTES,
   ...USER_ROUTES,
   ...PARAMETER_ROUTES,
+  ...OUTLET_ROUTES,
   ...LIMIT_ROUTES,
   ...HEALTH_ROUTES,
   ...SERVICE_BUS_ROUTES,

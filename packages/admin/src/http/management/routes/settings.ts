@@ -157,6 +157,9 @@ async function empty(management: Management): Promise<void> {
     if (!exclusive) unlessRefused(await management.deleteQueue(name, { dropsDeadLetters: true }));
   for (const { name } of management.exchanges())
     if (!name.startsWith("amq.")) unlessRefused(await management.deleteExchange(name));
+  // Their consumers would read the messages of a later virtual host of this name.
+  await management.sync();
+  for (const { name } of inspector.nats?.outlets() ?? []) unlessRefused(await management.deleteOutlet(name));
   unlessRefused(await management.purgeDelayed());
   for (const part of ["policies", "operatorPolicies"] as const)
     for (const { name } of management.settings?.[part] ?? []) await change(management, { part, remove: name });

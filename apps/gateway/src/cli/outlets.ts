@@ -1,0 +1,182 @@
+/** `amqp-gateway outlet` and `inlet`: the ways in which NATS applications get all messages and all routes of an exchange. */
+import process from "node:process";
+import { NEEDS_OWN_USERS, NEEDS_PROFILE, runsShovels } from "@amqp/admin";
+import { deleteInlet, InletError, inletsIn, outletToJson, setInlet } from "@amqp/admin/commands";
+import type { Management } from "@amqp/broker/internal";
+import type { Machine } from "@amqp/embedded-nats/util";
+import { BootError } from "@amqp/util";
+import type { Command } from "commander";
+import { gatherSettings } from "../config/sources/gather.ts";
+import { settingFlags } from "../config/sources/options.ts";
+import { addToAudit } from "../nats/command-audit.ts";
+import { toCount } from "./count.ts";
+import { print, printJson, printTable, warn } from "./output.ts";
+import { addPlace, granted, manage } from "./visit.ts";
+
+type Examples = (...lines: string[]) => string;
+
+interface Options {
+  readonly vhost: string;
+  readonly json?: boolean;
+  readonly exchange: string;
+  readonly pattern?: string;
+  readonly expires?: number;
+  readonly forStream?: true;
+}
+
+function addCommand(group: Command, examples: Examples, usage: string, description: string, example: string): Command {
+  const command = group.command(usage).description(description);
+  if (usage === "list") command.option("--json", "print JSON, the default in a pipe");
+  return command.addHelpText("after", examples(`amqp-gateway ${group.name()} ${example}`));
+}
+
+async function readOutlets(management: Management, vhost: string): Promise<ReturnType<typeof outletToJson>[]> {
+  const { outlets = [] } = (await management.inspector.nats?.readers({ isFresh: true })) ?? {};
+  return outlets.map((outlet) => outletToJson(outlet, vhost));
+}
+
+function noteMissingExchange({ inspector }: Management, exchange: string): void {
+  if (inspector.idOf?.("exchange", exchange) === undefined) print(`The exchange ${exchange} does not exist yet.`);
+}
+
+export function addOutlets(line: Command, machine: Machine, examples: Examples): void {
+  const group = line.command("outlet").description("give a NATS application every message of an exchange");
+
+  const list = addCommand(
+    group,
+    examples,
+    "list",
+    "print the outlets of one virtual host, with their backlogs",
+    "list",
+  );
+  addPlace(list).action(({ vhost, json = !process.stdout.isTTY }: Options) =>
+    manage(list, machine, async (management) => {
+      const outlets = await readOutlets(management, vhost);
+      if (json) return printJson(outlets);
+      printTable(
+        ["outlet", "exchange", "pattern", "stream", "consumer", "state", "ready", "unacked"],
+        outlets.map((each) => [
+          ...[each.name, each.exchange, each.pattern, each.stream, each.consumer, each.state],
+          each.messages_ready ?? "",
+          each.messages_unacknowledged ?? "",
+        ]),
+      );
+    }),
+  );
+
+  const set = addCommand(
+    group,
+    examples,
+    "set <name>",
+    "create an outlet",
+    "set audit --exchange orders --pattern 'eu.#'",
+  )
+    .requiredOption("--exchange <name>", "the exchange, which need not exist yet")
+    .option("--pattern <pattern>", "only the routing keys that match this topic pattern")
+    .option(
+      "--expires <seconds>",
+      "drop the outlet's consumer and backlog when nobody has read it for this long",
+      toCount,
+    )
+    .option("--for-stream", "make it the source of another JetStream stream");
+  addPlace(set).action((name: string, { vhost, exchange, pattern, expires, forStream }: Options) => {
+    addToAudit(set, { pattern, expires, forStream });
+    return manage(
+      set,
+      machine,
+      async (management) => {
+        granted(await management.setOutlet({ name, exchange, pattern, expires, forStream }));
+        const outlet = (await readOutlets(management, vhost)).find((each) => each.name === name);
+        if (outlet === undefined) throw new BootError(`the outlet ${name} was deleted meanwhile`);
+        const { stream, consumer, deliver_subject: subject } = outlet;
+        print(`The outlet ${name} is the consumer ${consumer} of the stream ${stream}.`);
+        const source = { name: stream, consumer: { name: consumer, deliver_subject: subject } };
+        print(
+          subject === null
+            ? `Read it with: nats consumer next ${stream} ${consumer}`
+            : `Give the other stream this source: ${JSON.stringify(source)}`,
+        );
+        noteMissingExchange(management, exchange);
+        if ((await management.inspector.gateways()).items.some(({ servesOutlets }) => servesOutlets !== true))
+          warn("a gateway of an earlier release adds no copies for outlets, so this one misses some of its messages");
+      },
+      { mustExist: true },
+    );
+  });
+
+  const remove = addCommand(group, examples, "delete <name>", "delete an outlet with its backlog", "delete audit");
+  addPlace(remove).action((name: string, { vhost }: Options) =>
+    manage(remove, machine, async (management) => {
+      if (!management.inspector.nats?.outlets().some((each) => each.name === name))
+        throw new BootError(`there is no outlet ${name} in vhost ${vhost}`, "see outlet list");
+      granted(await management.deleteOutlet(name));
+    }),
+  );
+}
+
+export function addInlets(line: Command, machine: Machine, examples: Examples): void {
+  const group = line
+    .command("inlet")
+    .description("give a NATS publisher every route of an exchange (AMQP_PROFILE=rabbitmq)");
+  const withRoot = (
+    command: Command,
+    use: (root: Management, management: Management) => Promise<void>,
+  ): Promise<void> =>
+    manage(
+      command,
+      machine,
+      async (management, broker) => {
+        const root = (await broker.manage("/")) as Management;
+        try {
+          if (root.settings === undefined) throw new BootError(`an inlet is a shovel, and ${NEEDS_PROFILE}`);
+          await use(root, management);
+        } catch (error) {
+          throw error instanceof InletError ? new BootError(error.message) : error;
+        } finally {
+          await root.close();
+        }
+      },
+      { mustExist: true },
+    );
+
+  const list = addCommand(group, examples, "list", "print the inlets of all virtual hosts", "list");
+  addPlace(list).action(({ json = !process.stdout.isTTY }: Options) =>
+    withRoot(list, async (root) => {
+      const inlets = inletsIn(root);
+      if (json) return printJson(inlets);
+      printTable(
+        ["vhost", "inlet", "exchange"],
+        inlets.map(({ vhost, name, exchange }) => [vhost, name, exchange]),
+      );
+    }),
+  );
+
+  const set = addCommand(
+    group,
+    examples,
+    "set <name>",
+    "create an inlet: an exchange, a queue and a shovel of that name",
+    "set orders-in --exchange orders",
+  ).requiredOption("--exchange <name>", "the exchange that routes its messages");
+  addPlace(set).action((name: string, { vhost, exchange }: Options) => {
+    if (!runsShovels(gatherSettings(settingFlags(set), machine.env).auth?.text ?? ""))
+      throw new BootError("an inlet is a shovel", NEEDS_OWN_USERS);
+    return withRoot(set, async (root, management) => {
+      await setInlet(root, management, { vhost, name, exchange });
+      const { subject } = (await management.inspector.nats?.exchange(name)) ?? {};
+      print(`Publish through JetStream to ${subject}.KEY, or to ${subject} for an empty routing key.`);
+      noteMissingExchange(management, exchange);
+    });
+  });
+
+  const remove = addCommand(
+    group,
+    examples,
+    "delete <name>",
+    "delete an inlet when it has forwarded its messages",
+    "delete orders-in",
+  );
+  addPlace(remove).action((name: string, { vhost }: Options) =>
+    withRoot(remove, (root, management) => deleteInlet(root, management, vhost, name)),
+  );
+}
