@@ -1,48 +1,140 @@
-// The program of docs/users/nats.md that reads messages with a client of NATS works as pasted.
-import { spawn } from "node:child_process";
+// The commands, programs and recipes of docs/users/nats.md work as pasted. Its `nats` commands run if NATS_CLI_BIN names that program.
+import { execFile, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { connect } from "amqplib";
-import { afterAll, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { endProcess, own, releaseAll } from "../../harness/owned.ts";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { numbered, openSite, type Site, take } from "../../crosswire/routes/site.ts";
+import { drain } from "../../harness/amqplib/drain.ts";
+import { sample } from "../../harness/full-run.ts";
+import { BIN } from "../../harness/gateway.ts";
+import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { endProcess, own, ownStop, releaseAll } from "../../harness/owned.ts";
 import { blocks } from "../readme/documents.ts";
 
-afterAll(releaseAll);
+const { NATS_CLI_BIN } = process.env;
+/** The programs run in e2e, where their packages are installed. */
+const cwd = fileURLToPath(new URL("../..", import.meta.url));
 
-it("prints messages with their properties and headers, also those that it has missed", async () => {
-  const { url, natsUrl } = await bootGateway();
-  const program = blocks.find(({ document, code }) => document === "docs/users/nats.md" && code.includes("Amqp-Props"));
-  const code = program?.code.replace("127.0.0.1:4222", new URL(natsUrl).host) ?? "";
-  const start = () => {
-    // In e2e, where its packages are installed.
-    const cwd = fileURLToPath(new URL("../..", import.meta.url));
-    const args = ["--input-type=module", "--eval", code];
-    const child = spawn(process.execPath, args, { cwd, stdio: ["ignore", "pipe", "inherit"] });
+function block(text: string): string {
+  const found = blocks.find(({ document, code }) => document === "docs/users/nats.md" && code.includes(text));
+  if (found === undefined) throw new Error(`no block of the page contains ${text}`);
+  return found.code;
+}
+
+describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
+  let site: Site;
+  let env: Record<string, string> = {};
+  const natsUrl = () => env.NATS_URL?.split(",")[0] ?? site.gateway.natsUrl;
+
+  beforeAll(async () => {
+    if (servers > 1) {
+      const cluster = await NatsCluster.start();
+      ownStop(() => cluster.stop());
+      env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" };
+    }
+    site = await openSite("rabbitmq", env);
+    const channel = await site.open();
+    await channel.assertExchange("orders", "topic");
+    for (const [queue, key] of Object.entries({ europe: "eu.*", paid: "#.paid" })) {
+      await channel.assertQueue(queue);
+      await channel.bindQueue(queue, "orders", key);
+    }
+  });
+  afterAll(releaseAll);
+
+  const argsOf = (text: string, end = "") => {
+    const start = block("await connect(").replace("127.0.0.1:4222", new URL(natsUrl()).host);
+    return ["--input-type=module", "--eval", `${start}${block(text)}${end}`];
+  };
+  const runProgram = (text: string) =>
+    promisify(execFile)(process.execPath, argsOf(text, "await nats.close();"), { cwd });
+
+  async function runShell(text: string): Promise<string> {
+    const commands = NATS_CLI_BIN === undefined ? block(text).replaceAll(/^nats .*/gm, "") : block(text);
+    const script = `set -e; amqp-gateway() { "$NODE" "$BIN" "$@"; }; nats() { "$NATS_CLI_BIN" "$@"; }\n${commands}`;
+    const variables = { ...process.env, NODE: process.execPath, BIN, NATS_URL: natsUrl() };
+    return (await promisify(execFile)("bash", ["-c", script], { env: variables })).stdout;
+  }
+
+  async function publish(key: string, texts: readonly string[]): Promise<void> {
+    const channel = await site.open();
+    for (const text of texts)
+      channel.publish("orders", key, Buffer.from(text), { type: "order", headers: { region: "eu" } });
+    await channel.waitForConfirms();
+  }
+
+  async function expectIn(queue: string, texts: readonly string[]): Promise<void> {
+    const channel = await site.open();
+    await expect.poll(async () => (await channel.checkQueue(queue)).messageCount).toBe(texts.length);
+    expect(await drain(channel, queue)).toEqual(texts);
+  }
+
+  it("an outlet's reader prints messages with their properties, also those that it has missed", async () => {
+    // The block may be repeated, and its `nats` command needs a message.
+    await site.setOutlet("audit", { exchange: "orders" });
+    await publish("eu.paid", ["first"]);
+    const printed = await runShell("outlet set audit");
+    expect(printed).toContain("Read it with: nats consumer next AMQP outlet+audit");
+    expect(NATS_CLI_BIN === undefined ? await take(site.nats, "outlet+audit") : printed).toContain("first");
+
+    await publish("eu.paid", ["missed"]);
+    const child = spawn(process.execPath, argsOf("decodeProperties"), { cwd, stdio: ["ignore", "pipe", "inherit"] });
     own(child);
     let output = "";
     child.stdout.on("data", (chunk) => {
       output += chunk;
     });
-    return { child, output: () => output };
-  };
-  const natsClient = await openNats(natsUrl);
-  const connection = await connect(url);
-  const channel = await connection.createConfirmChannel();
-  await channel.assertExchange("orders", "topic");
-  const publish = async (text: string): Promise<void> => {
-    channel.publish("orders", "eu.paid", Buffer.from(text), { type: "order", headers: { region: "eu" } });
-    await channel.waitForConfirms();
-  };
+    await publish("", ["empty key"]);
+    const properties = "{ type: 'order' } { region: 'eu' }";
+    await expect
+      .poll(() => output)
+      .toBe(`amqp.orders.eu.paid missed ${properties}\namqp.orders empty key ${properties}\n`);
+    await endProcess(child, "SIGTERM");
+    for (const queue of ["europe", "paid"]) await expectIn(queue, ["first", "missed"]);
+  });
 
-  const first = start();
-  await expect.poll(() => natsClient.consumers()).toContain("audit");
-  await publish("one");
-  await expect.poll(first.output).toBe("amqp.orders.eu.paid one { type: 'order' } { region: 'eu' }\n");
-  await endProcess(first.child, "SIGTERM");
-  await publish("two");
-  await expect.poll(start().output).toBe("amqp.orders.eu.paid two { type: 'order' } { region: 'eu' }\n");
+  it("a publish reaches a plain binding, and through an inlet every binding", async () => {
+    await runShell("amqp.orders.eu.paid");
+    await runProgram("client.publish(");
+    await expectIn("europe", NATS_CLI_BIN === undefined ? ["order 1"] : ["order 1", "order 1"]);
+    expect(await runShell("inlet set")).toContain("amqp.orders-in.KEY");
+    if (NATS_CLI_BIN === undefined) await site.nats.stream.publish("amqp.orders-in.eu.paid", "order 2");
+    for (const queue of ["europe", "paid"]) await expectIn(queue, ["order 2"]);
+  });
 
-  await natsClient.close();
-  await connection.close();
+  it("a stream feeds an exchange with its new messages, also after another gateway has started", async () => {
+    await site.nats.manager.streams.add({ name: "ORDERS", subjects: ["orders.>"] });
+    await site.nats.stream.publish("orders.eu.sent", "old");
+    await runProgram("subject_transforms");
+    await openSite("rabbitmq", { ...env, NATS_URL: env.NATS_URL ?? natsUrl() });
+    const texts = numbered("new", 50);
+    for (const text of texts) site.nats.nats.publish("orders.eu.sent", text);
+    await expectIn("europe", texts);
+  });
+
+  it("core subscribers get the republished messages of an exchange, without a warning", async () => {
+    await runProgram("republish:");
+    const heard: string[] = [];
+    site.nats.nats.subscribe("live.orders.>", { callback: (_, message) => void heard.push(message.string()) });
+    await site.nats.nats.flush();
+    const texts = numbered("live", 100);
+    await publish("eu.sent", texts);
+    await expect.poll(() => heard).toEqual(texts);
+    await expectIn("europe", texts);
+    expect(JSON.stringify(await site.http.get("status"))).not.toContain("republish");
+  });
+
+  it("a stream gets every message of an exchange, and frees the outlet", async () => {
+    expect(await runShell("--for-stream")).toContain('"deliver_subject":"amqp-outlet.amqp.archive"');
+    const [early, late] = [numbered("early", 200), numbered("late", 200)];
+    await publish("us.paid", early);
+    await runProgram('"ARCHIVE"');
+    await publish("eu.sent", late);
+    const { streams, consumers } = site.nats.manager;
+    await expect.poll(async () => (await streams.info("ARCHIVE")).state.messages).toBe(400);
+    await consumers.add("ARCHIVE", { durable_name: "reader", ack_policy: "explicit" });
+    expect(await take(site.nats, "reader", "ARCHIVE")).toEqual([...early, ...late]);
+    const drained = { name: "archive", state: "read", messages_ready: 0, messages_unacknowledged: 0 };
+    await expect.poll(() => site.http.get("outlets")).toContainEqual(expect.objectContaining(drained));
+  });
 });

@@ -15,6 +15,7 @@ import { type Block, blocks, root } from "./documents.ts";
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
+  document === "docs/users/nats.md" ||
   // scripts/test/packages.slow.test.ts installs each package by this recipe.
   code.startsWith("npm install ./vendor/") ||
   /^(curl|docker|npm start -- (--user|backup)|amqp-gateway (user|policy)|export SERVICEBUS_CONNECTION)/.test(code);
