@@ -200,6 +200,7 @@ const ADMIN_LAYERS = [
   ["http"],
   ["migrate", "backup", "health"],
   ["definitions"],
+  ["outlets"],
   ["shovels", "storage"],
   ["vhosts"],
   ["input"],

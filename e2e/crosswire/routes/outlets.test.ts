@@ -173,6 +173,55 @@ describe("with stored users", () => {
   );
 });
 
+it("a dead letter that waits for a full queue reaches an outlet once", async () => {
+  const site = await openSite("rabbitmq");
+  const channel = await site.open();
+  await channel.assertExchange("dead", "fanout");
+  await channel.assertQueue("narrow", { arguments: { "x-max-length": 1, "x-overflow": "reject-publish" } });
+  await channel.bindQueue("narrow", "dead", "");
+  const strategy = {
+    "x-queue-type": "quorum",
+    "x-dead-letter-strategy": "at-least-once",
+    "x-overflow": "reject-publish",
+  };
+  await channel.assertQueue("work", { deadLetterExchange: "dead", arguments: strategy });
+  await publish(channel, "", "narrow", "blocker");
+  await site.setOutlet("dead", { exchange: "dead" });
+  await channel.consume("work", (message) => message && channel.reject(message, false));
+  await publish(channel, "", "work", "letter");
+  await expect.poll(() => site.http.get("outlets")).toMatchObject([{ messages_ready: 1 }]);
+
+  const received: string[] = [];
+  await expect.poll(async () => received.push(...(await drain(channel, "narrow")))).toBe(2);
+  expect(received).toEqual(["blocker", "letter"]);
+  expect(await take(site.nats, "outlet+dead")).toEqual(["letter"]);
+});
+
+it("an abandoned outlet that fills the storage is named, has every confirmed message, and can be deleted", async () => {
+  const site = await openSite("hip", { AMQP_STREAM_MAX_BYTES: `${16 * 1024 * 1024}` });
+  const channel = await site.open();
+  await channel.assertExchange("rest", "fanout");
+  await channel.assertExchange("orders", "topic", { alternateExchange: "rest" });
+  await channel.assertQueue("rest");
+  await channel.bindQueue("rest", "rest", "");
+  await (await site.open()).consume("rest", () => undefined, { noAck: true });
+  await site.setOutlet("forgotten", { exchange: "orders" });
+  let confirmed = 0;
+  const isConfirmed = async () => {
+    const error = await new Promise((resolve) => channel.publish("orders", "k", Buffer.alloc(200_000), {}, resolve));
+    confirmed += Number(error === null);
+    return error === null;
+  };
+  const fill = async () => {
+    while (await isConfirmed());
+    return JSON.stringify(await site.http.get("status"));
+  };
+  await expect.poll(fill, { interval: 250 }).toContain("NATS consumer outlet+forgotten");
+  expect((await site.http.get("outlets"))[0].messages_ready).toBeGreaterThanOrEqual(confirmed);
+  expect((await site.http.ask("DELETE", "outlets/%2F/forgotten")).status).toBe(204);
+  await expect.poll(isConfirmed, { interval: 250 }).toBe(true);
+});
+
 it("an outlet whose consumer NATS refuses is not stored", async () => {
   const site = await openSite("hip");
   await (await site.open()).assertQueue("only");

@@ -1,7 +1,6 @@
 /** Outlets in JSON: as the management API and definitions files take them, and as the API and the commands report them. */
 import { MAX_OUTLET_EXPIRES_SECONDS, type Outlet, type OutletReport } from "@amqp/core/ports";
 import * as v from "valibot";
-import type * as shown from "../http/management/responses.ts";
 import { flag, integer, only, text } from "../input/fields.ts";
 
 export const NOT_FOR_TOKENS =
@@ -29,7 +28,17 @@ export function toOutletValue({ exchange, pattern, expires, forStream }: Outlet)
   return { exchange, pattern, expires, for_stream: forStream };
 }
 
-export function outletToJson(report: OutletReport, vhost: string): shown.Outlet {
+/** An outlet with the field names of the management API. */
+export interface OutletJson
+  extends Readonly<Record<"vhost" | "name" | "exchange" | "pattern" | "stream" | "consumer", string>> {
+  readonly expires: number | null;
+  readonly deliver_subject: string | null;
+  readonly state: "read" | "idle" | "missing" | "unavailable";
+  readonly messages_ready: number | null;
+  readonly messages_unacknowledged: number | null;
+}
+
+export function outletToJson(report: OutletReport, vhost: string): OutletJson {
   const { name, exchange, pattern = "#", expires = null, stream, consumer, deliverSubject, state } = report;
   const counts = typeof state === "string" ? undefined : state;
   return {

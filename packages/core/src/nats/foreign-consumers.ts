@@ -1,7 +1,6 @@
 /** Lists the durable consumers of a stream that are no queues: those of NATS applications, and outlets. */
 import { forEachConcurrently } from "@amqp/util";
-import type { ConsumerState } from "../ports/jetstream.ts";
-import { outletConsumer } from "../ports/outlets.ts";
+import { type ConsumerState, OUTLET_CONSUMER_PREFIX } from "../ports/jetstream.ts";
 import type { QueueConsumers } from "./queue-consumers.ts";
 
 /** All virtual hosts of the stream share one list. */
@@ -35,7 +34,7 @@ export class ForeignConsumers {
     const queues = new Set(names.filter((name) => this.#queues.has(name) || isQueue(name)));
     this.#queues = queues;
     const unknown = names.filter((name) => !queues.has(name));
-    const wanted = unknown.filter((name, index) => index < MAX_READ_CONSUMERS || name.includes(outletConsumer("")));
+    const wanted = unknown.filter((name, index) => index < MAX_READ_CONSUMERS || name.includes(OUTLET_CONSUMER_PREFIX));
     const states: ConsumerState[] = [];
     await forEachConcurrently(wanted, READ_CONCURRENCY, async (name) => {
       const state = await this.#consumers.stateOrLeaderless(name);

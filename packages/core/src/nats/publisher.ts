@@ -52,7 +52,7 @@ export interface PublishingOptions extends Pick<PublisherOptions, "groupCommit" 
 }
 
 export const NATS_TIMEOUT_MS = 30_000;
-/** A login's window for the messages that the gateway's login stores in priority levels. */
+/** A login's window for the messages that the gateway's login stores for it. */
 const LEVEL_WINDOW_BYTES: number = 8 * 1024 * 1024;
 
 /** As often as the states of consumers with files are saved. */
@@ -138,8 +138,8 @@ export class NatsPublisher implements StreamPublisher {
     routed?: Routed,
   ): void {
     const gateway = this.#gateway;
-    // NATS permissions cannot name a queue's priority levels. The gateway's login stores the copy, after core has checked the client's.
-    if (gateway !== undefined && routed?.isForLevel === true && !routed.isDeadLetter) {
+    // A client has no right to priority levels and outlets. The gateway's login stores the copy, after core has checked the client's.
+    if (gateway !== undefined && routed?.usesGatewayLogin === true && !routed.isDeadLetter) {
       const bytes = body.reduce((sum, piece) => sum + piece.length, RECORD_BYTES + subject.length + properties.length);
       gateway.publish(subject, properties, body, this.#inLevelWindow(sink, bytes), tag, format, routed);
       return;
@@ -198,7 +198,7 @@ export class NatsPublisher implements StreamPublisher {
 
   async publishAll(publications: readonly Publication[]): Promise<PublishOutcome | "late" | "too-many"> {
     const gateway = this.#gateway;
-    if (gateway !== undefined && publications.some(({ isForLevel }) => isForLevel))
+    if (gateway !== undefined && publications.some(({ usesGatewayLogin }) => usesGatewayLogin))
       return await this.#writer.publisher.inOrder(() => gateway.publishAll(publications));
     const messages = publications.map(({ subject, properties, format, routed, body, first }) => {
       const block = this.#headOf(properties, body, format, routed);

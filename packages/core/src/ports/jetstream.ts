@@ -53,8 +53,8 @@ export interface Publication {
   readonly routed?: Routed;
   /** Only if the stream has no message on that subject. */
   readonly first?: boolean;
-  /** See {@link Routed.isForLevel}. */
-  readonly isForLevel?: boolean;
+  /** See {@link Routed.usesGatewayLogin}. */
+  readonly usesGatewayLogin?: boolean;
 }
 
 /** The metadata stored with a message that the broker has routed itself. */
@@ -72,7 +72,7 @@ export interface Routed {
   /** The routing keys of `BCC`. Clients do not see them, but the dead letter follows them. */
   readonly hiddenKeys?: readonly string[] | undefined;
   /** The gateway's login stores it, because a client's has no right to a priority level or an outlet. This field is not stored. */
-  readonly isForLevel?: boolean;
+  readonly usesGatewayLogin?: boolean;
 }
 
 /** A message as JetStream delivered it. */
@@ -510,6 +510,9 @@ export interface StorageWitness {
 export function isTimeout(error: unknown): boolean {
   return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
 }
+
+/** Begins the name of an outlet's consumer, after the prefix of its tenant. No queue's consumer has a `+` in its name. */
+export const OUTLET_CONSUMER_PREFIX = "outlet+";
 
 /** The escaped names in a consumer's name. On the shared stream, that of a tenant is `<tenant>@<queue>`. */
 export function splitConsumerName(consumer: string): { readonly queue: string; readonly tenant: string | undefined } {

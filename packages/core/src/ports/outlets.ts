@@ -6,6 +6,7 @@
  */
 import type { Settings } from "@amqp/topology";
 import { checkWord, isFault, toFilters } from "@amqp/translator";
+import { OUTLET_CONSUMER_PREFIX } from "./jetstream.ts";
 import type { SettingsChange } from "./settings-change.ts";
 
 /** The component of an outlet's parameter, also in definitions files. */
@@ -13,8 +14,6 @@ export const OUTLET_COMPONENT = "nats-outlet";
 /** The longest expiry of an outlet: a year. */
 export const MAX_OUTLET_EXPIRES_SECONDS = 31_536_000;
 const NAME = /^[A-Za-z0-9_-]{1,64}$/;
-/** No queue's consumer has a `+` in its name. */
-const CONSUMER_PREFIX = "outlet+";
 const TARGET_PREFIX = "outlet.";
 
 /** The definition of an outlet. */
@@ -140,7 +139,7 @@ function identityOf({ exchange, pattern = "#", expires, forStream = false }: Out
 
 /** The name of an outlet's consumer, without the prefix of its virtual host. */
 export function outletConsumer(name: string): string {
-  return CONSUMER_PREFIX + name;
+  return OUTLET_CONSUMER_PREFIX + name;
 }
 
 /** The prefix of the copies for outlets. No exchange has this word, since none contains a `$`. */

@@ -334,7 +334,7 @@ export class Routing {
     // The outlets come first, so that a crash leaves no message in a queue that an outlet lacks.
     let copy = subjects.length + sides;
     for (const exchange of outlets) {
-      const routed = { origin, isDeadLetter, isForLevel: usesGatewayLogin };
+      const routed = { origin, isDeadLetter, usesGatewayLogin };
       this.#jetstream.publish(
         this.#outlets.subjectOf(exchange, routes[0]),
         properties,
@@ -356,7 +356,7 @@ export class Routing {
               releases,
               formerFailures,
               hiddenKeys: keysFor?.(targetsOf(plan, copy)),
-              isForLevel: usesGatewayLogin || this.#graph.isLevel(subject),
+              usesGatewayLogin: usesGatewayLogin || this.#graph.isLevel(subject),
             }
           : undefined;
       this.#jetstream.publish(subject, properties, body, tracked, copy++, format, routed);
@@ -462,14 +462,14 @@ export class Routing {
     const publications = plan.subjects.map((subject, copy): Publication => {
       if (subject === origin && keysFor === undefined) return { ...message, subject };
       const routed = keysFor === undefined ? shown : { ...shown, hiddenKeys: keysFor(targetsOf(plan, copy)) };
-      return { ...message, subject, routed, isForLevel: this.#graph.isLevel(subject) };
+      return { ...message, subject, routed, usesGatewayLogin: this.#graph.isLevel(subject) };
     });
     for (const exchange of plan.outlets ?? NONE)
       publications.push({
         ...message,
         subject: this.#outlets.subjectOf(exchange, routes[0]),
         routed: shown,
-        isForLevel: true,
+        usesGatewayLogin: true,
       });
     return publications;
   }

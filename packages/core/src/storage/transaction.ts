@@ -56,8 +56,8 @@ export async function commit(
   // A client may state a delivery's outcome more than once.
   const queues = new Map(removed.map((each) => [recordSubject(root, each), each.delivery.queue]));
   const toRecord = (subject: string, queue: string): Publication => {
-    const isForLevel = topology.queue(queue)?.level !== undefined;
-    return { subject, properties: NO_PROPERTIES, body: [], first: true, isForLevel };
+    const usesGatewayLogin = topology.queue(queue)?.level !== undefined;
+    return { subject, properties: NO_PROPERTIES, body: [], first: true, usesGatewayLogin };
   };
   const records = [...queues].map(([subject, queue]) => toRecord(subject, queue));
   if (publications.length + records.length > MAX_TRANSACTION_MESSAGES) return "too-many";
