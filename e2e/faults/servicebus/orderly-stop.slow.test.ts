@@ -1,5 +1,4 @@
 // An orderly stop lets the jobs in progress finish, and does no more harm than a crash.
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConsumeMessage } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
@@ -104,7 +103,7 @@ it("an AMQP 0-9-1 job can publish and acknowledge during a stop, which holds up 
   publisher.sendToQueue("work", Buffer.from("job"));
   await expect.poll(() => jobs.length).toBe(1);
   const stopped = gateway.stop();
-  await Promise.all([once(idle, "close"), sleep(JOB_MS)]);
+  await sleep(JOB_MS);
   publisher.sendToQueue("results", Buffer.from("result"));
   await expect.poll(() => results.length).toBe(1);
   for (const job of jobs) worker.ack(job);

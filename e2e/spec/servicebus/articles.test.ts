@@ -204,6 +204,13 @@ it("duplicate detection compares scheduled and other messages, in both orders", 
   expect((await receiver.peekMessages(10)).map(({ body }) => body)).toEqual([1, 3]);
 });
 
+it("cancelling a duplicate schedule succeeds, and leaves the first one", async () => {
+  const { sender, receiver } = await open({ requiresDuplicateDetection: true });
+  await sender.scheduleMessages({ messageId: "a", body: 1 }, IN_AN_HOUR());
+  await sender.cancelScheduledMessages(await sender.scheduleMessages({ messageId: "a", body: 2 }, IN_AN_HOUR()));
+  expect((await receiver.peekMessages(10)).map(({ body }) => body)).toEqual([1]);
+});
+
 it.each([
   ["Disabled", false, false],
   ["SendDisabled", false, true],

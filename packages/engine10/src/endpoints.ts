@@ -65,6 +65,11 @@ export interface LinkBase {
    * detaches.
    */
   answersDetach: boolean;
+  /**
+   * After the host has detached a sender, the outcomes of its sent deliveries are still reported until the peer has detached too. They
+   * count as {@link unsettled} until then.
+   */
+  awaitsOutcomes: boolean;
   /** How many deliveries are not settled. */
   unsettled: number;
   /** Both sides are attached: deliveries may flow. */

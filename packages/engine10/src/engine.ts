@@ -410,6 +410,7 @@ export class Engine {
     if (this.#closed) return;
     if (this.#handshake.mayOpen) {
       this.open();
+      if (by === "host") for (const session of this.#sessions) session?.answerDrains();
       this.#outbox.flushDeferred();
       this.#outbox.farewell(0, { type: "close", error: by === "peer" ? undefined : error });
     }

@@ -48,6 +48,8 @@ export interface LinkSession extends Session {
   writeDeferred(): void;
   /** Removes an ended link, and returns its unsettled outgoing deliveries, sent or still queued. */
   forget(link: Link): readonly OutgoingDelivery[];
+  /** As {@link forget}, but removes and returns only the queued deliveries. */
+  forgetQueued(link: Link): readonly OutgoingDelivery[];
   /** Answers a peer's detach late: its handle is free from now on. */
   answerDetach(detach: Input<"detach">): void;
 
@@ -88,6 +90,7 @@ export abstract class LinkEndpoint implements LinkBase {
   own: AttachFields = {};
   registry: LinkRegistry | undefined;
   answersDetach = false;
+  awaitsOutcomes = false;
   unsettled = 0;
   #local: Side = "new";
   #remote: Side = "new";
@@ -160,8 +163,10 @@ export abstract class LinkEndpoint implements LinkBase {
   peerDetached({ error, closed }: Detach): void {
     const wasAttached = this.attached;
     this.#remote = "detached";
-    if (this.detached) this.session.emit({ type: "detached", link: this.#link });
-    else if (this.answersDetach && wasAttached) {
+    if (this.detached) {
+      this.session.forget(this.#link);
+      this.session.emit({ type: "detached", link: this.#link });
+    } else if (this.answersDetach && wasAttached) {
       this.session.writeDeferred();
       this.#owesDetach = true;
       this.#isClosedByPeer = closed;
@@ -180,7 +185,10 @@ export abstract class LinkEndpoint implements LinkBase {
     this.session.writeDeferred();
     if (this.#local === "new") this.attach({});
     this.session.farewell({ type: "detach", handle: this.handle, closed, error: by === "peer" ? undefined : error });
-    this.lost(by, error, this.session.forget(this.#link), { closed });
+    const keepsSent = this.awaitsOutcomes && by === "host" && this.#remote === "attached";
+    this.lost(by, error, keepsSent ? this.session.forgetQueued(this.#link) : this.session.forget(this.#link), {
+      closed,
+    });
   }
 
   /** The link is over, and only the host is left to be told. */

@@ -118,7 +118,12 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
 
   override finish(by: EndedBy, error: ErrorInput | undefined, { closed }: { closed: boolean }): void {
     if (by !== "host") super.finish(by, error, { closed });
-    else this.afterTransfers(() => super.finish(by, error, { closed }));
+    else
+      this.afterTransfers(() => {
+        // A peer may wait for the answer to its drain even after the detach.
+        this.drained();
+        super.finish(by, error, { closed });
+      });
   }
 
   announce(properties: Entries): void {

@@ -145,6 +145,11 @@ export class SessionEndpoint implements LinkSession {
     this.#outbox.when(() => !this.owesReserved, end);
   }
 
+  /** Answers the open drains before the host ends their links, because a peer may wait for those answers even afterwards. */
+  answerDrains(): void {
+    for (const link of this.links) if (link.role === Role.SENDER) link.drained();
+  }
+
   /** Writes this side's begin. */
   begin(remoteChannel?: number): void {
     const { limits } = this.#connection;
@@ -189,6 +194,7 @@ export class SessionEndpoint implements LinkSession {
   /** Ends this side, if it has not ended yet. */
   finish(by: EndedBy, error: ErrorInput | undefined): void {
     if (this.#ended) return;
+    if (by === "host") this.answerDrains();
     if (by !== "peer") this.writeDeferred(); // after its end a peer takes nothing but ours
     // A peer that writes detach and end together may wait for both answers.
     for (const link of this.#links) if (by === "peer" && link?.owesDetach) link.detach();
@@ -365,6 +371,12 @@ export class SessionEndpoint implements LinkSession {
     for (const { id } of lost) if (id !== undefined) this.#orphans.add(id);
     this.#settled();
     return lost;
+  }
+
+  forgetQueued(link: Link): readonly OutgoingDelivery[] {
+    const queued = this.#transmission.drop(link);
+    link.unsettled -= queued.length;
+    return queued;
   }
 
   answerDetach(detach: Input<"detach">): void {

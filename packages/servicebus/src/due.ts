@@ -187,7 +187,7 @@ export class DueMessages implements DeliverySink {
     const message = withId(readMessage(stored.payload));
     const copies = routed((route) => target.copies(message, route));
     if (copies.length === 0) this.#store.discarded(subject, { reason: "unroutable", message });
-    return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent)];
+    return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent, { stored })];
   }
 
   /** Puts a message with several copies behind those that wait for room. It gets no intent yet, because those would fill the reserve. */

@@ -40,6 +40,7 @@ export async function findOrRelay(
 /** Answers another replica; false if this one does not hold the lock. */
 export async function settleHere(entities: Entities, request: LockRequest): Promise<boolean> {
   const held = entities.find(request.path)?.queue?.find(tokenOf(request));
+  if (held !== undefined) held.hasMoved = true;
   return held !== undefined && (await applyTo(held, request));
 }
 

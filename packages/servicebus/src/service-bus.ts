@@ -10,7 +10,7 @@
 //   auth/             sas.ts and identities.ts verify tokens, authorizations.ts tracks a connection's rights
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
 //                     $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction; jms-entities.ts creates the
-//                     entities of JMS clients
+//                     entities of JMS clients; jobs.ts tells a stop which locks to wait for
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients

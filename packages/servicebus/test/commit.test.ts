@@ -1,6 +1,6 @@
 // A transaction that is not stored settles nothing, and its messages keep their locks.
 
-import { JetStreamError } from "@amqp/jetstream";
+import { Code, JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
 import { fake } from "../../../e2e/harness/fake.ts";
 import { committer } from "../src/links/commit.ts";
@@ -17,10 +17,17 @@ it.for<[string, object, object, unknown]>([
   ["the storage is full", failing(new QuotaError("full")), {}, expect.objectContaining({ description: "full" })],
   ["the batch is too large", failing(new BatchOverflowError()), {}, "too-many"],
   ["NATS refuses", failing(new JetStreamError("no", { code: 1, timeout: false })), {}, "refused"],
+  [
+    "NATS is away",
+    failing(new JetStreamError("down", { code: Code.noResponders, timeout: false })),
+    {},
+    expect.objectContaining({ description: expect.stringContaining("repeat") }),
+  ],
   ["NATS is silent", failing(new JetStreamError("late", { code: 0, timeout: true })), {}, "unknown"],
 ])("a commit of two settlements when %s", async ([, ofStore, ofSecond, outcome]) => {
   const first = {
     suspend: () => true,
+    during: vi.fn(),
     prepare: async () => ({ messages: [{ subject: "record", session: undefined }] }),
     exclusiveUntil: () => 1,
     resume: vi.fn(),
@@ -38,7 +45,9 @@ it.for<[string, object, object, unknown]>([
   );
 });
 
-it("a commit is refused if the entities cannot be read", async () => {
+it("a commit can be repeated if the entities cannot be read", async () => {
   const store = { catchUp: () => Promise.reject(new Error("away")) };
-  expect(await committer(fake(store), fake({}), fake({}))([fake({})], [])).toBe("refused");
+  expect(await committer(fake(store), fake({}), fake({}))([fake({})], [])).toMatchObject({
+    description: expect.stringContaining("NATS is unavailable"),
+  });
 });

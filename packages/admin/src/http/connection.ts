@@ -23,6 +23,10 @@ export interface HttpClient {
   readonly services: Services;
   /** Aborted when the client has left or the gateway stops: a request must not wait any longer. */
   readonly ending: AbortSignal;
+  /** Aborts when the gateway begins to stop. */
+  readonly stopping?: AbortSignal;
+  /** Makes a stop keep the connection open while the client works on a message. */
+  readonly addJob?: (isRunning: () => boolean) => void;
   /**
    * Logs the client in if `check` accepts its credentials, or returns the reason for the refusal. After failed logins from its
    * address the client is delayed, as over AMQP.
@@ -100,6 +104,9 @@ export class HttpConnection implements ProtocolConnection {
   #isTrusted: boolean = false;
   #isEnding: boolean = false;
   readonly #released: AbortController = new AbortController();
+  readonly #stopping: AbortController = new AbortController();
+  /** Set once the client has had a job: tests whether each of its jobs still runs. */
+  #jobs: (() => boolean)[] | undefined;
   /** The bytes that an upgraded connection may still send before its login. */
   #handshakeBytesLeft: number;
   /** The protocol connection after an upgrade. */
@@ -142,7 +149,15 @@ export class HttpConnection implements ProtocolConnection {
     const { encrypted, services, ending } = this;
     // A proxy sends the requests of several clients on one connection.
     const remote = clientAddress(this.remote, request.headers);
-    const client: HttpClient = { remote, encrypted, services, ending, login: (user, check) => this.login(user, check) };
+    const client: HttpClient = {
+      remote,
+      encrypted,
+      services,
+      ending,
+      stopping: this.#stopping.signal,
+      addJob: (isRunning) => this.#addJob(isRunning),
+      login: (user, check) => this.login(user, check),
+    };
     const running = answer(request, response, client).catch((error: unknown) => {
       this.services.log.error({ peer: this.remote, url: request.url, err: error }, "an HTTP request failed");
       if (response.headersSent) this.stream.destroy();
@@ -154,6 +169,10 @@ export class HttpConnection implements ProtocolConnection {
       // The last one may still wait for its body.
       if (this.#running.size <= 1) this.stream.release();
     });
+  }
+
+  #addJob(isRunning: () => boolean): void {
+    this.#jobs = [...(this.#jobs ?? []).filter((each) => each()), isRunning];
   }
 
   /** A request is being answered. */
@@ -225,7 +244,13 @@ export class HttpConnection implements ProtocolConnection {
   }
 
   async settled(awaitJobs?: AwaitJobs): Promise<void> {
-    await this.#upgraded?.settled?.(awaitJobs);
+    this.#stopping.abort();
+    const jobs = this.#jobs;
+    if (this.#upgraded !== undefined) await this.#upgraded.settled?.(awaitJobs);
+    else if (jobs !== undefined) {
+      const areFinished = (): boolean => this.stream.destroyed || !jobs.some((isRunning) => isRunning());
+      await awaitJobs?.({ remote: this.remote, hasConsumers: true, areFinished });
+    }
   }
 
   fail(refusal: Refusal): void {

@@ -159,6 +159,15 @@ export class StreamSpace {
     return this.#admitWithin((this.#room.brokerBytes + this.#room.clientBytes) / 2, bytes);
   }
 
+  /** For a write that may use this part of the broker's reserve. A quota has its reserve above it. */
+  admitInReserve(bytes: number, ratio: number): Admission {
+    const { clientBytes, brokerBytes, reserveBytes } = this.#room;
+    return this.#admitWithin(
+      clientBytes + ratio * (brokerBytes > clientBytes ? brokerBytes - clientBytes : reserveBytes),
+      bytes,
+    );
+  }
+
   #admitWithin(room: number, bytes: number): Admission {
     const allowance = room === UNLIMITED ? UNLIMITED : Math.max(1, this.#room.reserveBytes * ALLOWANCE_RATIO);
     const age = performance.now() - this.#readAt;

@@ -465,6 +465,7 @@ export class Connection
   async settled(awaitJobs: AwaitJobs = new JobWait().within(this.limits.settling)): Promise<void> {
     this.outbox.credit.end();
     await awaitJobs({
+      remote: this.#transport.remote,
       hasConsumers: this.traffic.consumers > 0,
       areFinished: () => this.openChannels.every(({ unacked }) => unacked.size === 0),
     });

@@ -56,6 +56,8 @@ const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
 const NO_BYTES = new Uint8Array(0);
 /** How long a stopping gateway waits for JetStream to store a client's messages. */
 const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
+/** How long it waits for a client to finish the detach of its links. */
+const SHUTDOWN_DETACH_TIMEOUT_MS = 250;
 const ANONYMOUS = { mechanism: "ANONYMOUS", ...ANONYMOUS_LOGIN } as const;
 const LOGIN_REQUIRED: ErrorInput = {
   condition: "amqp:unauthorized-access",
@@ -218,20 +220,37 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   }
 
   /**
-   * Waits first for the client to settle its deliveries, which would otherwise be redelivered. Then the outcomes of its messages
+   * Waits first for the client's jobs, which would otherwise be repeated or lost. Then the outcomes of its messages
    * and the answers to its requests are sent together with the close, so that it sends nothing after them: Microsoft's clients wait a minute for an outcome that
    * was lost with the connection, and then resend the message.
    */
   async settled(awaitJobs: AwaitJobs = new JobWait().within(this.#services.limits.settling)): Promise<void> {
     const engine = this.#engine;
     const hasConsumers = this.traffic.consumers > 0 || this.#nodes?.hasReceivers === true;
+    const senders = this.#senders;
     this.#output.credit.end();
-    engine.stopReserving();
     this.#nodes?.stop?.();
-    await awaitJobs({ hasConsumers, areFinished: () => engine.outstanding === 0 && !engine.owesReserved });
+    const areFinished = (): boolean => engine.closed || !this.#hasJobs;
+    await awaitJobs({ remote: this.#transport.remote, hasConsumers, areFinished });
+    engine.stopReserving();
+    this.#nodes?.leave?.();
+    // Microsoft's SDKs end a link's session after the link, and that for JavaScript waits a minute if the close overtakes the answer.
+    const isEnding = ({ detached, unsettled, session }: Link): boolean =>
+      detached && !session.ended && (unsettled > 0 || session.links.length === 0);
+    await atMostUntil(SHUTDOWN_DETACH_TIMEOUT_MS, () => engine.closed || !senders.some(isEnding));
     this.#isSettling = true;
     const isAnswered = (): boolean => engine.unsettled === 0 && !engine.owesReserved && this.#finishing.size === 0;
     await atMostUntil(SHUTDOWN_STORE_TIMEOUT_MS, () => isAnswered() || engine.closed);
+  }
+
+  get #senders(): readonly Link[] {
+    return this.#engine.sessions.flatMap(({ links }) => links.filter(({ role }) => !role));
+  }
+
+  get #hasJobs(): boolean {
+    const isBusy = ({ context, unsettled }: Link): boolean =>
+      (context as OutgoingLink | undefined)?.hasJobs ?? unsettled > 0;
+    return this.#engine.owesReserved || this.#nodes?.hasJobs === true || this.#senders.some(isBusy);
   }
 
   fail(refusal: Refusal): void {

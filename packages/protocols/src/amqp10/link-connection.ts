@@ -83,6 +83,8 @@ export interface IncomingLink {
 export interface OutgoingLink {
   /** The client's credit has changed, or it wants the link drained. */
   credited(): void;
+  /** Whether a stop waits for this link. Absent: while it has unsettled deliveries. */
+  readonly hasJobs?: boolean;
   /** The queue that it consumes, if it does. */
   readonly queue?: string;
   outcome(event: OutcomeEvent): void;

@@ -34,6 +34,10 @@ export interface ConnectionNodes {
   readonly hasReceivers?: boolean;
   /** The gateway is stopping: no further message is delivered. */
   stop?(): void;
+  /** Whether a stop waits for jobs that no link accounts for. */
+  readonly hasJobs?: boolean;
+  /** The stop waits no longer, and the close follows. Links may be detached now; the outcomes that answer them are still read. */
+  leave?(): void;
   /** The connection is over; its links have been told. */
   closed(): void;
 }

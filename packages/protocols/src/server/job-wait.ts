@@ -1,32 +1,62 @@
-/** The wait of an orderly stop for the jobs in progress: the deliveries that clients have not settled yet. */
+/**
+ * The wait of an orderly stop for the jobs in progress, in every protocol. Each connection says whether its own jobs have ended. An
+ * application may consume on one connection and publish on another, so the connections of one client address wait together.
+ */
 
 import { atMostUntil } from "@amqp/util";
 import type { AwaitJobs } from "./protocol.ts";
 
+type Jobs = Parameters<AwaitJobs>[0];
+
+/** The stopping connections of one address. */
+interface Application {
+  readonly connections: Jobs[];
+  timeoutMs: number;
+  /** Resolves when its own jobs have ended. */
+  readonly own: Promise<void>;
+  /** Resolves when its connections may close. */
+  readonly finished: Promise<void>;
+}
+
 /** Shared by all ports of a server. */
 export class JobWait {
-  /** One for each connection that still has jobs. */
-  readonly #waits: Set<Promise<void>> = new Set();
+  /** The applications that still have jobs, by their addresses. */
+  readonly #applications: Map<string | Jobs, Application> = new Map();
   #all: Promise<unknown> | undefined;
 
   /**
-   * Returns the wait for the connections of one port. A connection with consumers waits only for its own jobs, so that its client soon
-   * consumes through another gateway. Any other stays open for all jobs, which may publish their results through it.
+   * Returns the wait for the connections of one port. An application with consumers waits only for its own jobs, so that it soon
+   * consumes through another gateway. Any other stays connected for all jobs, which may publish their results through it.
    */
   within(timeoutMs: number): AwaitJobs {
-    return async ({ hasConsumers, areFinished }) => {
-      const own = atMostUntil(timeoutMs, areFinished);
-      this.#waits.add(own);
-      await own;
-      this.#waits.delete(own);
-      if (hasConsumers) return;
-      this.#all ??= this.#awaitAll();
-      await this.#all;
+    return async (jobs) => {
+      const address = jobs.remote?.replace(/:\d+$/, "") ?? jobs;
+      const application = this.#applications.get(address) ?? this.#add(address);
+      application.connections.push(jobs);
+      application.timeoutMs = Math.max(application.timeoutMs, timeoutMs);
+      await application.finished;
     };
   }
 
+  #add(address: string | Jobs): Application {
+    const connections: Jobs[] = [];
+    // The other connections of this stop join before the first check.
+    const own = Promise.resolve().then(async () => {
+      await atMostUntil(application.timeoutMs, () => connections.every((jobs) => jobs.areFinished()));
+      this.#applications.delete(address);
+    });
+    const finished = own.then(async () => {
+      if (connections.some(({ hasConsumers }) => hasConsumers)) return;
+      this.#all ??= this.#awaitAll();
+      await this.#all;
+    });
+    const application: Application = { connections, timeoutMs: 0, own, finished };
+    this.#applications.set(address, application);
+    return application;
+  }
+
   async #awaitAll(): Promise<void> {
-    await Promise.all(this.#waits);
+    await Promise.all([...this.#applications.values()].map(({ own }) => own));
     this.#all = undefined;
   }
 }

@@ -42,7 +42,12 @@ export interface ProtocolConnection {
    * Missing where clients do not wait for that.
    */
   settled?(
-    awaitJobs?: (jobs: { readonly hasConsumers: boolean; areFinished(): boolean }) => Promise<void>,
+    awaitJobs?: (jobs: {
+      /** The client's `address:port`. The connections of one address wait for each other's jobs. */
+      readonly remote?: string;
+      readonly hasConsumers: boolean;
+      areFinished(): boolean;
+    }) => Promise<void>,
   ): Promise<void>;
   /** Closes the connection with an error that its client can read. */
   fail(refusal: Refusal): void;
@@ -92,5 +97,5 @@ export interface Services {
   refused(name: RefusalName, text?: string): void;
 }
 
-/** Resolves when a stopping connection need not wait for jobs any longer. A job is a delivery that its client has not settled. */
+/** Resolves when a stopping connection need not wait for jobs any longer. A job is a client's work on a message that it has received. */
 export type AwaitJobs = NonNullable<Parameters<Required<ProtocolConnection>["settled"]>[0]>;

@@ -214,7 +214,7 @@ export class EntityExplorer implements QueueExplorer {
     tally: MoveTally,
   ): Promise<boolean> {
     const messages = steps.flatMap(({ stored, record, copies }) => [
-      queue.records.toMoved(stored.sequence, record),
+      queue.records.toMoved(stored.sequence, record, { stored }),
       ...copies,
     ]);
     if (messages.length > this.#store.maxBatchMessages) return false;
@@ -293,7 +293,7 @@ export class EntityExplorer implements QueueExplorer {
       content_type: contentType,
       time_to_live: message.header?.ttl === undefined ? undefined : system.TimeToLive,
       scheduled_enqueue_time: system.ScheduledEnqueueTimeUtc,
-      delivery_count: queue?.deliveriesOf(message, record),
+      delivery_count: queue?.deliveriesOf(stored.sequence, message, record),
       headers: headers.length === 0 ? undefined : Object.fromEntries(headers),
     };
     return {

@@ -1,10 +1,10 @@
 // Commits a transaction over entities. One atomic write stores the sent messages, the records of the settled messages and
 // their dead-letter copies. The answer waits for the cleanup after that; if it fails, a message's next delivery completes it.
 
-import { ErrorCondition } from "@amqp/codec10";
+import { ErrorCondition, type Outcome } from "@amqp/codec10";
 import { isUnanswered, type Log } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import { limitIn } from "@amqp/jetstream/internal";
+import { Code, JetStreamError, limitIn } from "@amqp/jetstream/internal";
 import type { Commit } from "@amqp/protocols/shared";
 import { TEMPORARY_PREFIX, tokenIn } from "../descriptions/addresses.ts";
 import { type Entities, missing } from "../entities/entities.ts";
@@ -14,10 +14,15 @@ import { QuotaError } from "../nats/quota.ts";
 import type { Store } from "../nats/store.ts";
 import { isMessageSubject, type WriteKind } from "../nats/write-kinds.ts";
 import type { HeldMessage, Step } from "../queue/held-message.ts";
+import { writeKindOf } from "../queue/settlement.ts";
 import type { StateWrite, Write } from "../sending.ts";
 import { routeSent } from "../sending.ts";
 
 const SESSION_ENDED = errorOf(ErrorCondition.TRANSACTION_ROLLBACK, "the session lock was lost before the commit");
+const NATS_AWAY = errorOf(
+  ErrorCondition.TRANSACTION_ROLLBACK,
+  "NATS is unavailable, so nothing was committed: repeat the transaction",
+);
 const NOT_SCHEDULED = errorOf(
   ErrorCondition.TRANSACTION_ROLLBACK,
   "a cancelled message was no longer scheduled at the commit",
@@ -56,9 +61,10 @@ function route(writes: readonly Write[], store: Store, entities: Entities): read
 /** Omits the messages that are already settled. Fails only after all writes have ended, so that a rollback sees their records. */
 async function prepareAll(
   settlements: Parameters<Commit<Write, HeldMessage>>[1],
+  intentKind: WriteKind,
 ): Promise<readonly (readonly [HeldMessage, Step])[]> {
   const preparing = settlements.map(async ({ delivery, state }) => {
-    const step = await delivery.queue.settlement.prepare(delivery, state);
+    const step = await delivery.queue.settlement.prepare(delivery, state, intentKind);
     return step === undefined ? [] : [[delivery, step] as const];
   });
   await Promise.allSettled(preparing);
@@ -81,9 +87,11 @@ function appendFenced(store: Store, messages: readonly StateWrite[], terms: Term
 }
 
 /** A transaction that only settles and cancels messages also works in full storage. */
-function kindOf({ root }: Store, writes: readonly StateWrite[]): WriteKind {
+function kindOf({ root }: Store, writes: readonly StateWrite[], outcomes: readonly Outcome[]): WriteKind {
   if (writes.some(({ subject }) => isMessageSubject(root, subject))) return "commit";
-  return writes.some(({ session }) => session !== undefined) ? "state" : "move";
+  if (writes.some(({ session }) => session !== undefined)) return "state";
+  if (outcomes.every(({ type }) => type === "accepted")) return "record";
+  return outcomes.some((outcome) => writeKindOf(outcome) === "move") ? "move" : "failure";
 }
 
 export function committer(
@@ -96,12 +104,17 @@ export function committer(
     try {
       if (writes.length > 0) await store.catchUp();
     } catch {
-      return "refused";
+      return NATS_AWAY;
     }
     const messages = route(writes, store, entities);
-    return "condition" in messages
-      ? messages
-      : await commit(store, log, signal, withoutOverwritten(messages), settlements);
+    if ("condition" in messages) return messages;
+    const committing = commit(store, log, signal, withoutOverwritten(messages), settlements);
+    const queues = [
+      ...settlements.map(({ delivery }) => delivery.queue),
+      ...messages.flatMap(({ session }) => session?.queue ?? []),
+    ];
+    for (const { settlement } of new Set(queues)) void settlement.during(committing);
+    return await committing;
   };
 }
 
@@ -126,14 +139,20 @@ async function commit(
   }
   let steps: readonly (readonly [HeldMessage, Step])[];
   try {
-    steps = await prepareAll(settlements);
+    const kind = kindOf(
+      store,
+      messages,
+      settlements.map(({ state }) => state),
+    );
+    // The intents outlast a refused commit.
+    steps = await prepareAll(settlements, kind === "commit" || kind === "state" ? "failure" : kind);
     const isWhole = steps.length === suspended.length && suspended.every(({ run, queue }) => run === queue.run);
     const all = [...messages, ...steps.flatMap(([, step]) => step.messages)];
     const before = Math.min(
       ...suspended.map((held) => held.queue.settlement.exclusiveUntil(held)),
       ...sessions.map(({ until }) => until),
     );
-    const terms = { kind: kindOf(store, messages), before, signal };
+    const terms = { kind, before, signal };
     if (!isWhole || (all.length > 0 && (await appendFenced(store, all, terms)) === undefined)) {
       resumeLocks();
       if (settlements.length === 0 && sessions.some(({ isLocked }) => !isLocked)) return SESSION_ENDED;
@@ -145,6 +164,7 @@ async function commit(
     if (error instanceof QuotaError) return errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, error.message);
     if (error instanceof BatchOverflowError) return "too-many";
     if (limitIn(String(error)) !== undefined) throw error;
+    if (error instanceof JetStreamError && error.code === Code.noResponders && !error.timeout) return NATS_AWAY;
     return isUnanswered(error) ? "unknown" : "refused";
   }
   await Promise.all(steps.map(([held, step]) => held.queue.settlement.finish(held, step)));

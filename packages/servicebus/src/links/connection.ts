@@ -46,6 +46,7 @@ import { committer } from "./commit.ts";
 import { Consumer } from "./consumer.ts";
 import { isAzureJms, isBrowser, kindOf, subscriptionNameOf, wantsPremium } from "./jms.ts";
 import { JmsEntities, toLinkError } from "./jms-entities.ts";
+import { LockJobs } from "./jobs.ts";
 import { openManagement } from "./management.ts";
 import {
   checkProperties,
@@ -120,6 +121,7 @@ export class ServiceBusConnection implements ConnectionNodes {
   #isClosed: boolean = false;
   #isStopping: boolean = false;
   readonly #consumers: Set<Consumer> = new Set();
+  readonly #jobs: LockJobs = new LockJobs();
   hasReceivers: boolean = false;
 
   constructor(shared: Shared, connection: NodeConnection) {
@@ -301,7 +303,17 @@ export class ServiceBusConnection implements ConnectionNodes {
     const authorizations = this.#authorizations;
     const transactions = this.#transactions;
     const connection = this.#connection;
-    const management = openManagement({ path, node, store, records, authorizations, transactions, connection, log });
+    const management = openManagement({
+      path,
+      node,
+      store,
+      records,
+      authorizations,
+      transactions,
+      connection,
+      log,
+      jobs: this.#jobs,
+    });
     this.#attachNode(link, { ...management, path: `${via}/$management` });
     node.links.add(link, "Manage");
   }
@@ -346,6 +358,14 @@ export class ServiceBusConnection implements ConnectionNodes {
   stop(): void {
     this.#isStopping = true;
     for (const consumer of this.#consumers) consumer.stop();
+  }
+
+  get hasJobs(): boolean {
+    return !this.#jobs.areFinished;
+  }
+
+  leave(): void {
+    for (const consumer of this.#consumers) consumer.leave();
   }
 
   closed(): void {
@@ -514,7 +534,7 @@ export class ServiceBusConnection implements ConnectionNodes {
     const select =
       filters &&
       ((sink: Consumer) => new SelectingPull(queue, this.#shared.store, toSelects(filters.selector ?? ""), sink));
-    const consumer = new Consumer(link, queue, this.#transactions, this.#connection, session, select);
+    const consumer = new Consumer(link, queue, this.#transactions, this.#connection, this.#jobs, session, select);
     link.context = consumer;
     consumer.onUsed = () => links.touch();
     consumer.onEnded = () => this.#consumers.delete(consumer);

@@ -1,7 +1,7 @@
 // A link on which a client receives from a queue. It pulls as many messages as the client has credit for, locks each, and
 // applies the client's outcomes. In receive-and-delete mode a message is deleted before it is sent.
 
-import { ACCEPTED, type DeliveryState, type Outcome } from "@amqp/codec10";
+import { ACCEPTED, type DeliveryState, ErrorCondition, fields, type Outcome } from "@amqp/codec10";
 import { type Flow, flowOf, refuse } from "@amqp/core/ports";
 import {
   type DetachEvent,
@@ -21,13 +21,16 @@ import {
   toError,
 } from "@amqp/protocols/shared";
 import { atMost } from "@amqp/util";
+import { QuotaError } from "../nats/quota.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { EndingPull } from "../queue/queue-pull.ts";
 import type { SelectingPull } from "../queue/selecting-pull.ts";
-import type { Session } from "../queue/sessions.ts";
+import type { Session, SessionEnd } from "../queue/sessions.ts";
 import { hasDefaultOutcome } from "./jms.ts";
+import { type LockJobs, SESSION_QUIET_MS } from "./jobs.ts";
+import { isDotNetSdk, isJavaSdk } from "./properties.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the messages in transit, whatever the link's credit. */
@@ -35,6 +38,10 @@ const MAX_PULL_MESSAGES = 1_000;
 /** How long the answer to a detach waits for NATS. */
 const DETACH_TIMEOUT_MS = 2_000;
 
+/** How often a session that is about to end is checked for its client's job. */
+const IDLE_POLL_MS = 50;
+
+const STOPPING = errorOf("amqp:link:detach-forced", "the gateway is stopping: settle the messages through another one");
 const NO_DEAD_LETTERS = errorOf(
   "amqp:not-allowed",
   "a dead letter cannot be dead-lettered again: complete the message, or abandon it",
@@ -53,6 +60,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #connection: NodeConnection;
   readonly #flow: Flow;
   readonly #transactions: EntityTransactions;
+  readonly #jobs: LockJobs;
   #pull: EndingPull | SelectingPull | undefined;
   readonly #selecting: SelectingPull | undefined;
   /** Resolves when no earlier pull can bring a message. */
@@ -81,6 +89,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
   #isDetached: boolean = false;
   /** The gateway is stopping, so the client only settles the messages that it has. */
   #isStopping: boolean = false;
+  /** The client's outcomes that are not answered yet. */
+  #settling = 0;
+  /** In receive-and-delete mode: when the latest message was taken, by the monotonic clock. */
+  #deliveredAt: number | undefined;
+  #idlePoll: NodeJS.Timeout | undefined;
   /** Resolves when the link's messages and session have been returned. */
   #ended: Promise<void> | undefined;
   /** The session ends with the link. */
@@ -93,12 +106,15 @@ export class Consumer implements OutgoingLink, DeliverySink {
     queue: Queue,
     transactions: EntityTransactions,
     connection: NodeConnection,
+    jobs: LockJobs,
     session?: Session,
     select?: (sink: Consumer) => SelectingPull,
   ) {
     this.#link = link;
     link.awaitsReserved = link.presettled;
     link.answersDetach = true;
+    link.awaitsOutcomes = session === undefined && !link.presettled && !hasDefaultOutcome(link);
+    this.#jobs = jobs;
     this.#transactions = transactions;
     this.#queue = queue;
     this.#connection = connection;
@@ -112,15 +128,56 @@ export class Consumer implements OutgoingLink, DeliverySink {
   }
 
   /**
-   * Frees the session, and detaches a client that is only waiting. Any other learns of the loss from its next settlement or flow,
-   * because the processor of .NET's SDK 7.21 stops for good after a detach during a job.
+   * Frees the session. The client learns of the loss from its next settlement or flow, or when it only waits, because the processor of
+   * .NET's SDK 7.21 stops for good if its link ends during a job.
    */
   #loseSession({ id }: Session): void {
     const text = `the lock on the session '${id}' has expired: accept it again`;
     this.#sessionLost = this.#recorded(errorOf(SESSION_LOST, text), 410);
-    const isWaiting = this.#link.credit > 0 && this.#link.unsettled === 0;
-    if (isWaiting || this.#isDraining) this.#link.detach(this.#sessionLost);
-    else this.#ended ??= this.#end("host", []);
+    this.#ended ??= this.#end("host", []);
+    // Other SDKs may wait for a message without end while they hold one.
+    const mayWait = (): boolean =>
+      this.#isWaiting && (this.#link.unsettled === 0 || !isDotNetSdk(this.#connection.peer()));
+    this.#whenIdle(
+      () => this.#link.draining || mayWait(),
+      () => this.#reportLostSession(),
+    );
+  }
+
+  /**
+   * Ends the link of a lost session. The SDK for .NET drains a link that was only detached, and then waits a minute for the answer, so
+   * it gets the end of the AMQP session, unless other links share that.
+   */
+  #reportLostSession(): void {
+    const link = this.#link;
+    if (this.#sessionLost === undefined || link.detached) return;
+    if (isDotNetSdk(this.#connection.peer()) && link.session.links.length === 1) link.session.end(this.#sessionLost);
+    else link.detach(this.#sessionLost);
+  }
+
+  get #isQuiet(): boolean {
+    return this.#queue.settlement.quietMs >= SESSION_QUIET_MS;
+  }
+
+  get #isWaiting(): boolean {
+    return this.#link.credit > 0 && this.#isQuiet;
+  }
+
+  /** Whether the client may still be working on deleted messages. It has as much time for them as a lock would give. */
+  get #hasRecentDelivery(): boolean {
+    return this.#deliveredAt !== undefined && performance.now() - this.#deliveredAt < this.#queue.options.lockDuration;
+  }
+
+  get #isSessionIdle(): boolean {
+    return this.#isWaiting && this.#link.unsettled === 0 && !this.#queue.hasUnsettled && !this.#hasRecentDelivery;
+  }
+
+  /** Calls `then` once the condition holds, unless the link ends first. Replaces an earlier call. */
+  #whenIdle(isIdle: () => boolean, then: () => void): void {
+    clearTimeout(this.#idlePoll);
+    if (this.#link.detached) return;
+    if (isIdle()) then();
+    else this.#idlePoll = setTimeout(() => this.#whenIdle(isIdle, then), IDLE_POLL_MS).unref();
   }
 
   /** Ends the deliveries for an orderly stop, and returns the pulled messages to the other gateways. */
@@ -129,13 +186,32 @@ export class Consumer implements OutgoingLink, DeliverySink {
     this.#unwatch();
     this.#fetched?.(/* isEmpty */ true);
     this.#connection.finish(this.#stopPull().then(() => this.#queue.requeueAll(this.#strays.splice(0))));
-    this.#freeIdleSession();
+    this.#freeSessionWhenIdle();
   }
 
-  /** Frees the session of a stopping link once its client only waits for the next message. The close tells the client. */
-  #freeIdleSession(): void {
-    if (this.#session === undefined || this.#link.credit === 0 || this.#queue.hasUnsettled) return;
-    this.#ended ??= this.#end("host", []);
+  /** Passes the session of a stopping link to the other gateways. The close tells the client. */
+  #freeSessionWhenIdle(): void {
+    if (this.#session === undefined || this.#ended !== undefined) return;
+    this.#whenIdle(
+      () => this.#isSessionIdle,
+      () => {
+        this.#ended ??= this.#end("host", [], "closed");
+      },
+    );
+  }
+
+  /** Whether a stop waits for this link. Its locks count among the connection's {@link LockJobs}. */
+  get hasJobs(): boolean {
+    if (this.#settling > 0) return true;
+    return !this.#isDetached && (this.#session !== undefined || this.#hasRecentDelivery);
+  }
+
+  /**
+   * Detaches a link with unsettled messages before the close. Go's SDK settles through another gateway only after a link's error, and
+   * that for .NET answers with the release of its prefetched messages.
+   */
+  leave(): void {
+    if (this.#link.awaitsOutcomes && this.#link.unsettled > 0) this.#link.detach(STOPPING);
   }
 
   get isDetached(): boolean {
@@ -151,10 +227,15 @@ export class Consumer implements OutgoingLink, DeliverySink {
   }
 
   credited(): void {
-    if (this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
+    // A client with prefetch renews its credit during a job.
+    if (this.#sessionLost !== undefined)
+      this.#whenIdle(
+        () => this.#link.draining || this.#isQuiet,
+        () => this.#reportLostSession(),
+      );
     this.#hasNewFlow = this.#isDraining;
     if (this.#isStopping) {
-      this.#freeIdleSession();
+      this.#freeSessionWhenIdle();
       this.#link.drained();
       return;
     }
@@ -216,7 +297,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
         if (this.#isStopping) this.#connection.finish(settling);
       }
     // A settled outcome gets no answer that could report the loss.
-    if (settled && this.#sessionLost !== undefined) this.#link.detach(this.#sessionLost);
+    if (settled) this.#reportLostSession();
   }
 
   /**
@@ -231,6 +312,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** The messages that Microsoft's SDKs hold stay locked until they expire: they can still be settled through $management. */
   detached({ by, closed = true, unsettled = [] }: Pick<DetachEvent, "by"> & Partial<DetachEvent>): void {
+    clearTimeout(this.#idlePoll);
     const unsent = this.#isStopping ? unsettled.filter(({ id }) => id === undefined) : [];
     this.#ended ??= this.#end(by, hasDefaultOutcome(this.#link) ? unsettled : unsent);
     this.#connection.finish(this.#ended);
@@ -238,14 +320,17 @@ export class Consumer implements OutgoingLink, DeliverySink {
     if (by === "peer") void atMost(DETACH_TIMEOUT_MS, this.#ended).then(() => this.#link.detach(undefined, closed));
   }
 
-  async #end(by: DetachEvent["by"], returned: readonly OutgoingDelivery[]): Promise<void> {
+  async #end(
+    by: DetachEvent["by"],
+    returned: readonly OutgoingDelivery[],
+    cause: SessionEnd = this.#causeOf(by),
+  ): Promise<void> {
     this.#isDetached = true;
     this.#unwatch();
     this.#leave();
     this.onEnded();
     this.onUsed();
     this.#fetched?.(/* isEmpty */ true);
-    const cause = by === "peer" ? "closed" : by === "host" && this.#isStopping ? "stopped" : "lost";
     const drained = this.#stopPull().then(() => {
       // Most were only prefetched, so a detach is no failed delivery. A lost connection may be one.
       for (const { context } of returned)
@@ -254,6 +339,12 @@ export class Consumer implements OutgoingLink, DeliverySink {
     });
     // Start ending the session now, so that a client that asks for it before the pull has drained waits.
     await Promise.all([drained, this.#session?.end(cause, drained)]);
+  }
+
+  #causeOf(by: DetachEvent["by"]): SessionEnd {
+    if (by === "peer") return "closed";
+    if (by !== "host" || !this.#isStopping) return "lost";
+    return this.#deliveredAt === undefined ? "stopped" : "interrupted";
   }
 
   #refill(): void {
@@ -307,6 +398,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
       return;
     }
     held.holder = { peer: this.#connection.remote, since: performance.now() };
+    this.#jobs.add(held);
     this.#link.send(held.token, octets, held);
     this.#count(held, "deliveredConsumeManualAck");
   }
@@ -317,6 +409,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
    */
   #deleteAndDeliver({ held, octets }: Taken): void {
     this.#link.reserve();
+    this.#deliveredAt = performance.now();
     const before = this.#deleted;
     const deleted = this.#queue.settlement.complete(held);
     this.#deleted = Promise.allSettled([deleted, before]).then(async () => {
@@ -363,7 +456,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
       this.#fetched = undefined;
       this.#isDraining = false;
     }
-    if (this.#isDetached) return;
+    if (this.#isDetached) return this.#link.drained();
     // After a delivery the next drain reports the failure: on an error, clients discard the batch that they have collected.
     if (this.#hasDrainFailed && !this.#hasDeliveredSinceDrain) {
       this.#link.detach(errorOf("amqp:internal-error", refuse("jetstream-silent").text));
@@ -405,18 +498,50 @@ export class Consumer implements OutgoingLink, DeliverySink {
   async #settle(delivery: OutgoingDelivery, state: DeliveryState, settled: boolean): Promise<void> {
     const held = delivery.context as HeldMessage;
     let answer: StateInput | undefined;
+    this.#settling++;
     try {
       answer = await this.#apply(held, state);
     } catch (error) {
+      if (error instanceof QuotaError) return this.#refuseInFullStorage(delivery, state, error, { settled });
       answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
+    } finally {
+      this.#settling--;
     }
     if (answer !== undefined && !settled) delivery.settle(answer);
+  }
+
+  /**
+   * Leaves the delivery unsettled and locked for .NET's SDK, which can then settle it in another way. The other SDKs cannot: they wait for
+   * a settled answer, or take any answer for one. Their message is abandoned instead.
+   */
+  #refuseInFullStorage(
+    delivery: OutgoingDelivery,
+    { type }: DeliveryState,
+    { message }: QuotaError,
+    { settled }: { settled: boolean },
+  ): void {
+    const error = this.#recorded(errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, message), 403);
+    const peer = this.#connection.peer();
+    if (!settled && isDotNetSdk(peer)) {
+      delivery.update({ type: "rejected", error });
+      return;
+    }
+    this.#connection.finish((delivery.context as HeldMessage).settle());
+    // The SDK for Java takes an answer of its own outcome's type for a success, and prints any other in its exception.
+    const abandoned = {
+      type: "modified",
+      deliveryFailed: true,
+      messageAnnotations: fields({ [error.condition]: message }),
+    } as const;
+    delivery.settle(type === "rejected" && isJavaSdk(peer) ? abandoned : { type: "rejected", error });
   }
 
   #settleInTransaction(deliveries: readonly OutgoingDelivery[], state: TransactionalState, settled: boolean): void {
     const outcome = state.outcome ?? ACCEPTED;
     for (const delivery of deliveries) {
-      const held = delivery.context as HeldMessage;
+      const delivered = delivery.context as HeldMessage;
+      // This gateway may have adopted the lock anew.
+      const held = this.#queue.find(delivered.token) ?? delivered;
       if (!this.#queue.settlement.isLocked(held)) {
         this.#connection.failTransaction(state.txnId, LOCK_LOST_TEXT);
         // Not as a transactional state, which the SDK for Java takes for a success whatever its outcome.
@@ -449,7 +574,8 @@ export class Consumer implements OutgoingLink, DeliverySink {
     if (!isOutcome(state)) return undefined;
     const error = this.#refuses(state);
     if (error !== undefined) return { type: "rejected", error };
-    if (!(await this.#queue.settlement.settle(held, state))) return this.#lockLost;
+    const { settlement } = this.#queue;
+    if (!(await settlement.during(settlement.settle(held, state)))) return this.#lockLost;
     if (state.type === "accepted") {
       this.#connection.traffic.acknowledged++;
       this.#flow.acknowledged.add();

@@ -1,5 +1,5 @@
 // The node $management of an entity: its operations, by their names.
-import { CodecError, ErrorCondition } from "@amqp/codec10";
+import { CodecError, ErrorCondition, lookup, textOf } from "@amqp/codec10";
 import type { Log } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
 import type { NodeConnection } from "@amqp/protocols/shared";
@@ -22,6 +22,8 @@ import { addRule, enumerateRules, removeRule } from "../operations/rules.ts";
 import { cancelScheduledMessage, scheduleMessage } from "../operations/schedule.ts";
 import { getMessageSessions, getSessionState, renewSessionLock, setSessionState } from "../operations/sessions.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
+import type { Session } from "../queue/sessions.ts";
+import type { LockJobs } from "./jobs.ts";
 import type { Request, RequestNode } from "./requests.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
@@ -60,6 +62,7 @@ export interface ManagementOptions {
   readonly authorizations: Authorizations;
   readonly transactions: EntityTransactions;
   readonly connection: NodeConnection;
+  readonly jobs: LockJobs;
 }
 
 export function openManagement(options: ManagementOptions): RequestNode {
@@ -67,7 +70,9 @@ export function openManagement(options: ManagementOptions): RequestNode {
     path: `${options.path}/$management`,
     names: { status: "statusCode", description: "statusDescription", condition: "errorCondition" },
     answer: async (request) => {
-      const answer = await runOrFail(request, options);
+      const answering = runOrFail(request, options);
+      for (const { queue } of sessionsOf(request, options)) void queue.settlement.during(answering);
+      const answer = await answering;
       const { status: code, condition: name = "servicebus-error", description } = answer;
       if (code >= 400 && code !== 503)
         options.connection.recordError({
@@ -79,6 +84,14 @@ export function openManagement(options: ManagementOptions): RequestNode {
       return answer;
     },
   };
+}
+
+/** The client's sessions that a request keeps busy: the one that it names, or all. */
+function sessionsOf({ body }: Request, { node, connection }: ManagementOptions): readonly Session[] {
+  const held = node.sessions?.heldBy(connection) ?? [];
+  const isMap = typeof body === "object" && body !== null && "type" in body && body.type === "map";
+  const named = isMap ? textOf(lookup(body.value, "session-id"))?.toLowerCase() : undefined;
+  return named === undefined ? held : held.filter(({ id }) => id.toLowerCase() === named);
 }
 
 async function runOrFail(request: Request, options: ManagementOptions): Promise<Answer> {
@@ -106,7 +119,7 @@ async function runOrFail(request: Request, options: ManagementOptions): Promise<
 }
 
 async function run({ operation: name, body, transaction }: Request, options: ManagementOptions): Promise<Answer> {
-  const { path, node, store, records, authorizations, transactions, connection } = options;
+  const { path, node, store, records, authorizations, transactions, connection, jobs } = options;
   const operation = Object.hasOwn(OPERATIONS, name) ? OPERATIONS[name] : undefined;
   if (operation === undefined) {
     const known = Object.keys(OPERATIONS).join(", ");
@@ -169,16 +182,19 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     },
     holderOf: ({ subject }) =>
       node.sessions === undefined ? node.queue : held.find(({ queue }) => queue.subjects.includes(subject))?.queue,
+    locked: (held) => jobs.add(held),
     renew: async (token) => {
       const until = performance.now() + entity.queue.options.lockDuration;
       const held = await find(token, { action: "renew" });
       if (typeof held === "boolean") return held ? until : undefined;
+      jobs.add(held);
       return await held.queue.settlement.renew(held);
     },
     settle: async (token, outcome) => {
       // A commit needs its locks on this replica.
       const held = await find(token, transaction === undefined ? toAction(outcome) : { action: "hand-over" });
       if (typeof held === "boolean") return held;
+      jobs.add(held);
       if (transaction === undefined) return await held.queue.settlement.settle(held, outcome);
       const refused = transactions.refusalOf(transaction, held);
       if (refused !== undefined) throw new BadArgument(refused.description, refused.condition);

@@ -8,7 +8,7 @@ import { atMost, sleep, within } from "@amqp/util";
 import type { ClaimRoom, NewMessage } from "./batches.ts";
 import { QuotaError } from "./quota.ts";
 import type { Sizes } from "./sizes.ts";
-import { storageShareOf, WRITE_RULES, type WriteKind } from "./write-kinds.ts";
+import { growthOf, storageShareOf, WRITE_RULES, type WriteKind } from "./write-kinds.ts";
 
 /** An entity is measured again when this gateway has added that part of its limit, or after this time. */
 const REMEASURE_RATIO: number = 1 / 32;
@@ -92,10 +92,25 @@ export class WriteAdmission {
     return this.#space.read();
   }
 
-  /** Whether a write may skip {@link admit}, because nothing can refuse it and it follows no other write. */
-  isExempt(messages: readonly NewMessage[], kind: WriteKind): boolean {
+  /** Whether a write needs only {@link admitGrowth}, because no entity can refuse it and it follows no other write. */
+  isUnordered(messages: readonly NewMessage[], kind: WriteKind): boolean {
     if (WRITE_RULES[kind].isOrdered || messages.some(({ reroute }) => reroute)) return false;
     return storageShareOf(this.#root, kind, messages) === "reserve";
+  }
+
+  /** Admits the bytes that a write adds beyond those that it frees, without waiting for other writes. @throws StorageFullError */
+  async admitGrowth(bytes: number, reserveRatio: number): Promise<void> {
+    await this.#claim(() => this.#space.admitInReserve(bytes, reserveRatio), performance.now());
+  }
+
+  /** Repeats a claim until it succeeds, or a reading after the write's arrival refuses it. @throws StorageFullError */
+  async #claim(claim: () => "admitted" | "wait" | Shortage, arrivedAt: number): Promise<void> {
+    for (let admission = claim(); admission !== "admitted"; admission = claim()) {
+      // The client may have just made room, and does not retry this error.
+      if (admission !== "wait" && (this.#space.readAt > arrivedAt || this.#space.isClosed))
+        throw storageFull(admission, this.#space);
+      await this.#space.read();
+    }
   }
 
   /** Calls `store`, usually at once, or `refuse`. If `store` returns a promise, later writes wait for it. */
@@ -222,13 +237,7 @@ export class WriteAdmission {
     arrivedAt: number,
   ): Promise<readonly NewMessage[]> {
     const messages = await this.#fit(wanted, kind, arrivedAt);
-    for (;;) {
-      const admission = this.#claimStorage(messages, kind);
-      if (admission === "admitted") break;
-      // The client may have just made room, and does not retry this error.
-      if (admission !== "wait" && this.#space.readAt > arrivedAt) throw storageFull(admission, this.#space);
-      await this.#space.read();
-    }
+    await this.#claim(() => this.#claimStorage(messages, kind), arrivedAt);
     this.#count(this.#sharesOf(messages, kind));
     return messages;
   }
@@ -240,6 +249,9 @@ export class WriteAdmission {
     if (share === "half-reserve") return this.#space.admitOverflow(bytes);
     if (share === "limit")
       return this.#lacksRoomWhenDue(messages, bytes) ? "full-when-due" : this.#space.admit(bytes, false);
+    const { growthRatio } = WRITE_RULES[kind];
+    const growth = growthRatio === undefined ? 0 : growthOf(messages);
+    if (growthRatio !== undefined && growth > 0) return this.#space.admitInReserve(growth, growthRatio);
     this.#space.admit(bytes, true);
     return "admitted";
   }

@@ -8,6 +8,7 @@ import type { Gateways, Log } from "@amqp/core/ports";
 import { DEPARTURE_RETENTION_MS, FAILOVER_TIMEOUT_MS } from "@amqp/core/ports";
 import { atMost } from "@amqp/util";
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
+import { QuotaError } from "./quota.ts";
 
 /** The operations of Azure Service Bus's REST interface on a locked message. */
 export type LockAction = "complete" | "unlock" | "renew";
@@ -86,6 +87,8 @@ interface Answer extends Sender {
   readonly accessedAt?: number | undefined;
   /** Whether it carried out a {@link LockRequest}. */
   readonly settled?: boolean | "failed" | undefined;
+  /** Beside `failed`: the storage had no room for the outcome, for this reason. */
+  readonly quotaRefusal?: string | undefined;
   /** The answer to a {@link HoldersQuery}. */
   readonly held?: readonly number[] | undefined;
 }
@@ -191,8 +194,9 @@ export class Announcements {
     return [...this.#gateways.others, ...this.#gateways.absent(graceMs)].filter((lease) => !this.#excused.has(lease));
   }
 
-  /** Tells the others to await this gateway's answers. */
+  /** Tells the others to await this gateway's answers. After a reconnect their earlier silence proves nothing, because they may not have heard. */
   greet(): void {
+    this.#silent.clear();
     this.#greetedAt = performance.now();
     this.#say({ from: this.#id, says: "here", lostMsAgo: this.#lostMsAgo }, `${this.#inbox}.${GREETING}`);
   }
@@ -227,11 +231,12 @@ export class Announcements {
     return isComplete ? false : undefined;
   }
 
-  /** Whether another replica held the lock and carried out the request; undefined if that is unknown. */
+  /** Whether another replica held the lock and carried out the request; undefined if that is unknown. @throws QuotaError */
   async relay(lock: LockRequest): Promise<boolean | undefined> {
     const request = lock.action === "settle" || lock.action === "hand-over" ? { extendedLock: lock } : { lock };
     const { answers, isComplete } = await this.#ask({ from: this.#id, says: "lock", ...request }, { graceMs: 0 });
     if (answers.some(({ settled }) => settled === true)) return true;
+    for (const { quotaRefusal } of answers) if (quotaRefusal !== undefined) throw new QuotaError(`${quotaRefusal}`);
     return !isComplete || answers.some(({ settled }) => settled === "failed") ? undefined : false;
   }
 
@@ -261,9 +266,11 @@ export class Announcements {
   async #ask(question: Announcement, { graceMs, timeoutMs = REPLY_TIMEOUT_MS }: QuestionTerms): Promise<Answers> {
     for (let leftMs = timeoutMs; ; leftMs -= REPLY_TIMEOUT_MS) {
       const asked = this.#expected(Math.max(graceMs, RETURN_GRACE_MS));
+      const greetedAt = this.#greetedAt;
       const answers = await this.#collect(question, Math.min(leftMs, REPLY_TIMEOUT_MS));
       // A silent gateway may have lost its lease meanwhile, or have taken a new one.
-      const isComplete = [asked, this.#expected(graceMs)].some((all) => this.#missing(all, answers).length === 0);
+      const sufficient = greetedAt === this.#greetedAt ? [asked, this.#expected(graceMs)] : [asked];
+      const isComplete = sufficient.some((all) => this.#missing(all, answers).length === 0);
       if (isComplete || leftMs <= REPLY_TIMEOUT_MS || this.#isClosed) return { answers, isComplete };
     }
   }
@@ -272,6 +279,7 @@ export class Announcements {
     const number = `${++this.#latest}`;
     const answers: Answer[] = [];
     const { others } = this.#gateways;
+    const greetedAt = this.#greetedAt;
     const awaited = this.#expected(RETURN_GRACE_MS).filter((id) => others.includes(id) || !this.#silent.has(id));
     this.#say(question, `${this.#inbox}.${number}`);
     if (awaited.length === 0) return answers;
@@ -286,6 +294,7 @@ export class Announcements {
     await atMost(timeoutMs, answered);
     clearTimeout(probe);
     this.#waiting.delete(number);
+    if (greetedAt !== this.#greetedAt) return answers;
     for (const lease of this.#missing(awaited, answers)) this.#remember(this.#silent, lease);
     return answers;
   }
@@ -360,20 +369,21 @@ export class Announcements {
     // Answer in time even if JetStream is slow.
     const settling = lock && this.#follower.settle?.(lock);
     let settled: Answer["settled"] = settling && "failed";
+    let quotaRefusal: string | undefined;
     if (settling !== undefined) {
       const note = (isDone: boolean): void => {
         settled = isDone;
       };
-      await atMost(
-        REPLY_TIMEOUT_MS / 2,
-        settling.then(note, () => undefined),
-      );
+      const noteFailure = (error: unknown): void => {
+        if (error instanceof QuotaError) quotaRefusal = error.message;
+      };
+      await atMost(REPLY_TIMEOUT_MS / 2, settling.then(note, noteFailure));
     }
     const held = holders && (await this.#follower.held?.(holders));
     if (this.#connection.isClosed()) return;
     const answer: Answer = { from: this.#id, settled, held, isKept, accessedAt, ...(idle !== undefined && { idle }) };
     const lostMsAgo = says === "here" || says === "holders" ? this.#lostMsAgo : undefined;
-    message.respond(JSON.stringify({ ...answer, lostMsAgo, leases: this.#gateways.own }));
+    message.respond(JSON.stringify({ ...answer, quotaRefusal, lostMsAgo, leases: this.#gateways.own }));
   }
 
   #answered(message: Msg): void {

@@ -23,6 +23,8 @@ export interface NewMessage {
   readonly subject: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly payload: Uint8Array;
+  /** The stored bytes that leave the stream because of this message: its earlier version, or the message that it settles. */
+  readonly freedBytes?: number;
   /** See marks.ts. */
   readonly marks?: readonly NewMessage[];
   /** Of a mark for duplicate detection: the message whose id it records. */

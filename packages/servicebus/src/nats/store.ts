@@ -61,7 +61,7 @@ import { Pings } from "./pings.ts";
 import { QuotaError, requireRoom } from "./quota.ts";
 import { Replication } from "./replication.ts";
 import { Sizes } from "./sizes.ts";
-import { isMessageSubject, storageShareOf, WRITE_RULES } from "./write-kinds.ts";
+import { footprintOf, growthOf, isMessageSubject, storageShareOf, WRITE_RULES } from "./write-kinds.ts";
 
 /** A message that ends without a receiver. */
 export type EntityDiscard = Omit<Discard, "kind" | "name" | "message"> & { readonly message?: Message | undefined };
@@ -130,6 +130,8 @@ export class Store {
   readonly #browses: Limiter = new Limiter(MAX_CONCURRENT_BROWSES);
   /** Of admitted writes in the batches. */
   readonly #pendingBytes: Count = new Count("Service Bus window bytes");
+  /** The bytes that unordered writes in the batches add. No send waits for them. */
+  readonly #growingBytes: Count = new Count("Service Bus window bytes");
   /** At the last {@link state}, which each sweep for expired messages reads. */
   streamBytes: number = 0;
   firstSequence: number = 0;
@@ -185,7 +187,7 @@ export class Store {
       log,
     });
     this.#writer = writer;
-    stream.space.writers.add({ pendingBytes: () => this.#pendingBytes.value });
+    stream.space.writers.add({ pendingBytes: () => this.#pendingBytes.value + this.#growingBytes.value });
     this.admission = new WriteAdmission(
       stream.space,
       this.#sizes,
@@ -367,32 +369,43 @@ export class Store {
       return await this.#admitAndAppend(messages, terms);
     } catch (error) {
       if (!(error instanceof QuotaError)) throw error;
-      const mayUseReserve = terms.kind === "move" || (terms.kind === "state" && !(await this.#growsState(messages)));
-      if (!mayUseReserve) throw error;
-      return await this.#admitAndAppend(withoutForwarding(messages), { ...terms, kind: "move" });
+      const kind = terms.kind === "state" ? "move" : terms.kind;
+      const reduced = terms.kind === "state" ? await this.#replacingStates(messages) : messages;
+      if (reduced === undefined || (kind !== "move" && kind !== "failure")) throw error;
+      return await this.#admitAndAppend(withoutForwarding(reduced), { ...terms, kind });
     }
   }
 
-  /** Whether a session's state among the messages is larger than the one that it replaces. */
-  async #growsState(messages: readonly NewMessage[]): Promise<boolean> {
-    for (const { subject, payload } of messages) {
-      if (!STATE_SUBJECT.test(subject.slice(this.root.length))) continue;
+  /** Returns the messages with the bytes that their session states free. Undefined if a state is larger than the one that it replaces. */
+  async #replacingStates(messages: readonly NewMessage[]): Promise<readonly NewMessage[] | undefined> {
+    const isState = ({ subject }: NewMessage): boolean => STATE_SUBJECT.test(subject.slice(this.root.length));
+    for (const { subject, payload } of messages.filter(isState)) {
       const stored = await this.get({ last_by_subj: subject });
-      if (payload.length > (stored?.payload.length ?? 0)) return true;
+      if (payload.length > (stored?.payload.length ?? 0)) return undefined;
     }
-    return false;
+    return messages.map((each) => (isState(each) ? { ...each, freedBytes: footprintOf(each) } : each));
   }
 
   async #admitAndAppend(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const { restarts } = this;
-    const store = async (admitted: readonly NewMessage[]): Promise<number | undefined> => {
-      if (admitted.length === 0) return 0;
+    const requireSameRun = (): void => {
       if (!WRITE_RULES[terms.kind].waitsForNats && restarts !== this.restarts)
         throw new JetStreamError("NATS was restarted", { code: Code.noResponders, timeout: false });
+    };
+    const store = async (admitted: readonly NewMessage[]): Promise<number | undefined> => {
+      if (admitted.length === 0) return 0;
+      requireSameRun();
       return await this.#appendAdmitted(admitted, terms);
     };
-    if (this.admission.isExempt(messages, terms.kind) && !this.journal.isNeededFor(messages))
-      return await this.#append(messages, terms);
+    if (this.admission.isUnordered(messages, terms.kind) && !this.journal.isNeededFor(messages)) {
+      const { growthRatio } = WRITE_RULES[terms.kind];
+      const growth = growthOf(messages);
+      if (growthRatio === undefined || growth === 0) return await this.#append(messages, terms);
+      await this.admission.admitGrowth(growth, growthRatio);
+      requireSameRun();
+      this.#growingBytes.add(growth);
+      return await this.#append(messages, terms).finally(() => this.#growingBytes.add(-growth));
+    }
     return await new Promise((resolve, reject) => {
       const start = (admitted: readonly NewMessage[]): Promise<unknown> | undefined => {
         const storing = store(admitted);

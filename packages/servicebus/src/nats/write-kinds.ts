@@ -1,18 +1,22 @@
 // The kinds of write to the Service Bus stream. Every write names one, which decides how much of the storage it may use,
 // whether it keeps its order, and whether it waits for NATS. admission.ts applies the first two, and batches.ts the third.
 
+import { RECORD_BYTES } from "@amqp/jetstream/internal";
+
 /**
  * The storage that a write may use. `limit`: up to the reserve. `half-reserve`: also the first half of the reserve.
- * `reserve`: all of it, so the write must be small, or free as much as it adds.
+ * `reserve`: all of it, so its last quarter is left for receiving, completing, deleting and starting.
  */
 export type StorageShare = "limit" | "half-reserve" | "reserve";
 
-export type WriteKind = "send" | "commit" | "state" | "forward" | "move" | "record" | "upkeep";
+export type WriteKind = "send" | "commit" | "state" | "forward" | "move" | "failure" | "record" | "upkeep";
 
 interface WriteRules {
   readonly share: StorageShare;
   /** Replaces `share` if a stored message becomes several copies. */
   readonly fanOutShare?: StorageShare;
+  /** The part of the reserve up to which it may add more bytes than it frees. Absent: the write is small, and expires or is replaced. */
+  readonly growthRatio?: number;
   /** Its messages are new, and are refused at their entity's MaxSizeInMegabytes. */
   readonly isNew?: true;
   /** It is stored after the earlier writes of ordered kinds. */
@@ -29,14 +33,42 @@ export const WRITE_RULES: Readonly<Record<WriteKind, WriteRules>> = {
   /** Session states, with the settlements of their transaction. If no state grows, full storage takes them as a `move`. */
   state: { share: "limit" },
   /** The copies of a due or forwarded message. Nobody can receive it where it is, so it must be able to leave full storage. */
-  forward: { share: "reserve", fanOutShare: "half-reserve", isOrdered: true },
-  /** A settlement or an operator's move. In full storage, a dead letter stays in its queue instead of fanning out. */
-  move: { share: "reserve", fanOutShare: "limit" },
-  /** A lease, or a record that is written under a lock. */
+  forward: { share: "reserve", fanOutShare: "half-reserve", growthRatio: 3 / 4, isOrdered: true },
+  /**
+   * A settlement with a client's description or properties, an expiry, or an operator's move. In full storage, a dead letter stays in
+   * its queue instead of fanning out.
+   */
+  move: { share: "reserve", fanOutShare: "limit", growthRatio: 1 / 2 },
+  /** Any other settlement, an expired lock, or the delivery limit. */
+  failure: { share: "reserve", fanOutShare: "limit", growthRatio: 3 / 4 },
+  /** A lease, or a record that leaves with its message at once. */
   record: { share: "reserve" },
   /** Any other record, such as an entity's definition. */
   upkeep: { share: "reserve", waitsForNats: true },
 };
+
+/** An upper bound for the headers that JetStream stores with a record or copy: its condition, its time to live and its batch. */
+const HEADER_BYTES = 200;
+
+/** The fields of a `NewMessage` that decide its size. */
+interface Sized {
+  readonly subject: string;
+  readonly payload: Uint8Array;
+  readonly freedBytes?: number;
+}
+
+/** The storage that a record or copy takes. */
+export function footprintOf({ subject, payload }: Sized): number {
+  return RECORD_BYTES + HEADER_BYTES + subject.length + payload.length;
+}
+
+/** The bytes that a write adds beyond those that it frees. */
+export function growthOf(messages: readonly Sized[]): number {
+  return Math.max(
+    0,
+    messages.reduce((sum, each) => sum + footprintOf(each) - (each.freedBytes ?? 0), 0),
+  );
+}
 
 type Subjects = readonly { readonly subject: string }[];
 

@@ -3,6 +3,7 @@
 import { typed, type Value } from "@amqp/codec10";
 import { MessageState } from "../annotations.ts";
 import { readMessage, toDelivered } from "../message.ts";
+import { QuotaError } from "../nats/quota.ts";
 import { HeldMessage } from "../queue/held-message.ts";
 import { newToken, uuidOf } from "../queue/locks.ts";
 import type { Answer } from "./operation.ts";
@@ -41,6 +42,7 @@ export const receiveBySequenceNumber: Operation = {
       release();
       throw error;
     }
+    for (const { held } of received) entity.locked(held);
     const messages = (isLocked ? received : await deleteAll(received)).map(
       ({ octets, token }): Value =>
         typed("map", [["message", octets], ...(isLocked ? [["lock-token", typed("uuid", token)] as const] : [])]),
@@ -100,10 +102,14 @@ async function lock(
     return stored === undefined ? notDeferred(sequence) : LOST;
   }
   const message = readMessage(stored.payload);
-  const deliveryCount = queue.deliveriesOf(message, record);
+  const deliveryCount = queue.deliveriesOf(sequence, message, record);
   const held = new HeldMessage(holder, sequence, deliveryCount, undefined, since, lockToken);
   if (queue.deadLetters !== undefined && store.clock.now() >= queue.expiryOf(message, stored.time)) {
-    await holder.settlement.expire(held, record);
+    await holder.settlement.expire(held, record).catch(async (error: unknown) => {
+      // In full storage the message waits for a later request.
+      if (!(error instanceof QuotaError)) throw error;
+      await queue.leases.end(sequence);
+    });
     return notDeferred(sequence);
   }
   holder.hold(held, since);

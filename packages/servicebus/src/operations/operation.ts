@@ -6,6 +6,7 @@ import type { Right } from "../descriptions/authorization-rules.ts";
 import type { EntityOptions } from "../descriptions/description.ts";
 import type { SubscriptionRules } from "../entities/subscription-rules.ts";
 import type { Store } from "../nats/store.ts";
+import type { HeldMessage } from "../queue/held-message.ts";
 import type { Queue } from "../queue/queue.ts";
 import type { Session, Sessions } from "../queue/sessions.ts";
 import type { Target } from "../queue/target.ts";
@@ -50,6 +51,8 @@ export interface Entity {
    * hold that session.
    */
   readonly holderOf: (message: StoredMessage) => Queue | undefined;
+  /** Records a lock that the client gets with the answer. */
+  locked(held: HeldMessage): void;
   /** Resolves to the new expiry of a message's lock; undefined if the lock was lost. */
   renew(token: Uint8Array): Promise<number | undefined>;
   /** Applies a client's outcome, or adds it to the request's transaction. False if the lock was lost. */
@@ -125,8 +128,8 @@ export class Arguments {
   }
 
   /** Sequence numbers. */
-  numbers(name: string): readonly number[] {
-    return this.#list(name).map((value) => toNumber(value, name, 1));
+  numbers(name: string, least: number = 1): readonly number[] {
+    return this.#list(name).map((value) => toNumber(value, name, least));
   }
 
   /** Lock tokens, as the octets of delivery-tags. */

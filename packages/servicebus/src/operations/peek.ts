@@ -66,7 +66,7 @@ export async function show(
       ? MessageState.DEFERRED
       : MessageState.ACTIVE;
   const message = readMessage(payload);
-  const deliveryCount = queue?.deliveriesOf(message, record) ?? 0;
+  const deliveryCount = queue?.deliveriesOf(sequence, message, record) ?? 0;
   const facts = {
     sequence,
     time,

@@ -9,6 +9,9 @@ import { accept, storeSent } from "../sending.ts";
 import type { Answer } from "./operation.ts";
 import { BadArgument, notFound, OK, type Operation } from "./operation.ts";
 
+/** The number of a schedule that duplicate detection has dropped. Cancelling it does nothing. */
+const DUPLICATE_SEQUENCE = 0;
+
 export const scheduleMessage: Operation = {
   right: "Send",
   moves: "Send",
@@ -43,7 +46,7 @@ export const scheduleMessage: Operation = {
   },
 };
 
-/** Stores all messages or none, and resolves to their sequences. A duplicate gets 0, because nothing can be cancelled. */
+/** Stores all messages or none, and resolves to their sequences. A duplicate gets {@link DUPLICATE_SEQUENCE}. */
 async function storeNumbered(
   store: Store,
   messages: readonly NewMessage[],
@@ -56,7 +59,8 @@ async function storeNumbered(
   await storeSent(store, numbered, signal);
   return await Promise.all(
     messages.map(
-      async ({ subject }) => known.get(subject) ?? (await store.get({ last_by_subj: subject }))?.sequence ?? 0,
+      async ({ subject }) =>
+        known.get(subject) ?? (await store.get({ last_by_subj: subject }))?.sequence ?? DUPLICATE_SEQUENCE,
     ),
   );
 }
@@ -67,7 +71,8 @@ export const cancelScheduledMessage: Operation = {
     if (target === undefined) throw new BadArgument(NO_TARGET);
     const messages: StoredMessage[] = [];
     // All or none.
-    for (const sequence of new Set(body.numbers("sequence-numbers"))) {
+    for (const sequence of new Set(body.numbers("sequence-numbers", DUPLICATE_SEQUENCE))) {
+      if (sequence === DUPLICATE_SEQUENCE) continue;
       const message = await findScheduled(store, target, sequence);
       if (message === undefined) return notScheduled(sequence);
       messages.push(message);

@@ -1,5 +1,5 @@
 // The reason for dead-lettering a message, which clients read from its application properties.
-import { type Composite, type Entries, fields, lookup, type Message, textOf } from "@amqp/codec10";
+import { type Composite, type Entries, fields, lookup, type Message, type Outcome, textOf } from "@amqp/codec10";
 import { isSessionId, SESSION_ID_TOO_LONG } from "../message.ts";
 
 /** A reason and a description of this length fit even into a message of the maximum size. */
@@ -22,6 +22,14 @@ export function reasonOf({ error }: Composite<"rejected">): DeadLetterReason {
     description: textOf(lookup(info, DESCRIPTION)) ?? error?.description,
     changed: (info ?? []).filter(([name]) => ![REASON, DESCRIPTION].includes(textOf(name) ?? "")),
   };
+}
+
+/** Whether an outcome carries a client's reason, description or properties, which take storage. */
+export function hasDetails(outcome: Outcome): boolean {
+  if (outcome.type === "modified") return (outcome.messageAnnotations?.length ?? 0) > 0;
+  if (outcome.type !== "rejected") return false;
+  const { reason, description, changed = [] } = reasonOf(outcome);
+  return Boolean(reason) || Boolean(description) || changed.length > 0;
 }
 
 /** Why an entity with sessions cannot take the message; undefined if it can. */

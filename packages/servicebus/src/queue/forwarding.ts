@@ -202,7 +202,7 @@ export class Forwarding {
     const stored = await this.#store.get({ seq: sequence });
     if (stored === undefined || !this.#canLeave(readMessage(stored.payload))) return true;
     if (record?.state !== "moved") {
-      const moved = this.#queue.records.toMoved(sequence, record);
+      const moved = this.#queue.records.toMoved(sequence, record, { stored, lingers: true });
       const headers = { ...moved.headers, "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
       const message = readMessage(stored.payload);
       const changed = withProperties(message, record?.changed ?? []);

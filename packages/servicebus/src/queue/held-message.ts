@@ -3,6 +3,7 @@ import type { Outcome } from "@amqp/codec10";
 import type { ReturnCause } from "@amqp/core/ports";
 import type { QueueOptions } from "../descriptions/description.ts";
 import type { NewMessage } from "../nats/batches.ts";
+import type { WriteKind } from "../nats/write-kinds.ts";
 import { type Lock, newToken } from "./locks.ts";
 
 /** A settlement in two phases, so that a transaction can store the first phase of several in one batch. */
@@ -17,6 +18,8 @@ export interface Step {
 export interface Settler {
   complete(held: HeldMessage): Promise<boolean>;
   release(held: HeldMessage): boolean;
+  isLocked(held: HeldMessage): boolean;
+  holderOf(sequence: number): HeldMessage | undefined;
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean>;
   abandon(held: HeldMessage, cause?: ReturnCause): Promise<void>;
   handOver(held: HeldMessage): boolean;
@@ -24,7 +27,8 @@ export interface Settler {
   exclusiveUntil(held: HeldMessage): number;
   suspend(held: HeldMessage): boolean;
   resume(held: HeldMessage): void;
-  prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined>;
+  prepare(held: HeldMessage, outcome: Outcome, intentKind: WriteKind): Promise<Step | undefined>;
+  during<T>(settling: Promise<T>): Promise<T>;
   finish(held: HeldMessage, step: Step): Promise<void>;
 }
 
@@ -58,6 +62,8 @@ export class HeldMessage implements Lock {
   leaseVersion: number | undefined;
   /** The latest removal notice after which the message was still stored. */
   checkedRemoval: number = 0;
+  /** Its client has continued the lock through another gateway. */
+  hasMoved: boolean = false;
   /** Its partition key, if the entity is partitioned. */
   partition: string | undefined;
   /** For monitoring: the address of the receiver, and when it got the message, by the monotonic clock. */
@@ -81,7 +87,13 @@ export class HeldMessage implements Lock {
     this.until = since + queue.options.lockDuration;
   }
 
-  /** Called on the rollback of a transaction in which the client settled the message. */
+  /** Whether a stop waits for the message: it is locked or being settled, for a client of this gateway. */
+  get isJob(): boolean {
+    const { settlement } = this.queue;
+    return !this.hasMoved && (settlement.isLocked(this) || settlement.holderOf(this.sequence) === this);
+  }
+
+  /** Abandons a message whose settlement has not taken effect, as on the rollback of its transaction. */
   settle(): Promise<void> {
     return this.queue.settlement.abandon(this, "abandoned");
   }

@@ -8,7 +8,7 @@ import type { Log, Receiver } from "@amqp/core/ports";
 import { LOOP_RETURNS } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { toNatsTime } from "@amqp/jetstream/util";
-import { KeyedMutex } from "@amqp/util";
+import { atMost, KeyedMutex } from "@amqp/util";
 import { MessageState } from "../annotations.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
 import { MAX_EXPIRY_MS, partitionKeyOf, readMessage, timeToLive, toDelivered, wasScheduled } from "../message.ts";
@@ -298,15 +298,17 @@ export class Queue implements Target {
 
   /**
    * Ends a session and frees its unsettled messages. `isCounted` raises their delivery counts; it is false when the client
-   * closed the session itself, which is no processing failure.
+   * closed the session itself, which is no processing failure. Waits for the settlements in progress, which the next holder would repeat.
    */
   async end({ isCounted }: { readonly isCounted: boolean }): Promise<void> {
     this.reader?.close();
     const left = this.#locks.close();
     const cause = performance.now() + TIMER_SLACK_MS >= this.lockedUntil ? "session_lock_expired" : "closed";
-    await Promise.allSettled(
-      left.map((held) => (isCounted ? this.settlement.fail(held, cause) : this.leases.end(held.sequence))),
-    );
+    await Promise.allSettled([
+      atMost(Math.max(0, this.lockedUntil - performance.now()), this.settlement.ended()),
+      ...left.map((held) => (isCounted ? this.settlement.fail(held, cause) : this.leases.end(held.sequence))),
+    ]);
+    this.#holders.clear();
   }
 
   /** Whether a message is locked or being settled here. */
@@ -461,7 +463,7 @@ export class Queue implements Target {
     const { sequence, time, ackSubject } = pulled;
     const { maxDeliveryCount, timeToLive: longest } = this.options;
     const message = readMessage(pulled.body);
-    const deliveryCount = this.deliveriesOf(message, record);
+    const deliveryCount = this.deliveriesOf(sequence, message, record);
     const isExpired = this.#store.clock.now() >= this.expiryOf(message, time);
     const held = new HeldMessage(
       this,
@@ -539,8 +541,9 @@ export class Queue implements Target {
    * The number of deliveries that a client did not process. JetStream's own count is not used, because many of its
    * deliveries reach no client. A dead letter carries its count in its header.
    */
-  deliveriesOf({ header }: Message, record: MessageRecord | undefined): number {
-    return record?.deliveries ?? (this.deadLetters === undefined ? (header?.deliveryCount ?? 0) : 0);
+  deliveriesOf(sequence: number, message: Message, record: MessageRecord | undefined): number {
+    const stored = record?.deliveries ?? (this.deadLetters === undefined ? (message.header?.deliveryCount ?? 0) : 0);
+    return Math.max(stored, this.records.unstoredCountOf(sequence));
   }
 
   /** Finds a held message by its lock token. */
@@ -575,7 +578,7 @@ export class Queue implements Target {
     // Once its lock has ended, a sweep may be removing an expired message.
     if (isExpired && !isHandedOver && !(await this.mayBeHeld([sequence])).has(sequence)) return undefined;
     const since = performance.now();
-    const held = new HeldMessage(this, sequence, this.deliveriesOf(message, record), undefined, since, token);
+    const held = new HeldMessage(this, sequence, this.deliveriesOf(sequence, message, record), undefined, since, token);
     held.recordVersion = record?.version ?? 0;
     let isAdopted = false;
     try {

@@ -7,9 +7,11 @@
 
 import { decodeValue, type Entries, encodeValue, typed } from "@amqp/codec10";
 import { isUnanswered } from "@amqp/core/ports";
+import type { StoredMessage } from "@amqp/jetstream";
 import { sleep } from "@amqp/util";
 import { type NewMessage, replacing, type Terms } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
+import { footprintOf, type WriteKind } from "../nats/write-kinds.ts";
 
 export interface MessageRecord {
   /** `moved`: the message was completed or copied elsewhere, and must be deleted. `active`: deliverable. */
@@ -25,6 +27,8 @@ export interface MessageRecord {
   readonly isIntent?: boolean;
   /** The record's own stream sequence, for conditional updates. */
   readonly version?: number;
+  /** The storage that the record takes. */
+  readonly bytes?: number;
 }
 
 /** The record of an operator's move outlives its message, so that a concurrent move that has already read the message cannot copy it again. */
@@ -33,12 +37,16 @@ const STATES = ["active", "deferred", "moved"] as const;
 const FENCE_RETRY_DELAY_MS = 20;
 const BROWSED_RECORDS = 2_000;
 const MAX_LISTED_RECORDS = 500;
+/** Bounds the memory of one queue. A forgotten message is delivered more often. */
+const MAX_UNSTORED_COUNTS = 100_000;
 
 export class Records {
   readonly #store: Store;
   readonly #subject: string;
   /** The sequences known to have a record. Needed because a recreated consumer reports them as first deliveries. */
   readonly #known: Set<number> = new Set<number>();
+  /** The delivery counts for which full storage had no room, by sequence. */
+  readonly #unstoredCounts: Map<number, number> = new Map();
   #isOutdated: boolean = false;
 
   constructor(store: Store, subject: string) {
@@ -111,7 +119,7 @@ export class Records {
       return undefined;
     }
     this.#known.add(sequence);
-    return { ...decode(stored.payload), version: stored.sequence, time: stored.time };
+    return { ...decode(stored.payload), version: stored.sequence, time: stored.time, bytes: footprintOf(stored) };
   }
 
   /** Like {@link read}, but without a request for a message that has no known record. */
@@ -139,12 +147,29 @@ export class Records {
     sequence: number,
     deliveries: number,
     before: MessageRecord | undefined,
-    terms: Pick<Terms, "before">,
+    { kind = "record", ...terms }: Pick<Terms, "before"> & { readonly kind?: WriteKind },
   ): Promise<MessageRecord | undefined> {
     return this.#write(sequence, { state: "active", changed: [], deliveries, ...before, isIntent: true }, before, {
       ...terms,
-      kind: "record",
+      kind,
     });
+  }
+
+  /** Remembers a delivery count that full storage has refused, so that a poison message still reaches its limit on this gateway. */
+  countUnstored(sequence: number, deliveries: number): void {
+    this.#unstoredCounts.set(sequence, deliveries);
+    const [oldest = 0] = this.#unstoredCounts.keys();
+    if (this.#unstoredCounts.size > MAX_UNSTORED_COUNTS) this.#unstoredCounts.delete(oldest);
+  }
+
+  /** See {@link countUnstored}; 0 if there is none. */
+  unstoredCountOf(sequence: number): number {
+    return this.#unstoredCounts.get(sequence) ?? 0;
+  }
+
+  /** For a deleted message. */
+  forgetCount(sequence: number): void {
+    this.#unstoredCounts.delete(sequence);
   }
 
   /** Counts a failed delivery of an earlier holder. Resolves to the current record. */
@@ -160,7 +185,7 @@ export class Records {
       attempts,
     } as const;
     // A full store must still deliver.
-    const written = await this.#write(sequence, record, before, { kind: "record" }).catch(() => undefined);
+    const written = await this.#write(sequence, record, before, { kind: "failure" }).catch(() => undefined);
     return written ?? (await this.readAndFence(sequence));
   }
 
@@ -170,8 +195,9 @@ export class Records {
     before: MessageRecord | undefined,
     terms: Terms,
   ): Promise<MessageRecord | undefined> {
-    const version = await this.#store.append([this.toMessage(sequence, record, before)], terms);
-    return version === undefined ? undefined : { ...record, version };
+    const message = this.toMessage(sequence, record, before);
+    const version = await this.#store.append([message], terms);
+    return version === undefined ? undefined : { ...record, version, bytes: footprintOf(message) };
   }
 
   /** Encodes a record for a batch, which is stored only if `before` is still the current record. */
@@ -183,12 +209,21 @@ export class Records {
     this.#known.add(sequence);
     const payload = encodeValue([STATES.indexOf(state), typed("map", changed), deliveries, isIntent, attempts]);
     const headers = replacing(before?.version ?? 0);
-    return { subject: `${this.#subject}.${sequence}`, headers, payload };
+    return { subject: `${this.#subject}.${sequence}`, headers, payload, freedBytes: before?.bytes ?? 0 };
   }
 
-  /** The record that a message has left this queue. Of concurrent writers only one succeeds. */
-  toMoved(sequence: number, before: MessageRecord | undefined): NewMessage {
-    return this.toMessage(sequence, { state: "moved", changed: [] }, before);
+  /**
+   * The record that a message has left this queue. Of concurrent writers only one succeeds. The write frees the `stored` message, and
+   * this record too, unless that `lingers` until it expires.
+   */
+  toMoved(
+    sequence: number,
+    before: MessageRecord | undefined,
+    { stored, lingers = false }: { readonly stored?: StoredMessage; readonly lingers?: boolean } = {},
+  ): NewMessage {
+    const moved = this.toMessage(sequence, { state: "moved", changed: [] }, before);
+    const freedBytes = (before?.bytes ?? 0) + (stored === undefined ? 0 : footprintOf(stored));
+    return { ...moved, freedBytes: freedBytes + (lingers ? 0 : footprintOf(moved)) };
   }
 
   /** For a deleted message whose record expires by itself. */

@@ -110,6 +110,11 @@ export class SessionReader {
     this.requeue(sequence);
   }
 
+  /** Requeues a message after a delay, and delivers later ones meanwhile. */
+  requeueAfter(sequence: number, delayMs: number): void {
+    this.#lifetime.after(delayMs, () => this.requeue(sequence));
+  }
+
   /** Holds later messages back during a settlement that may requeue this one. */
   awaitReturn(sequence: number, settling: Promise<unknown>): void {
     const forget = (): boolean => this.#returning.delete(sequence);

@@ -141,7 +141,7 @@ export class Sessions implements Target {
       fence: (write) => this.#leases.fence(token, write),
       end: async (cause) => {
         try {
-          const staysLocked = cause === "stopped" && queue.hasUnsettled;
+          const staysLocked = cause === "interrupted" || (cause === "stopped" && queue.hasUnsettled);
           await queue.end({ isCounted: cause === "lost" });
           if (staysLocked) return;
           await Promise.all(tokens.map((each) => this.#leases.end(each)));
@@ -156,7 +156,8 @@ export class Sessions implements Target {
     });
     this.#held.set(token, session);
     try {
-      await queue.open();
+      // The accept counts as a request, because a client may read the state before its first job.
+      await queue.settlement.during(queue.open());
       if (performance.now() < until) return session;
       // The lock has already expired, because this process or NATS was paused.
       await session.end();
@@ -291,9 +292,9 @@ export class Sessions implements Target {
 
 /**
  * Why a session ends. `lost` raises the delivery counts of its unsettled messages. `stopped` leaves a session with such messages locked,
- * as after a crash, because its client may still be working on them.
+ * as after a crash, because its client may still be working on them. `interrupted` always does, for a job on a deleted message.
  */
-export type SessionEnd = "closed" | "lost" | "stopped";
+export type SessionEnd = "closed" | "lost" | "stopped" | "interrupted";
 
 interface SessionOwner extends Pick<QueueContext, "log"> {
   renew(): Promise<boolean>;

@@ -9,9 +9,11 @@ import { atMost, Limiter, OBJECT_COST, Slices, sleep, within } from "@amqp/util"
 import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import { unconfirmedRenewal } from "../nats/holders.ts";
+import { QuotaError } from "../nats/quota.ts";
 import { latestRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
-import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
+import type { WriteKind } from "../nats/write-kinds.ts";
+import { type DeadLetterReason, hasDetails, reasonOf, shortened } from "./dead-letter-reason.ts";
 import type { HeldMessage, Settler, Step } from "./held-message.ts";
 import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
 import { isSettledSince, type LockLeases } from "./lock-leases.ts";
@@ -34,6 +36,8 @@ const CLUSTER_REMOVAL_CHECK_TIMEOUT_MS = 500;
 const REMOVAL_CHECK_TIMEOUT_MS = 5_000;
 const RENEW_RETRY_DELAY_MS = 100;
 const REMOVAL_RETRY_DELAY_MS = 1_000;
+/** Each retry takes the turn of a message that a client could receive. */
+const FULL_STORAGE_RETRY_DELAY_MS = 10_000;
 /** One disposition can name tens of thousands of messages. Their writes would block the gateway, and queue up before all others. */
 const MAX_CONCURRENT_OUTCOMES = 512;
 
@@ -44,6 +48,11 @@ export const FAILED: Outcome = {
   undeliverableHere: false,
   messageAnnotations: [],
 };
+
+/** The kind of write that stores an outcome. */
+export function writeKindOf(outcome: Outcome): WriteKind {
+  return hasDetails(outcome) ? "move" : "failure";
+}
 
 /** The members of `Queue` that settlement uses. */
 interface SettledQueue {
@@ -81,6 +90,9 @@ export class Settlement implements Settler {
   readonly #holders: Map<number, HeldMessage>;
   /** The ack subjects of returned messages that are not yet redelivered. Known only while no other replica runs. */
   readonly #returned: Map<number, string> = new Map();
+  /** Only for a session. */
+  readonly #inProgress: Set<Promise<unknown>> = new Set();
+  #usedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(queue: SettledQueue, store: Store, { locks, holders, removals }: Unsettled) {
     this.#queue = queue;
@@ -88,6 +100,28 @@ export class Settlement implements Settler {
     this.#locks = locks;
     this.#holders = holders;
     this.#removals = removals;
+  }
+
+  /** Records a settlement or request of a session's client, which keeps the session busy until it has ended. */
+  during<T>(work: Promise<T>): Promise<T> {
+    if (!this.#queue.isSession) return work;
+    const end = (): void => {
+      this.#inProgress.delete(ended);
+      this.#usedAt = performance.now();
+    };
+    const ended = work.then(end, end);
+    this.#inProgress.add(ended);
+    return work;
+  }
+
+  /** The time since a session's last settlement or request; 0 during one. */
+  get quietMs(): number {
+    return this.#inProgress.size > 0 ? 0 : performance.now() - this.#usedAt;
+  }
+
+  /** Resolves when a session's present settlements and requests have ended. */
+  ended(): Promise<unknown> {
+    return Promise.all(this.#inProgress);
   }
 
   /** Deletes a message for receive-and-delete; false if its lock was lost. A message that was removed meanwhile still counts as received. */
@@ -102,17 +136,17 @@ export class Settlement implements Settler {
 
   /**
    * Returns a session's message if its settlement fails or meets a late write, because no ack wait would. Its next delivery reads
-   * from the stream whether the settlement took effect.
+   * from the stream whether the settlement took effect. A refused settlement has restored its lock.
    */
   #orReturn(held: HeldMessage, settling: Promise<boolean>): Promise<boolean> {
     if (!this.#queue.isSession) return settling;
-    return settling.then(
+    return this.during(settling).then(
       (isApplied) => {
         if (!isApplied) this.#release(held);
         return isApplied;
       },
       (error: unknown) => {
-        this.#release(held);
+        if (!this.isLocked(held)) this.#release(held);
         throw error;
       },
     );
@@ -120,10 +154,24 @@ export class Settlement implements Settler {
 
   /** Runs the removal of a message that no client waits for. After a failure a session goes on, and reads the message again later. */
   removeInBackground(held: HeldMessage, removing: Promise<unknown>): void {
-    this.#queue.runInBackground(removing);
+    this.#queue.runInBackground(
+      removing.catch((error: unknown) =>
+        error instanceof QuotaError ? this.#keepForLater(held) : Promise.reject(error),
+      ),
+    );
     if (!this.#queue.isSession) return;
     const retry = (): void => void this.#store.lifetime.after(REMOVAL_RETRY_DELAY_MS, () => this.#release(held));
-    removing.then(() => this.#holders.get(held.sequence) === held && retry(), retry);
+    removing.then(
+      () => this.#holders.get(held.sequence) === held && retry(),
+      (error: unknown) => error instanceof QuotaError || retry(),
+    );
+  }
+
+  /** Passes over a message whose dead letter does not fit into the storage. It returns after the ack wait, or to its session's reader. */
+  #keepForLater(held: HeldMessage): void {
+    const { sequence } = held;
+    if (this.#holders.get(sequence) === held) this.#holders.delete(sequence);
+    this.#queue.reader?.requeueAfter(sequence, FULL_STORAGE_RETRY_DELAY_MS);
   }
 
   /** Unlocks a message without counting the delivery. False if the lock was lost. */
@@ -134,7 +182,10 @@ export class Settlement implements Settler {
     return true;
   }
 
-  /** Applies a client's outcome; false if the lock was lost or the message removed. Callers must refuse `rejected` on a dead-letter queue. */
+  /**
+   * Applies a client's outcome; false if the lock was lost or the message removed. Callers must refuse `rejected` on a dead-letter queue.
+   * @throws QuotaError if the storage has no room for it; the lock then lasts
+   */
   settle(held: HeldMessage, outcome: Outcome): Promise<boolean> {
     if (!this.suspend(held)) {
       // The client's link still names a lock that this gateway has adopted anew.
@@ -250,7 +301,7 @@ export class Settlement implements Settler {
     return isTaken;
   }
 
-  /** Restores a suspended lock after a failed commit, unless another client may have the message by now. */
+  /** Restores a suspended lock after a failed commit or a refusal, unless another client may have the message by now. */
   resume(held: HeldMessage): void {
     if (!this.#isExclusive(held)) return;
     this.#locks.add(held);
@@ -269,17 +320,18 @@ export class Settlement implements Settler {
    * `modified` abandons it or, with undeliverable-here, defers it. Undefined if the message was already settled, by another
    * client or by a commit whose confirmation was lost.
    */
-  async prepare(held: HeldMessage, outcome: Outcome): Promise<Step | undefined> {
+  async prepare(held: HeldMessage, outcome: Outcome, intentKind: WriteKind): Promise<Step | undefined> {
     const before = await this.#queue.records.readIfKnown(held.sequence);
-    return before?.state === "moved" ? undefined : await this.#planWithIntent(held, outcome, before);
+    return before?.state === "moved" ? undefined : await this.#planWithIntent(held, outcome, before, intentKind);
   }
 
   async #planWithIntent(
     held: HeldMessage,
     outcome: Outcome,
     before: MessageRecord | undefined,
+    kind: WriteKind,
   ): Promise<Step | undefined> {
-    const intent = await this.#writeIntent(held, before);
+    const intent = await this.#writeIntent(held, before, kind);
     if (intent === undefined) return undefined;
     const [step, isRemoved] = await Promise.all([this.#plan(held, outcome, intent), this.#isRemoved(held)]);
     if (!isRemoved) return step;
@@ -316,9 +368,14 @@ export class Settlement implements Settler {
     return (await within(timeoutMs, reading).catch(() => false)) === true;
   }
 
-  async #writeIntent(held: HeldMessage, before: MessageRecord | undefined): Promise<MessageRecord | undefined> {
+  /** An intent outlasts a refused settlement, so it has the same `kind`. */
+  async #writeIntent(
+    held: HeldMessage,
+    before: MessageRecord | undefined,
+    kind: WriteKind,
+  ): Promise<MessageRecord | undefined> {
     if (held.run !== this.#queue.run) return undefined;
-    const terms = { before: this.exclusiveUntil(held) };
+    const terms = { kind, before: this.exclusiveUntil(held) };
     return await this.#queue.records.writeIntent(held.sequence, held.deliveryCount, before, terms);
   }
 
@@ -391,10 +448,14 @@ export class Settlement implements Settler {
   }
 
   /** Carries out a settlement. False if another client has had the message meanwhile; that client's settlement stands. */
-  async #apply(held: HeldMessage, { messages, finish }: Step, after?: Promise<void>): Promise<boolean> {
+  async #apply(
+    held: HeldMessage,
+    { messages, finish }: Step,
+    kind: WriteKind,
+    after?: Promise<void>,
+  ): Promise<boolean> {
     const before = this.exclusiveUntil(held);
-    if (messages.length > 0 && (await this.#store.append(messages, { kind: "move", before })) === undefined)
-      return false;
+    if (messages.length > 0 && (await this.#store.append(messages, { kind, before })) === undefined) return false;
     if (after !== undefined) await after;
     await finish();
     return true;
@@ -403,7 +464,7 @@ export class Settlement implements Settler {
   /** Applies an outcome when it has a turn. Outcomes that need no answer from NATS would free their turns at once. */
   #applyOutcome(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
     const apply = (): Promise<boolean> =>
-      this.#planAndApply(held, outcome, after).finally(() => this.#slices.wait(OBJECT_COST));
+      this.#applyOrKeep(held, outcome, after).finally(() => this.#slices.wait(OBJECT_COST));
     return this.#track(held, outcome, this.#outcomes.run(apply));
   }
 
@@ -415,6 +476,24 @@ export class Settlement implements Settler {
     return applying;
   }
 
+  /** In full storage an abandon without properties is counted in memory. Any other outcome is refused, and keeps its lock. */
+  async #applyOrKeep(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
+    try {
+      return await this.#planAndApply(held, outcome, after);
+    } catch (error) {
+      if (!(error instanceof QuotaError)) throw error;
+      if (outcome.type !== "modified" || outcome.undeliverableHere === true || hasDetails(outcome)) {
+        this.resume(held);
+        throw error;
+      }
+      if (this.#queue.deadLetters !== undefined)
+        this.#queue.records.countUnstored(held.sequence, held.deliveryCount + 1);
+      await after;
+      this.#release(held);
+      return true;
+    }
+  }
+
   async #planAndApply(held: HeldMessage, outcome: Outcome, after?: Promise<void>): Promise<boolean> {
     const before = await this.#queue.records.readIfKnown(held.sequence);
     if (before?.state === "moved") {
@@ -423,16 +502,19 @@ export class Settlement implements Settler {
     }
     // A record without a copy duplicates nothing if it is stored late.
     const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#isLastDelivery(held));
-    const step = await (isCopied ? this.#planWithIntent(held, outcome, before) : this.#plan(held, outcome, before));
+    const kind = writeKindOf(outcome);
+    const step = await (isCopied
+      ? this.#planWithIntent(held, outcome, before, kind)
+      : this.#plan(held, outcome, before));
     if (step === undefined || held.run !== this.#queue.run) return false;
-    if (isCopied || step.messages.length === 0) return await this.#apply(held, step, after);
+    if (isCopied || step.messages.length === 0) return await this.#apply(held, step, kind, after);
     // After the write, which would otherwise leave a record behind, and before the next holder can complete the message.
     let isRemoved = false;
     const check = async (): Promise<void> => {
       [isRemoved] = await Promise.all([this.#isRemoved(held), after]);
       await (isRemoved ? this.remove(held.sequence, held) : step.finish());
     };
-    return (await this.#apply(held, { ...step, finish: check })) && !isRemoved;
+    return (await this.#apply(held, { ...step, finish: check }, kind)) && !isRemoved;
   }
 
   #isLastDelivery({ deliveryCount }: HeldMessage): boolean {
@@ -443,7 +525,7 @@ export class Settlement implements Settler {
   async fail(held: HeldMessage, cause: ReturnCause): Promise<void> {
     this.#queue.use.countReturn(cause);
     // Locks expire no faster than they were taken, and cannot wait for a turn: JetStream redelivers their messages soon.
-    if (cause === "lock_expired") await this.#track(held, FAILED, this.#planAndApply(held, FAILED));
+    if (cause === "lock_expired") await this.#track(held, FAILED, this.#applyOrKeep(held, FAILED));
     else await this.#applyOutcome(held, FAILED);
   }
 
@@ -519,9 +601,10 @@ export class Settlement implements Settler {
     why: DeadLetterReason,
     record: MessageRecord | undefined,
   ): Promise<void> {
-    const intent = await this.#writeIntent(held, record);
+    const kind = reason === "expired" ? "move" : "failure";
+    const intent = await this.#writeIntent(held, record, kind);
     if (intent === undefined) return;
-    await this.#apply(held, await this.#planDeadLetter(held, held.deliveryCount, reason, why, intent));
+    await this.#apply(held, await this.#planDeadLetter(held, held.deliveryCount, reason, why, intent), kind);
   }
 
   /** The step stores the dead-letter copies and the `moved` record, or nothing if the message no longer exists. */
@@ -556,7 +639,7 @@ export class Settlement implements Settler {
       this.#store.discarded(this.#queue.active, { reason, outcome, message });
       return this.remove(sequence, held);
     };
-    return { messages: [...copies, this.#queue.records.toMoved(sequence, before)], finish };
+    return { messages: [...copies, this.#queue.records.toMoved(sequence, before, { stored })], finish };
   }
 
   /** Deletes a message, then its record and its lease. False if somebody else has deleted the message. */
@@ -564,6 +647,7 @@ export class Settlement implements Settler {
     let existed: boolean;
     const holder = this.#holders.get(sequence);
     this.#returned.delete(sequence);
+    this.#queue.records.forgetCount(sequence);
     try {
       // The deletion is retried, but only while no other client can have the message.
       existed = await this.#removals.remove(

@@ -24,8 +24,13 @@ export interface RestMessaging {
   readonly maxMessageSize: number;
   /** Resolves when the messages are stored. */
   send(messages: readonly RestMessage[]): Promise<void>;
-  /** Locks or deletes the next message; undefined after the timeout, or when the client has left. */
-  receive(mode: "lock" | "delete", timeoutMs: number, left: AbortSignal): Promise<RestMessage | undefined>;
+  /** Locks or deletes the next message; undefined after the timeout, or when the client has left. `onLocked` gets the test of whether the lock's job still runs. */
+  receive(
+    mode: "lock" | "delete",
+    timeoutMs: number,
+    left: AbortSignal,
+    onLocked?: (isRunning: () => boolean) => void,
+  ): Promise<RestMessage | undefined>;
   settle(action: LockAction, lockToken: string): Promise<void>;
 }
 
@@ -68,7 +73,12 @@ export class Messaging implements RestMessaging {
     }
   }
 
-  async receive(mode: "lock" | "delete", timeoutMs: number, left: AbortSignal): Promise<RestMessage | undefined> {
+  async receive(
+    mode: "lock" | "delete",
+    timeoutMs: number,
+    left: AbortSignal,
+    onLocked?: (isRunning: () => boolean) => void,
+  ): Promise<RestMessage | undefined> {
     const deadline = performance.now() + timeoutMs;
     for (let waitMs = 0; !left.aborted; waitMs = Math.max(0, deadline - performance.now())) {
       const queue = await this.#openQueue();
@@ -76,8 +86,10 @@ export class Messaging implements RestMessaging {
       if (taken === "empty" && performance.now() >= deadline) break;
       if (taken === "empty" || taken === undefined) continue;
       const message = toRest(new Message(Buffer.concat(taken.octets)), { isLocked: mode === "lock" });
-      if (left.aborted) queue.settlement.release(taken.held);
-      else if (mode === "lock" || (await queue.settlement.complete(taken.held))) return message;
+      const { held } = taken;
+      if (mode === "lock") onLocked?.(() => held.isJob);
+      if (left.aborted) queue.settlement.release(held);
+      else if (mode === "lock" || (await queue.settlement.complete(held))) return message;
     }
     return undefined;
   }

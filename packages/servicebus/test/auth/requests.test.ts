@@ -19,6 +19,7 @@ it.for([
     exists: async () => true,
     refused: vi.fn(),
     notFound: vi.fn(),
+    accepted: vi.fn(),
   };
   const request = { operation: "put-token", properties: [["name", "sb://localhost/q"]], body: "token" };
   expect(await openCbs(fake(authorizations), fake(context)).answer(fake(request))).toMatchObject({ status });
@@ -43,8 +44,9 @@ it.for([
       store: { catchUp: vi.fn() },
       records: { get: () => ({}) },
       connection: { recordError: vi.fn(), signal: undefined },
-      node: {},
+      node: { sessions: undefined },
       transactions: {},
+      jobs: {},
     }),
   );
   for (const name of operations)

@@ -15,7 +15,7 @@ import { FAILED, Settlement } from "../../src/queue/settlement.ts";
 import { Messaging } from "../../src/rest/messaging.ts";
 
 /** A message with an empty data section. */
-const STORED = { payload: Buffer.of(0, 0x53, 0x75, 0xa0, 0), time: 1, sequence: 1 };
+const STORED = { subject: "sb.q.m.active", payload: Buffer.of(0, 0x53, 0x75, 0xa0, 0), time: 1, sequence: 1 };
 const COPY = { subject: "copy", payload: STORED.payload };
 const HELD = fake<Parameters<Settlement["settle"]>[0]>({
   sequence: 1,
@@ -65,6 +65,7 @@ function queueWith({
     writeIntent: async () => (hasIntent ? { changed: [] } : undefined),
     toMoved: () => ({ headers: undefined }),
     toMessage: () => ({}),
+    forgetCount: vi.fn(),
     has: vi.fn(),
     deferred: vi.fn(),
   };
@@ -118,7 +119,7 @@ it.for([
 it.for([{ state: "moved" as const }, { run: 2 }, { hasIntent: false }, { isGone: true }])(
   "a transaction cannot complete a message with %j",
   async (faults) => {
-    expect(await queueWith(faults).settlement.prepare(HELD, { type: "accepted" })).toBeUndefined();
+    expect(await queueWith(faults).settlement.prepare(HELD, { type: "accepted" }, "record")).toBeUndefined();
   },
 );
 
@@ -140,8 +141,10 @@ describe("a transaction", () => {
     isLocked: true,
     fence: (write: (condition: Record<string, string>) => Promise<unknown>) => write({ lease: "1" }),
     ending: undefined,
+    queue: { settlement: { during: vi.fn() } },
   };
   const settlement = {
+    during: vi.fn(),
     suspend: () => true,
     prepare: async () => ({ messages: [] }),
     exclusiveUntil: () => 8,
@@ -298,7 +301,7 @@ it.for([
     run: 0,
     deadLetters: undefined,
   };
-  const entity = { queue, signal, store: { get: async () => STORED }, holderOf: () => queue };
+  const entity = { queue, signal, store: { get: async () => STORED }, holderOf: () => queue, locked: vi.fn() };
   expect(
     await Promise.allSettled([
       receiveBySequenceNumber.run(fake({ number: () => 0, numbers: () => [1, 2, 3] }), fake(entity)),

@@ -13,6 +13,7 @@ import { needs } from "../../../../e2e/harness/platform.ts";
 import { Lines, until } from "../../../core/test/nats/harness.ts";
 import { readOptions } from "../../src/descriptions/description.ts";
 import { Consumer } from "../../src/links/consumer.ts";
+import { LockJobs } from "../../src/links/jobs.ts";
 import { Store } from "../../src/nats/store.ts";
 import type { HeldMessage, Taken } from "../../src/queue/held-message.ts";
 import { Queue, type QueueContext } from "../../src/queue/queue.ts";
@@ -99,7 +100,7 @@ it("is gone after its transaction was committed, though nobody was told and its 
   await replica.send("completed");
   const { held } = await replica.receive();
   queue.settlement.suspend(held);
-  const step = await queue.settlement.prepare(held, { type: "accepted" });
+  const step = await queue.settlement.prepare(held, { type: "accepted" }, "failure");
   await store.append(step?.messages ?? [], { kind: "record" });
   queue.settlement.resume(held);
   await queue.settlement.abandon(held);
@@ -215,7 +216,7 @@ it("sends nothing in receive-and-delete mode if the lock ends before the deletio
   const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
   const link = { presettled: true, session: {}, credit: 1, ...calls };
   const connection = { ready: () => new Promise(() => undefined), remote: "client", traffic: {}, recordError: vi.fn() };
-  const consumer = new Consumer(fake(link), replica.queue, fake({}), fake(connection));
+  const consumer = new Consumer(fake(link), replica.queue, fake({}), fake(connection), new LockJobs());
   const pulled = await replica.pull();
   replica.queue.lockedUntil = performance.now();
   consumer.message(pulled);
@@ -248,7 +249,7 @@ it("refuses to complete a removed message in a transaction, although NATS answer
   await operator.store.remove(held.sequence);
   vi.spyOn(store, "get").mockImplementationOnce((query) => sleep(600).then(() => store.get(query)));
   queue.settlement.suspend(held);
-  expect(await queue.settlement.prepare(held, { type: "accepted" })).toBeUndefined();
+  expect(await queue.settlement.prepare(held, { type: "accepted" }, "failure")).toBeUndefined();
 });
 
 it("deletes the session consumer of an earlier release once its lease has ended, and no other", async () => {

@@ -94,7 +94,9 @@ async function run(
     response.writeHead(200).end();
   } else {
     request.resume();
-    const message = await entity.receive(kind, toWaitMs(route.timeout), client.ending);
+    if (client.stopping?.aborted === true) throw new RestError(503, "The gateway is stopping: try again.");
+    const left = AbortSignal.any([client.ending, client.stopping ?? client.ending]);
+    const message = await entity.receive(kind, toWaitMs(route.timeout), left, client.addJob);
     if (message === undefined) {
       response.writeHead(204).end();
       return;

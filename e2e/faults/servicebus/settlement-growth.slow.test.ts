@@ -1,0 +1,149 @@
+// Settlements that add bytes stay within AMQP_STREAM_MAX_BYTES, and leave room to drain the storage.
+import { setTimeout as sleep } from "node:timers/promises";
+import { fields } from "@amqp/codec10";
+import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
+import { ServiceBusAdministrationClient } from "@azure/service-bus";
+import { expect, it, onTestFinished } from "vitest";
+import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
+import { connect, connectionString, putToken, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
+import { Transactor } from "../../harness/transactor.ts";
+
+const QUOTA_EXCEEDED = { code: "QuotaExceeded" };
+const REFUSAL = { type: "rejected", error: { condition: "amqp:resource-limit-exceeded" } };
+const text = "x".repeat(8_000);
+
+async function start(Properties: Record<string, unknown>) {
+  const gateway = await startNamespace([{ Name: "jobs", Properties }], {
+    args: ["--stream-max-bytes", `${LIMIT_BYTES}`],
+  });
+  const client = connect(connectionString(gateway.port));
+  const admin = new ServiceBusAdministrationClient(connectionString(gateway.port));
+  return {
+    gateway,
+    client,
+    sender: client.createSender("jobs"),
+    counts: () => admin.getQueueRuntimeProperties("jobs"),
+  };
+}
+
+it.for<[string, (receiver: ServiceBusReceiver, message: ServiceBusReceivedMessage) => Promise<void>]>([
+  [
+    "dead letters with a description",
+    (receiver, message) =>
+      receiver.deadLetterMessage(message, { deadLetterReason: "", deadLetterErrorDescription: text }),
+  ],
+  ["deferrals with a property", (receiver, message) => receiver.deferMessage(message, { text })],
+  ["abandons with a property", (receiver, message) => receiver.abandonMessage(message, { text })],
+])("%s are refused at half of the reserve", async ([, settle]) => {
+  const { gateway, client, sender } = await start({});
+  await sender.sendMessages(Array.from({ length: 20 }, () => ({ body: "" })));
+  await fillReserve(gateway, 0);
+  const receiver = client.createReceiver("jobs");
+  const messages = [];
+  while (messages.length < 20) messages.push(await receiveOne(receiver));
+  let refused = 0;
+  for (const message of messages)
+    await settle(receiver, message).catch((error: unknown) => {
+      expect(error).toMatchObject(QUOTA_EXCEEDED);
+      refused++;
+    });
+  expect(refused).toBeGreaterThan(10);
+  expect(refused).toBeLessThan(20);
+  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.96);
+});
+
+it("a refusal leaves a session's delivery unsettled, and a transaction is refused too", async () => {
+  const { gateway, sender, counts } = await start({ RequiresSession: true });
+  await sender.sendMessages({ body: "", sessionId: "a" });
+  await fillReserve(gateway, 0.45);
+  const properties = fields({ "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" });
+  const client = await Transactor.connect(gateway.port, putToken(gateway.port), { properties });
+  onTestFinished(() => client.destroy());
+  const link = await client.receiver("jobs", 1, true, fields({ "com.microsoft:session-filter": "a" }));
+  const taken = await client.take(link);
+  const deadLetter = {
+    type: "rejected",
+    error: { type: "error", condition: "com.microsoft:dead-letter", description: text },
+  } as const;
+  expect(await client.settle(taken, undefined, deadLetter)).toMatchObject(REFUSAL);
+  expect(link.unsettled).toBe(1);
+  const txnId = await client.declare();
+  await client.settle(taken, txnId, deadLetter);
+  expect(await client.discharge(txnId)).toMatchObject(REFUSAL);
+  expect(await counts()).toMatchObject({ activeMessageCount: 1, deadLetterMessageCount: 0 });
+});
+
+it("another gateway passes on the refusal of the one that holds the lock", async () => {
+  const { gateway, client, sender } = await start({});
+  const other = await startNamespace([{ Name: "jobs" }], { env: { NATS_URL: gateway.natsUrl } });
+  await sender.sendMessages({ body: "" });
+  await fillReserve(gateway, 0.45);
+  const message = await receiveOne(client.createReceiver("jobs"));
+  const receiver = connect(connectionString(other.port)).createReceiver("jobs");
+  await expect(receiver.deferMessage(message, { text })).rejects.toMatchObject(QUOTA_EXCEEDED);
+  await receiver.completeMessage(message);
+});
+
+it("expiries wait at half of the reserve, and follow when there is room", async () => {
+  const { gateway, sender, counts } = await start({ DeadLetteringOnMessageExpiration: true });
+  await sender.sendMessages(Array.from({ length: 500 }, () => ({ body: "", timeToLive: 3_000 })));
+  const makeRoom = await fillReserve(gateway, 0.2);
+  await expect.poll(async () => (await counts()).deadLetterMessageCount).toBeGreaterThan(0);
+  // Longer than the interval of the sweeps.
+  await sleep(4_000);
+  expect((await counts()).activeMessageCount).toBeGreaterThan(0);
+  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.975);
+  await makeRoom();
+  await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 500 });
+});
+
+it.for([
+  { ratio: 0.55, deadLetterMessageCount: 5 },
+  { ratio: 0.9, deadLetterMessageCount: 0 },
+])(
+  "storage that is filled to $ratio of its reserve drains with a poison message at the head of every session",
+  async ({ ratio, deadLetterMessageCount }) => {
+    const { gateway, client, sender, counts } = await start({ RequiresSession: true, MaxDeliveryCount: 3 });
+    const sessions = [..."abcde"];
+    for (const sessionId of sessions)
+      await sender.sendMessages(["poison", "good"].map((body) => ({ body, sessionId })));
+    const makeRoom = await fillReserve(gateway, ratio);
+    const filledBytes = await storedBytes(gateway);
+    for (const _ of sessions) {
+      const session = await client.acceptNextSession("jobs");
+      for (let deliveryCount = 0; deliveryCount < 3; deliveryCount++) {
+        const poison = await receiveOne(session);
+        expect(poison).toMatchObject({ body: "poison", deliveryCount });
+        await session.abandonMessage(poison);
+      }
+      const good = await receiveOne(session);
+      expect(good.body).toBe("good");
+      await session.completeMessage(good);
+      await session.close();
+    }
+    expect(await counts()).toMatchObject({ totalMessageCount: 5, deadLetterMessageCount });
+    expect(await storedBytes(gateway)).toBeLessThan(filledBytes + 2_000);
+    await makeRoom();
+    for (const id of sessions)
+      (await client.acceptSession("jobs", id)).subscribe({
+        processMessage: async () => undefined,
+        processError: async () => undefined,
+      });
+    await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 5 });
+  },
+);
+
+it("a message whose last lock expires in full storage is kept, and blocks no other", async () => {
+  const { gateway, client, sender, counts } = await start({ MaxDeliveryCount: 1, LockDuration: "PT5S" });
+  await sender.sendMessages([{ body: "poison" }, { body: "good" }]);
+  const makeRoom = await fillReserve(gateway, 0.9);
+  const receiver = client.createReceiver("jobs", { maxAutoLockRenewalDurationInMs: 0 });
+  await receiveOne(receiver);
+  await sleep(6_000);
+  const good = await receiveOne(receiver);
+  await receiver.completeMessage(good);
+  expect([good.body, await counts()]).toMatchObject(["good", { activeMessageCount: 1, deadLetterMessageCount: 0 }]);
+  await makeRoom();
+  receiver.subscribe({ processMessage: async () => undefined, processError: async () => undefined });
+  await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 1 });
+});
