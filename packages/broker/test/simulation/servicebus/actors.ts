@@ -1,4 +1,4 @@
-// The applications: senders, workers that renew, settle and defer through any gateway, and workers on sessions.
+// The applications: senders, workers that renew, settle and defer through any gateway, workers on sessions, and workers that delete.
 import {
   arrayOf,
   type Entries,
@@ -13,13 +13,20 @@ import type { IncomingDelivery } from "../../../../engine10/src/index.ts";
 import { LOCKED_UNTIL, SESSION_FILTER } from "../../../../servicebus/src/links/properties.ts";
 import { LOCK_LOST, SESSION_LOST, sequenceOf, uuidOf } from "../../../../servicebus/src/queue/locks.ts";
 import { FAILED } from "../../../../servicebus/src/queue/settlement.ts";
-import { note } from "../site.ts";
+import { note, violate } from "../site.ts";
 import { random, sleep, time } from "../time.ts";
 import { Client, Failure, plain } from "./client.ts";
-import type { Entry, Ledger, Lock } from "./ledger.ts";
+import { type Entry, isValid, type Ledger, type Lock } from "./ledger.ts";
 import type { BusSite } from "./site.ts";
 
 const RETRY_DELAY_MS = 1_000;
+/** Few, so that some actors share one. */
+const ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"];
+const PREFETCH = 5;
+/** A stop allows a second between a session's settlement and its state. */
+const MAX_STATE_PAUSE_MS = 900;
+const MAX_DETAIL_CHARS = 24_000;
+const QUOTA_EXCEEDED = "amqp:resource-limit-exceeded";
 /** From the year 1, at which .NET's ticks begin. */
 const TICKS_EPOCH_MS = 62_135_596_800_000;
 const OUTCOMES = {
@@ -37,6 +44,17 @@ export interface World {
   /** Afterwards nothing is sent, and the workers complete each message at once. */
   haveFaultsEnded: boolean;
   lastNumber: number;
+  /** The storage is nearly full, and most jobs fail with a long text. */
+  readonly isFull: boolean;
+}
+
+/** An outcome with a long description or property. */
+function withDetail(status: keyof typeof OUTCOMES, text: string): Outcome {
+  if (status !== "suspended") return { ...OUTCOMES[status], messageAnnotations: fields({ text }) } as Outcome;
+  return {
+    type: "rejected",
+    error: { type: "error", condition: "com.microsoft:dead-letter", description: text, info: undefined },
+  };
 }
 
 const toVirtual = (timestamp: unknown) => Number(plain(timestamp)) - performance.timeOrigin;
@@ -45,6 +63,7 @@ class Actor {
   protected readonly world: World;
   protected readonly name: string;
   protected client: Client | undefined;
+  readonly #address = random.pick(ADDRESSES);
 
   constructor(world: World) {
     this.world = world;
@@ -56,7 +75,7 @@ class Actor {
     try {
       if (this.client?.isOpen !== true) {
         while (this.world.site.serving.length === 0) await sleep(RETRY_DELAY_MS);
-        this.client = await Client.connect(random.pick(this.world.site.serving));
+        this.client = await Client.connect(random.pick(this.world.site.serving), this.#address);
         note(`${this.name} connects to g${this.client.gateway.replica.number}`);
       }
       await operation(this.client);
@@ -72,7 +91,7 @@ class Actor {
   /** Works on a message for a random time, and renews its lock meanwhile. Resolves to false if the lock has ended. */
   protected async hold(lock: Lock, renew: () => Promise<boolean>): Promise<boolean> {
     const { world } = this;
-    const end = time.now + random.next() * random.pick([100, 3_000, 3 * world.lockMs]);
+    const end = time.now + random.next() * random.pick([100, 3_000, world.isFull ? 100 : 3 * world.lockMs]);
     while (time.now < end && !world.haveFaultsEnded) {
       await sleep(Math.min(end - time.now, 1_000));
       if (time.now >= lock.until) return false;
@@ -106,6 +125,7 @@ export class Producer extends Actor {
     const isAccepted = (await this.attempt((client) => client.send(address, message))) === undefined;
     note(`${this.name} ${isAccepted ? "has sent" : "may have sent"} ${address} ${id} ${session ?? ""}`);
     // A send without an answer may be stored after later ones.
+    if (address === "ticks") for (const entry of entries) entry.completion ??= "unknown";
     for (const entry of entries) Object.assign(entry, isAccepted ? { isAccepted } : { session: undefined });
     return isAccepted;
   }
@@ -165,21 +185,55 @@ export class Worker extends Actor {
       if (failure === LOCK_LOST) world.ledger.lost(lock);
       return failure !== LOCK_LOST;
     };
+    const endJob = this.client?.startJob(`${this.name} on ${lock.name}`, () => isValid(lock));
+    const isHeld = await this.hold(lock, renew).finally(endJob);
     // A worker sometimes forgets its message, as a prefetched one is forgotten with its connection.
-    if (!(await this.hold(lock, renew)) || (!world.haveFaultsEnded && random.chance(0.05))) return;
+    if (!isHeld || (!world.haveFaultsEnded && random.chance(0.05))) return;
+    const fails = world.isFull ? this.#entity === "jobs" : !world.haveFaultsEnded && random.chance(0.5);
     const status =
-      world.haveFaultsEnded || random.chance(0.5)
-        ? "completed"
-        : random.pick(["abandoned", "abandoned", "defered", "suspended"] as const);
+      fails && !world.haveFaultsEnded
+        ? random.pick(["abandoned", "abandoned", "defered", "suspended"] as const)
+        : "completed";
+    if (status === "completed" && this.#entity === "jobs" && delivery?.link.attached && random.chance(0.3))
+      return await this.#commit(entry, lock, delivery);
     if (status === "defered" && delivery !== undefined)
       void new Worker(world, this.#entity).#collect(sequenceOf(token));
-    await this.#settle(entry, lock, status, (client) =>
-      delivery?.link.attached
-        ? client.settle(delivery, OUTCOMES[status])
-        : client.manage(this.#entity, "update-disposition", { ...tokens, "disposition-status": status }),
-    );
+    const settle = (status: keyof typeof OUTCOMES, text?: string) =>
+      this.#settle(entry, lock, status, (client) =>
+        delivery?.link.attached
+          ? client.settle(delivery, text === undefined ? OUTCOMES[status] : withDetail(status, text))
+          : client.manage(this.#entity, "update-disposition", {
+              ...tokens,
+              "disposition-status": status,
+              ...(text !== undefined && { "properties-to-modify": typed("map", fields({ text })) }),
+            }),
+      );
+    const text =
+      world.isFull && status !== "completed"
+        ? "x".repeat(random.integer(MAX_DETAIL_CHARS / 2, MAX_DETAIL_CHARS))
+        : undefined;
+    // As the processors of the SDKs do.
+    if ((await settle(status, text)) === QUOTA_EXCEEDED && (await settle("abandoned")) === QUOTA_EXCEEDED)
+      violate(`full storage refuses no plain abandon: ${lock.name}`);
   }
 
+  /** Completes the message and sends its result in one transaction. */
+  async #commit(entry: Entry, lock: Lock, delivery: IncomingDelivery) {
+    note(`${this.name} commits ${lock.name}`);
+    entry.completion ??= "unknown";
+    lock.mayPass = () => true;
+    const result = { properties: { messageId: entry.id }, body: Buffer.alloc(0) };
+    const failure = await this.attempt((client) => client.completeAndSend(delivery, "results", result));
+    if (failure === LOCK_LOST) this.world.ledger.lost(lock);
+    lock.isPromised = false;
+    if (failure === undefined) Object.assign(entry, { completion: "confirmed", isCommitted: true });
+    else {
+      entry.mayCompleteLate = true;
+      this.client?.close();
+    }
+  }
+
+  /** Resolves to the last failure. */
   async #settle(entry: Entry, lock: Lock, status: keyof typeof OUTCOMES, settle: (client: Client) => Promise<unknown>) {
     note(`${this.name} settles ${lock.name}: ${status}`);
     if (status === "completed") entry.completion ??= "unknown";
@@ -187,17 +241,45 @@ export class Worker extends Actor {
     for (;;) {
       const failure = await this.attempt(settle);
       if (failure === undefined && status === "completed") entry.completion = "confirmed";
+      // The lock lasts.
+      if (failure === QUOTA_EXCEEDED) return failure;
       if (failure === LOCK_LOST) this.world.ledger.lost(lock);
       else if (failure !== undefined && status === "completed") entry.mayCompleteLate = true;
       // The attempt may have taken effect.
       lock.isPromised = false;
-      if (failure === undefined || failure === LOCK_LOST || time.now > lock.until) return;
+      if (failure === undefined || failure === LOCK_LOST || time.now > lock.until) return failure;
       await sleep(RETRY_DELAY_MS);
     }
   }
 }
 
+/** Receives and deletes with prefetch. The end of its connection loses the buffer, as in the SDK for .NET. */
+export class DeletingWorker extends Actor {
+  async work(entity: string) {
+    for (;;)
+      if ((await this.attempt((client) => this.#serve(client, entity))) !== undefined) await sleep(RETRY_DELAY_MS);
+  }
+
+  async #serve(client: Client, entity: string) {
+    const link = await client.receiver(entity, undefined, { deletes: true });
+    client.prefetch(link, PREFETCH);
+    for (;;) {
+      const { message } = await client.receive(link, Number.POSITIVE_INFINITY);
+      const { properties, messageAnnotations } = new Message(message);
+      const id = `${properties?.messageId}`;
+      note(`${this.name} receives ${entity} ${id}`);
+      this.world.ledger.deleted(entity, id);
+      const awaitedUntil = toVirtual(lookup(messageAnnotations, "x-opt-enqueued-time")) + this.world.lockMs;
+      const endJob = client.startJob(`${this.name} on ${entity} ${id}`, () => link.attached && time.now < awaitedUntil);
+      await sleep(random.next() * 2_000).finally(endJob);
+    }
+  }
+}
+
 export class SessionWorker extends Actor {
+  /** Its credit says nothing about its jobs. It abandons no message, because the prefetched ones would overtake that. */
+  readonly #prefetches = random.chance(0.4);
+
   async work(entity: string) {
     for (;;)
       if ((await this.attempt((client) => this.#serveSession(client, entity))) !== undefined)
@@ -212,6 +294,9 @@ export class SessionWorker extends Actor {
     const until = toVirtual(plain<bigint>(lookup(link.peer?.properties, LOCKED_UNTIL)) / 10_000n) - TICKS_EPOCH_MS;
     const lock = ledger.locked(`session ${session}`, this.name, until);
     let hasJob = false;
+    let endJob = () => {};
+    const named = { "session-id": session };
+    if (this.#prefetches) client.prefetch(link, PREFETCH);
     // A stopping gateway frees a session whose client only waits.
     lock.mayPass = () => !hasJob && client.gateway.hasEnded;
     // A session ends with its link, unless a stop or crash interrupts a job.
@@ -219,26 +304,42 @@ export class SessionWorker extends Actor {
       lock.isPromised &&= hasJob && client.gateway.hasEnded;
     };
     const renew = async () => {
-      const answer = await client.manage(entity, "renew-session-lock", { "session-id": session });
+      const answer = await client.manage(entity, "renew-session-lock", named);
       ledger.renewed(lock, toVirtual(lookup(answer, "expiration")));
       return true;
     };
+    const readState = async () => {
+      const state = plain<Uint8Array | null>(
+        lookup(await client.manage(entity, "get-session-state", named), "session-state"),
+      );
+      return Number(Buffer.from(state ?? []));
+    };
+    const writeState = async () => {
+      const number = ++this.world.lastNumber;
+      await client.manage(entity, "set-session-state", { ...named, "session-state": Buffer.from(`${number}`) });
+      ledger.stateStored(session, number);
+    };
     try {
+      await ledger.checkState(session, readState);
       do {
         const delivery = await client.receive(link, 1_000);
         const entry = ledger.received(entity, `${new Message(delivery.message).properties?.messageId}`, lock);
         hasJob = true;
+        endJob = client.startJob(`${this.name} on session ${session}`, () => isValid(lock));
         if (!(await this.hold(lock, renew)) || !link.attached) break;
         hasJob = false;
-        const completes = this.world.haveFaultsEnded || random.chance(0.8);
+        const completes = this.world.haveFaultsEnded || this.#prefetches || random.chance(0.8);
         if (completes) entry.completion ??= "unknown";
         await client.settle(delivery, completes ? OUTCOMES.completed : OUTCOMES.abandoned);
         if (completes) entry.completion = "confirmed";
+        await sleep(random.next() * MAX_STATE_PAUSE_MS);
+        await writeState().finally(endJob);
       } while (random.chance(0.8));
     } catch (error) {
       if (error instanceof Failure && error.message === SESSION_LOST) ledger.lost(lock);
       throw error;
     } finally {
+      endJob();
       if (link.attached) lock.isPromised = false;
       link.detach();
     }

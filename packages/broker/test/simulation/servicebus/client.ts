@@ -1,15 +1,17 @@
-// An AMQP 1.0 connection to a simulated gateway, with the frames of Microsoft's SDKs.
+// An AMQP 1.0 connection to a simulated gateway, with the frames of Microsoft's SDK for .NET.
 
 import type { ProtocolConnection, Transport } from "@amqp/protocols";
 import {
   type Entries,
   encodeMessage,
+  fields,
   lookup,
   Message,
   type MessageInput,
-  type Outcome,
   ReceiverSettleMode,
+  SenderSettleMode,
   textOf,
+  toDescribed,
   typed,
   type Value,
 } from "../../../../codec10/src/index.ts";
@@ -19,31 +21,38 @@ import {
   type IncomingDelivery,
   type Receiver,
   type Sender,
+  type StateInput,
 } from "../../../../engine10/src/index.ts";
+import { violate } from "../site.ts";
 import { at, time } from "../time.ts";
-import type { BusGateway } from "./site.ts";
+import { type BusGateway, SHUTDOWN_TIMEOUT_MS, STOP_REASON } from "./site.ts";
 
 export const LATENCY_MS = 1;
 /** After this time a client gives up its connection, and tries another gateway. */
 const REQUEST_TIMEOUT_MS = 12_000;
+const COORDINATOR = "$coordinator";
 
 /** An operation has failed. Its message is the AMQP condition, if there is one. */
 export class Failure extends Error {}
 
 export class Client {
   readonly gateway: BusGateway;
+  readonly address: string;
   isOpen = true;
   /** Called when the gateway ends a link, or the connection ends. */
   onDetach: (link: Receiver | Sender) => void = () => undefined;
   readonly #engine: Engine;
   readonly #waiting = new Set<(event: Event | undefined) => void>();
   readonly #links = new Map<string, Receiver | Sender>();
+  /** The deliveries that links with prefetch have received, and no job has taken. */
+  readonly #prefetched = new Map<Receiver, IncomingDelivery[]>();
   readonly #lose = () => void at(time.now + LATENCY_MS, () => this.close());
   #peer: ProtocolConnection | undefined;
   #count = 0;
 
-  private constructor(gateway: BusGateway) {
+  private constructor(gateway: BusGateway, address: string) {
     this.gateway = gateway;
+    this.address = address;
     const response = Buffer.from("\0RootManageSharedAccessKey\0SAS_KEY_VALUE");
     this.#engine = new Engine({
       containerId: "client",
@@ -51,7 +60,7 @@ export class Client {
       wake: () => at(time.now, () => this.#turn()),
     });
     const transport: Transport = {
-      remote: "127.0.0.1:1",
+      remote: `${address}:1`,
       bufferedOctets: 0,
       write: (chunk) => {
         const copy = Buffer.from(chunk);
@@ -69,11 +78,11 @@ export class Client {
     this.#inGateway(() => {
       this.#peer = gateway.hasEnded ? this.#lose() : gateway.connections.accept(transport);
     });
-    this.#engine.open({});
+    this.#engine.open({ properties: fields({ "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" }) });
   }
 
-  static async connect(gateway: BusGateway) {
-    const client = new Client(gateway);
+  static async connect(gateway: BusGateway, address = "127.0.0.1") {
+    const client = new Client(gateway, address);
     await client.#until((event) => event.type === "open" || undefined);
     return client;
   }
@@ -89,23 +98,57 @@ export class Client {
     for (const check of this.#waiting) check(undefined);
   }
 
-  async send(address: string, message: MessageInput) {
-    const link = await this.#sender(address);
-    link.send(Buffer.from(`${this.#count++}`), [encodeMessage(message)]);
+  /** Records a job on this connection, until the returned function is called. */
+  startJob(name: string, isAwaited: () => boolean) {
+    const job = { name, address: this.address, isAwaited: () => this.isOpen && isAwaited() };
+    this.gateway.jobs.add(job);
+    return () => void this.gateway.jobs.delete(job);
+  }
+
+  /** A stop that closes a connection before its timeout must leave no job of that address unfinished. */
+  #checkStop() {
+    const { stoppedAt, jobs } = this.gateway;
+    if (stoppedAt === undefined || time.now >= stoppedAt + SHUTDOWN_TIMEOUT_MS) return;
+    for (const { name, address, isAwaited } of jobs)
+      if (address === this.address && isAwaited()) violate(`a stop waits for the whole job: ${name}`);
+  }
+
+  async send(address: string, message: MessageInput, txnId?: Uint8Array) {
+    await this.#transfer(await this.#sender(address), message, txnId);
+  }
+
+  /** Completes a message and sends another in one transaction. */
+  async completeAndSend(delivery: IncomingDelivery, address: string, message: MessageInput) {
+    const coordinator = await this.#sender(COORDINATOR);
+    const ask = (request: Parameters<typeof toDescribed>[0]) =>
+      this.#transfer(coordinator, { body: { type: "amqp-value", value: toDescribed(request) } });
+    const declared = await ask({ type: "declare" });
+    if (declared.type !== "declared") throw new Error(`a declare was answered with ${declared.type}`);
+    const { txnId } = declared;
+    await this.send(address, message, txnId);
+    await this.settle(delivery, { type: "transactional-state", txnId, outcome: { type: "accepted" } });
+    await ask({ type: "discharge", txnId, fail: false });
+  }
+
+  async #transfer(link: Sender, message: MessageInput, txnId?: Uint8Array) {
+    const options = txnId && { state: { type: "transactional-state", txnId } as const };
+    link.send(Buffer.from(`${this.#count++}`), [encodeMessage(message)], undefined, options);
     const state = await this.#until(
       (event) => (event.type === "outcome" && event.link === link ? event.state : undefined),
       link,
     );
-    if (state.type === "rejected") throw new Failure(state.error?.condition);
+    const outcome = state.type === "transactional-state" ? state.outcome : state;
+    if (outcome?.type === "rejected") throw new Failure(outcome.error?.condition);
+    return state;
   }
 
   /** Returns the link for this address, which is attached if necessary. A session's link may wait for any time. */
-  async receiver(address: string, filter?: Entries): Promise<Receiver> {
+  async receiver(address: string, filter?: Entries, { deletes = false } = {}): Promise<Receiver> {
     const known = this.#links.get(`from ${address}`);
     if (known?.attached) return known as Receiver;
     const link = this.#begin().receiver(`${this.#count++}`, {
       source: { address, filter },
-      rcvSettleMode: ReceiverSettleMode.SECOND,
+      ...(deletes ? { sndSettleMode: SenderSettleMode.SETTLED } : { rcvSettleMode: ReceiverSettleMode.SECOND }),
     });
     this.#links.set(`from ${address}`, link);
     return await this.#until(
@@ -115,16 +158,26 @@ export class Client {
     );
   }
 
-  receive(link: Receiver, timeoutMs?: number): Promise<IncomingDelivery> {
+  /** Keeps credit for so many messages beyond the one that is asked for. Returns the link's buffer, which is lost with the link. */
+  prefetch(link: Receiver, count: number): readonly IncomingDelivery[] {
+    const buffer: IncomingDelivery[] = [];
+    this.#prefetched.set(link, buffer);
+    link.grant(count);
+    return buffer;
+  }
+
+  async receive(link: Receiver, timeoutMs?: number): Promise<IncomingDelivery> {
     link.grant(1);
-    return this.#until(
-      (event) => (event.type === "delivery" && event.link === link ? event : undefined),
+    const buffer = this.#prefetched.get(link);
+    if (link.attached && buffer?.[0] !== undefined) return buffer.shift() as IncomingDelivery;
+    return await this.#until(
+      (event) => (event.type === "delivery" && event.link === link ? (buffer?.shift() ?? event) : undefined),
       link,
       timeoutMs,
     );
   }
 
-  async settle(delivery: IncomingDelivery, outcome: Outcome) {
+  async settle(delivery: IncomingDelivery, outcome: StateInput) {
     delivery.settle(outcome);
     const { state } = await this.#until(
       (event) => (event.type === "settled" && event.deliveries.includes(delivery) ? event : undefined),
@@ -154,7 +207,9 @@ export class Client {
     const known = this.#links.get(`to ${address}`) as Sender | undefined;
     const link = known?.attached
       ? known
-      : this.#begin().sender(`${this.#count++}`, { target: { type: "target", address } });
+      : this.#begin().sender(`${this.#count++}`, {
+          target: address === COORDINATOR ? { type: "coordinator" } : { type: "target", address },
+        });
     this.#links.set(`to ${address}`, link);
     return link.credit > 0 ? link : await this.#until(() => (link.credit > 0 ? link : undefined), link);
   }
@@ -193,12 +248,14 @@ export class Client {
 
   #receive(chunk: Buffer) {
     if (!this.isOpen) return;
+    if (chunk.includes(STOP_REASON)) this.#checkStop();
     this.#engine.feed(chunk);
     this.#turn();
   }
 
   #turn() {
     for (let event = this.#engine.next(); event !== undefined; event = this.#engine.next()) {
+      if (event.type === "delivery") this.#prefetched.get(event.link)?.push(event);
       if (event.type === "detach") this.onDetach(event.link);
       for (const check of this.#waiting) check(event);
     }

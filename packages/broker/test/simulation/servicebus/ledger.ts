@@ -31,12 +31,18 @@ export interface Entry {
   completion?: "unknown" | "confirmed" | undefined;
   /** A completion has timed out, and may still take effect under a later lock. */
   mayCompleteLate?: boolean;
+  /** A transaction that completes it and sends its result is confirmed. */
+  isCommitted?: boolean;
 }
 
 export class Ledger {
   readonly #entries = new Map<string, Entry>();
   readonly #locks: Lock[] = [];
   readonly #stream: ModelStream;
+  /** The number of each session's latest confirmed state. */
+  readonly #states = new Map<string, number>();
+  /** No lock of a message that ends before this time is promised, because NATS has restarted since its start. */
+  #voidedUntil = 0;
 
   constructor(stream: ModelStream) {
     this.#stream = stream;
@@ -54,12 +60,13 @@ export class Ledger {
     entry.isAccepted = true;
     if (!isValid(lock)) return entry;
     if (entry.completion === "confirmed") violate(`a completed message stays gone: ${entity} ${id}`);
+    if (this.#resultsOf(entry) > 0) violate(`a transaction is atomic: ${id} is delivered beside its result`);
     if (entry.session !== undefined) this.#checkOrder(entry);
     return entry;
   }
 
   locked(name: string, holder: string, until: number): Lock {
-    const lock = { name, holder, until, isPromised: true };
+    const lock = { name, holder, until, isPromised: until > this.#voidedUntil || !this.#entries.has(name) };
     this.#locks.push(lock);
     this.renewed(lock, until);
     return lock;
@@ -89,6 +96,30 @@ export class Ledger {
     for (const lock of this.#locks) if (this.#entries.has(lock.name)) lock.isPromised = false;
   }
 
+  /** The locks of messages end with a single NATS server, including those that are still on their way to clients. */
+  natsRestarted(lockMs: number) {
+    this.lastGatewayStopped();
+    this.#voidedUntil = time.now + lockMs + TOLERANCE_MS;
+  }
+
+  /** A receive-and-delete client has got the message. */
+  deleted(entity: string, id: string) {
+    const entry = this.#entries.get(`${entity} ${id}`) as Entry;
+    if (entry.completion === "confirmed") violate(`a completed message stays gone: ${entity} ${id}`);
+    entry.completion = "confirmed";
+  }
+
+  stateStored(session: string, number: number) {
+    this.#states.set(session, Math.max(number, this.#states.get(session) ?? 0));
+  }
+
+  /** Checks a read of a session's state, whose number is 0 if there is none. */
+  async checkState(session: string, read: () => Promise<number>) {
+    const confirmed = this.#states.get(session) ?? 0;
+    const found = await read();
+    if (found < confirmed) violate(`a session keeps its state: ${session} has ${found} after ${confirmed}`);
+  }
+
   /**
    * Checks the messages that are still to be received, and returns whether there are any.
    * @param unseenLocksEnd when the locks end that the gateways took during the faults, but could not pass on
@@ -96,6 +127,9 @@ export class Ledger {
   checkRemaining(faultsEnd: number, unseenLocksEnd: number): boolean {
     let hasRemaining = false;
     for (const [name, entry] of this.#entries) {
+      const results = this.#resultsOf(entry);
+      if (results > 1 || (results === 0 && entry.isCommitted))
+        violate(`a transaction is atomic: ${name} has ${results} results`);
       if (!entry.isAccepted || entry.completion === "confirmed") continue;
       const subject = this.#subjectOf(entry);
       if (subject === undefined && entry.completion === undefined) violate(`nothing accepted is lost: ${name}`);
@@ -115,6 +149,12 @@ export class Ledger {
     return stored.find(({ data }) => data.includes(id))?.subject;
   }
 
+  #resultsOf({ entity, id }: Entry): number {
+    return entity === "jobs"
+      ? this.#stream.on("amqp-sb.results.m.>").filter(({ data }) => data.includes(id)).length
+      : 0;
+  }
+
   #checkOrder(entry: Entry) {
     for (const earlier of this.#entries.values()) {
       if (earlier === entry) return;
@@ -124,6 +164,6 @@ export class Ledger {
   }
 }
 
-function isValid({ isPromised, until }: Lock): boolean {
+export function isValid({ isPromised, until }: Lock): boolean {
   return isPromised && until > time.now + TOLERANCE_MS;
 }

@@ -13,5 +13,11 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", ', ""]],
   "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
   "crash-forgotten": [["replicas/departures.ts", 'isLoss && source !== "serving"', "false"]],
+  "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 2", ""]],
+  "credit-trusted": [["links/jobs.ts", "SESSION_QUIET_MS = 1_000", "SESSION_QUIET_MS = 0"]],
+  "deleted-unawaited": [["servicebus/src/links/consumer.ts", "this.#deliveredAt = performance.now();", ""]],
+  "address-ignored": [
+    ["server/job-wait.ts", "this.#applications.get(address) ?? this.#add(address)", "this.#add(jobs)"],
+  ],
   "stop-unlocks": [["src/entity-stream.ts", "if (this.store.isAlone) return;", "return;"]],
 };

@@ -2,7 +2,7 @@
 import { ACK_WAIT_MARGIN_MS } from "../../../../servicebus/src/queue/settlement.ts";
 import { note, record, violate } from "../site.ts";
 import { random, sleep, time } from "../time.ts";
-import { Producer, SessionWorker, Worker, type World } from "./actors.ts";
+import { DeletingWorker, Producer, SessionWorker, Worker, type World } from "./actors.ts";
 import { Ledger } from "./ledger.ts";
 import { type BusGateway, BusSite, STORAGE_LIMIT_BYTES } from "./site.ts";
 
@@ -51,6 +51,12 @@ const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => 
     return sleep(ms);
   },
   cut: (_, gateway, ms) => cut([gateway], ms),
+  restart: async ({ site, ledger, lockMs }, _, ms) => {
+    ledger.natsRestarted(lockMs);
+    await site.restartNats(ms);
+    // The reconnect takes a moment.
+    await sleep(100);
+  },
   outage: ({ site }, _, ms) => cut(site.running, ms),
 };
 
@@ -90,6 +96,17 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
     for (let count = 0; count < 3; count++) void new SessionWorker(world).work("carts");
     return [];
   },
+  async deletions(world) {
+    void produce(world, (producer) => producer.send("ticks"));
+    void new DeletingWorker(world).work("ticks");
+    return [];
+  },
+  /** Fills the storage until the faults have ended. */
+  async ballast(world) {
+    for (const bytes of [1_000_000, 70_000]) await new Producer(world).send("ballast", { bytes });
+    for (let count = 0; count < 2; count++) void produce(world, (producer) => producer.send("jobs"));
+    return ["ballast"];
+  },
   /** Fills the storage with schedules for a topic whose subscribers are down. */
   async schedules(world) {
     const producer = new Producer(world);
@@ -107,7 +124,8 @@ function drawPlan(): Plan {
     applications: random.pick([
       ["jobs"],
       ["jobs"],
-      ["jobs"],
+      ["jobs", "deletions"],
+      ["jobs", "ballast"],
       ["sessions"],
       ["jobs", "sessions"],
       ["jobs", "schedules"],
@@ -136,13 +154,22 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
     Queues: [
       { Name: "jobs", Properties: jobs },
       { Name: "carts", Properties: { LockDuration, RequiresSession: true, MaxDeliveryCount: 100 } },
-      { Name: "ballast" },
+      { Name: "ticks", Properties: { LockDuration } },
+      { Name: "ballast", Properties: { LockDuration } },
+      { Name: "results" },
     ],
     Topics: names.includes("schedules")
       ? [{ Name: "events", Subscriptions: SUBSCRIPTIONS.map((Name) => ({ Name, Properties: { LockDuration } })) }]
       : [],
   });
-  const world = { site, ledger: new Ledger(site.nats.stream), lockMs, haveFaultsEnded: false, lastNumber: 0 };
+  const world = {
+    site,
+    ledger: new Ledger(site.nats.stream),
+    lockMs,
+    haveFaultsEnded: false,
+    lastNumber: 0,
+    isFull: names.includes("ballast"),
+  };
   note(`${names} ${JSON.stringify(jobs)}`);
   for (let count = plan.gateways; count > 0; count--) await site.start();
   const unattended = await Promise.all(names.map((name) => APPLICATIONS[name]?.(world) ?? []));
@@ -153,7 +180,11 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
   await sleep(random.pick([0, 10_000]));
   world.haveFaultsEnded = true;
   for (const entity of unattended.flat()) void new Worker(world, entity).work();
-  const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 1_000];
+  // A message whose dead letter did not fit returns after its ack wait.
+  const [receiversWait, unseenLocksEnd] = [
+    time.now,
+    (world.isFull ? time.now + 1_000 : faultsEnd) + lockMs + ACK_WAIT_MARGIN_MS + 1_000,
+  ];
   do await sleep(1_000);
   while (world.ledger.checkRemaining(receiversWait, unseenLocksEnd) && record.violations.length === 0);
   if (site.nats.peakBytes > STORAGE_LIMIT_BYTES)

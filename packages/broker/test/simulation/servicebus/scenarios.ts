@@ -14,6 +14,13 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
     randomRun({ ...JOBS, maxDeliveryCount: 1, faults: ["cut"], faultMs: [15_000] }),
   "crash-forgotten: a lock outlasts the crash of the only gateway": () =>
     randomRun({ ...JOBS, gateways: 1, faults: ["crash"], expires: true }),
+  "growth-unmeasured: long descriptions stay within the storage's limit": () =>
+    randomRun({ ...JOBS, applications: ["jobs", "ballast"], faults: ["cut"], faultMs: [50], expires: false }),
+  "credit-trusted: a stop waits for a session's state": () =>
+    randomRun({ ...JOBS, applications: ["sessions"], faults: ["stop"] }),
+  "deleted-unawaited: a stop waits for deleted messages": () =>
+    randomRun({ ...JOBS, applications: ["deletions"], faults: ["stop"] }),
+  "address-ignored: a stop keeps an application's connections open": () => randomRun({ ...JOBS, faults: ["stop"] }),
   "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
   "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
   "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),

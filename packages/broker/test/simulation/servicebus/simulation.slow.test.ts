@@ -8,6 +8,10 @@ const LAWS: Record<string, string> = {
   "due-unlimited": "storage stays within its limit",
   "adoption-unstored": "a lock ",
   "crash-forgotten": "a lock ",
+  "growth-unmeasured": "storage stays within its limit",
+  "credit-trusted": "(a stop waits for the whole job|a lock )",
+  "deleted-unawaited": "a stop waits for the whole job",
+  "address-ignored": "a stop waits for the whole job",
   "stop-unlocks": "a lock ",
 };
 
@@ -17,6 +21,13 @@ it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
 
 it("a gateway without a lease does not end a lock that another one adopts after an outage", TIMEOUT, async () => {
   expect(await simulate("23527", "1", "--servicebus")).toBe("0 of 1 runs failed\n");
+});
+
+it.for([
+  ["100215", "a token that a restart of NATS has voided is not adopted beside a gateway that is still reconnecting"],
+  ["100220", "a transaction settles a lock that its gateway has adopted anew"],
+])("seed %s: %s", TIMEOUT, async ([seed = ""]) => {
+  expect(await simulate(seed, "1", "--servicebus")).toBe("0 of 1 runs failed\n");
 });
 
 it("each scenario ends well", TIMEOUT, async () => {

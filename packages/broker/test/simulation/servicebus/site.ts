@@ -10,13 +10,24 @@ import type { OpenVirtualHost } from "../../../src/boot/open-virtual-host.ts";
 import { Connection, type Link, NATS_TIMEOUT_MS } from "../nats/link.ts";
 import { bucketOf } from "../nats/peers.ts";
 import { type Gateway, note, reportBug, Site, violate } from "../site.ts";
+import { time } from "../time.ts";
 import { ModelClient } from "./nats/client.ts";
 import { ModelServer } from "./nats/server.ts";
 
 export const STORAGE_LIMIT_BYTES = 1_200_000;
+/** The text of the close that an orderly stop sends. */
+export const STOP_REASON = "shutdown";
 const STREAM = "AMQP_SB";
 /** The default of AMQP_SHUTDOWN_TIMEOUT. */
-const SHUTDOWN_TIMEOUT_MS = 5_000;
+export const SHUTDOWN_TIMEOUT_MS = 5_000;
+
+/** A client's work on a message that it has received through a gateway. */
+export interface Job {
+  readonly name: string;
+  readonly address: string;
+  /** Whether the manual promises that a stop waits for it now. */
+  isAwaited(): boolean;
+}
 
 export interface BusGateway {
   readonly replica: Gateway;
@@ -26,6 +37,8 @@ export interface BusGateway {
   readonly sockets: Set<() => void>;
   /** It has crashed, or has begun to stop. */
   hasEnded: boolean;
+  stoppedAt?: number;
+  readonly jobs: Set<Job>;
 }
 
 export class BusSite {
@@ -61,11 +74,17 @@ export class BusSite {
     for (const end of gateway.sockets) end();
   }
 
+  async restartNats(ms: number) {
+    this.nats.restart();
+    await this.#site.nats.restart(ms);
+  }
+
   async stop(gateway: BusGateway) {
     const { replica, connections, serviceBus } = gateway;
     gateway.hasEnded = true;
+    gateway.stoppedAt = time.now;
     await replica.run(async () => {
-      await connections.stopAll("shutdown", new JobWait().within(SHUTDOWN_TIMEOUT_MS));
+      await connections.stopAll(STOP_REASON, new JobWait().within(SHUTDOWN_TIMEOUT_MS));
       await connections.released();
       await serviceBus.close();
     });
@@ -110,7 +129,7 @@ export class BusSite {
       product: "simulated",
       clusterName: () => "simulated",
     });
-    return { replica, serviceBus, connections, sockets: new Set(), hasEnded: false };
+    return { replica, serviceBus, connections, sockets: new Set(), jobs: new Set(), hasEnded: false };
   }
 
   #connect(link: Link) {

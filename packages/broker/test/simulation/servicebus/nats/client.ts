@@ -67,6 +67,7 @@ export class ModelClient {
   constructor(server: ModelServer, pipe: Pipe) {
     this.#server = server;
     this.#pipe = pipe;
+    this.info.server_id = server.id;
   }
 
   get connection() {
@@ -82,6 +83,7 @@ export class ModelClient {
   }
 
   reconnected() {
+    this.info.server_id = this.#server.id;
     for (const [subscriber, subject] of this.#open) this.#register(subscriber, subject);
     this.#report("reconnect");
   }

@@ -8,6 +8,7 @@ export interface ConsumerConfig {
   readonly ack_wait?: number;
   readonly opt_start_seq?: number;
   readonly headers_only?: boolean;
+  readonly mem_storage?: boolean;
   readonly inactive_threshold?: number;
 }
 
@@ -97,6 +98,12 @@ export class ModelConsumer {
   /** A purge of the consumer's subjects makes it forget its NAKs until their ack wait ends. */
   forgetRedeliveries() {
     this.#redeliveries.clear();
+  }
+
+  /** A restarted server has forgotten the pull requests and the NAKs, but not the ack waits. */
+  restarted() {
+    this.#requests.clear();
+    this.forgetRedeliveries();
   }
 
   deleted() {

@@ -29,6 +29,8 @@ export class ModelServer implements Router {
   readonly stream: ModelStream;
   /** The stream's largest size so far. */
   peakBytes = 0;
+  /** Changes with each restart. */
+  id = "model";
   #config: Pick<ApiRequest, "subjects"> | undefined;
   readonly #consumers = new Map<string, ModelConsumer>();
   /** By subject. Only a wildcard in the last token matches. */
@@ -43,6 +45,16 @@ export class ModelServer implements Router {
     this.stream.onRemoved = (sequence) => {
       for (const consumer of this.#consumers.values()) consumer.forget(sequence);
     };
+  }
+
+  /** The clients have to be disconnected meanwhile. */
+  restart() {
+    this.id += "+";
+    this.stream.restarted();
+    for (const [name, consumer] of this.#consumers) {
+      consumer.restarted();
+      if (consumer.config.mem_storage) this.#consumers.delete(name);
+    }
   }
 
   subscribersOf(subject: string): Set<Subscriber> {

@@ -76,6 +76,11 @@ export class ModelStream {
     return undefined;
   }
 
+  /** A restarted server has forgotten the unfinished batches. */
+  restarted() {
+    this.#batches.clear();
+  }
+
   remove(sequence: number): boolean {
     const message = this.messages.get(sequence);
     if (message === undefined) return false;
