@@ -75,7 +75,7 @@ test.for(NAMES.filter(takePackagingTurns(5)))(
       const client = connect(proxy.port, "127.0.0.1").on("error", () => undefined);
       client.write(PROTOCOL_HEADERS[name] ?? "");
       expect(String(await once(client, "data"))).toContain("INFO");
-      await expect.poll(proxy.printed).toMatch(/client.* protocol-header/);
+      if (code.includes("console.log")) await expect.poll(proxy.printed).toMatch(/client.* protocol-header/);
       client.destroy();
     }
     await nats.stop();

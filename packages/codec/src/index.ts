@@ -12,6 +12,7 @@ export {
   ReplyCode,
   type ReplyCodeName,
 } from "./constants.ts";
+export { encodeEntry } from "./encode-entry.ts";
 export { CodecError, type CodecErrorCode, NoFrameError } from "./error.ts";
 export { formatCommand, formatTable, formatValue } from "./format.ts";
 export { FrameDecoder, type FrameDecoderOptions, type FrameListener, parseProtocolHeader } from "./frames.ts";
@@ -48,6 +49,7 @@ export {
   TABLE_DEPTH_MAX,
 } from "./table.ts";
 export {
+  type DecodedEntry,
   type Direction,
   readTrace,
   TraceDecoder,

@@ -1,7 +1,7 @@
 // Decodes a captured or live byte stream into commands, for debugging, tests and protocol tools; format.ts prints them. It covers a
 // whole connection (all channels, heartbeats, protocol header), and reports malformed input instead of throwing.
 import { CommandAssembler } from "./commands.ts";
-import { FrameType, PROTOCOL_HEADER } from "./constants.ts";
+import { FRAME_OVERHEAD, FrameType, PROTOCOL_HEADER } from "./constants.ts";
 import { CodecError } from "./error.ts";
 import { FrameDecoder } from "./frames.ts";
 import { decodeProperties, type Properties } from "./properties.ts";
@@ -45,6 +45,15 @@ export type TraceEntry =
   /** The stream ended inside a frame or a content: so many octets, or commands, were cut short. */
   | (TraceOrigin & { readonly kind: "truncated"; readonly octets: number });
 
+/** An entry with its place in the stream. */
+export type DecodedEntry = TraceEntry & {
+  /**
+   * The number of bytes before it. For a message, that is the offset of its method frame. For a malformed command, it is the offset of
+   * the frame at which the error showed.
+   */
+  readonly offset: number;
+};
+
 /**
  * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol header or at any frame.
  * Bad input gives the entries "malformed" and "truncated". If no further frame can be found, reading ends, which closes the stream.
@@ -52,7 +61,7 @@ export type TraceEntry =
 export function readTrace(
   stream: AsyncIterable<Uint8Array>,
   options?: TraceOptions,
-): AsyncGenerator<TraceEntry, void, undefined>;
+): AsyncGenerator<DecodedEntry, void, undefined>;
 /**
  * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
  * Bad input gives the entries "malformed" and "truncated".
@@ -60,17 +69,17 @@ export function readTrace(
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,
   options?: TraceOptions,
-): Generator<TraceEntry, void, undefined>;
+): Generator<DecodedEntry, void, undefined>;
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   options: TraceOptions = {},
-): Iterable<TraceEntry> | AsyncIterable<TraceEntry> {
+): Iterable<DecodedEntry> | AsyncIterable<DecodedEntry> {
   const decoder = new TraceDecoder(options);
   if (stream instanceof Uint8Array) return readChunks([stream], decoder);
   return Symbol.iterator in stream ? readChunks(stream, decoder) : readStream(stream, decoder);
 }
 
-function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<TraceEntry> {
+function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<DecodedEntry> {
   for (const chunk of chunks) {
     yield* decoder.push(chunk);
     if (decoder.hasEnded) return;
@@ -78,7 +87,7 @@ function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Itera
   yield* decoder.end();
 }
 
-async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<TraceEntry> {
+async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<DecodedEntry> {
   for await (const chunk of stream) {
     yield* decoder.push(chunk);
     if (decoder.hasEnded) return;
@@ -92,6 +101,10 @@ export class TraceDecoder {
   readonly #direction: { readonly direction?: Direction };
   readonly #frames: FrameDecoder;
   readonly #channels = new Map<number, CommandAssembler>();
+  /** Where the current command of each channel began. */
+  readonly #commandOffsets = new Map<number, number>();
+  /** Where the next frame begins. */
+  #offset: number = 0;
   #head: Buffer | undefined = Buffer.alloc(0); // the stream's first octets, until they are known to be a header or not
 
   constructor({ direction, maxFrameSize = 0 }: TraceOptions = {}) {
@@ -105,10 +118,10 @@ export class TraceDecoder {
   }
 
   /** Returns the entries that this chunk completes. They may share its memory, so do not overwrite it. */
-  push(chunk: Uint8Array): TraceEntry[] {
+  push(chunk: Uint8Array): DecodedEntry[] {
     if (typeof chunk === "string") throw new TypeError("a trace needs bytes, not text: set no encoding on the stream");
     if (this.#hasEnded) return [];
-    const entries: TraceEntry[] = [];
+    const entries: DecodedEntry[] = [];
     let frames = asBuffer(chunk);
     if (this.#head !== undefined) {
       const head = Buffer.concat([this.#head, chunk]);
@@ -116,7 +129,8 @@ export class TraceDecoder {
         this.#head = head;
         if (head.length < PROTOCOL_HEADER.length) return entries;
         const octets = head.subarray(0, PROTOCOL_HEADER.length);
-        entries.push({ kind: "protocol-header", ...this.#direction, channel: 0, octets });
+        entries.push({ kind: "protocol-header", ...this.#direction, channel: 0, offset: 0, octets });
+        this.#offset = octets.length;
         frames = head.subarray(PROTOCOL_HEADER.length);
       } else frames = head;
       this.#head = undefined;
@@ -124,26 +138,31 @@ export class TraceDecoder {
     try {
       this.#frames.push(frames, (type, channel, payload) => {
         const entry = this.#take(type, channel, payload);
-        if (entry !== undefined) entries.push(entry);
+        if (entry !== undefined) {
+          const offset = entry.kind === "message" ? this.#commandOffsets.get(channel) : undefined;
+          entries.push({ ...entry, offset: offset ?? this.#offset });
+        }
+        this.#offset += payload.length + FRAME_OVERHEAD;
       });
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#hasEnded = true;
-      entries.push({ kind: "malformed", ...this.#direction, channel: 0, error });
+      entries.push({ kind: "malformed", ...this.#direction, channel: 0, offset: this.#offset, error });
     }
     return entries;
   }
 
   /** Ends the trace. Returns the entries "truncated" for what is incomplete. */
-  end(): TraceEntry[] {
+  end(): DecodedEntry[] {
     if (this.#hasEnded) return [];
     this.#hasEnded = true;
-    const entries: TraceEntry[] = [];
+    const entries: DecodedEntry[] = [];
     for (const [channel, assembler] of this.#channels) {
-      if (!assembler.idle) entries.push({ kind: "truncated", ...this.#direction, channel, octets: 0 });
+      const offset = this.#commandOffsets.get(channel) ?? 0;
+      if (!assembler.idle) entries.push({ kind: "truncated", ...this.#direction, channel, offset, octets: 0 });
     }
     const octets = this.#frames.bytesHeld + (this.#head?.length ?? 0);
-    if (octets > 0) entries.push({ kind: "truncated", ...this.#direction, channel: 0, octets });
+    if (octets > 0) entries.push({ kind: "truncated", ...this.#direction, channel: 0, offset: this.#offset, octets });
     return entries;
   }
 
@@ -155,6 +174,7 @@ export class TraceDecoder {
       assembler = new CommandAssembler();
       this.#channels.set(channel, assembler);
     }
+    if (assembler.idle) this.#commandOffsets.set(channel, this.#offset);
     const result = assembler.process(type, payload);
     switch (result.kind) {
       case "need-more":

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
+  encodeEntry,
   encodeProperties,
   type FieldTable,
   formatCommand,
@@ -69,9 +70,43 @@ describe("traces", () => {
     expect(entry).toEqual({
       kind: "method",
       channel: 3,
+      offset: 0,
       method: { name: "basic.get", fields: { ticket: 0, queue: "q", noAck: true } },
     });
     expect(entry && formatCommand(entry)).toBe('ch=3 basic.get queue="q" no-ack');
+  });
+
+  test("each entry has its offset, however the stream is cut, and encodes to the bytes there", () => {
+    const bytes = captured();
+    for (let at = 1; at < bytes.length; at++) {
+      const entries = [...readTrace(cut(bytes, [at]))];
+      const slices = entries.map(({ offset }, index) => bytes.subarray(offset, entries[index + 1]?.offset));
+      expect(entries.map((entry) => encodeEntry(entry))).toEqual(slices);
+      expect(Buffer.concat(slices)).toEqual(bytes);
+    }
+  });
+
+  test("an offset locates a message between another channel's frames, and what is malformed or cut short", () => {
+    const publish = methodFrame(1, "basic.publish", {
+      exchange: "",
+      routingKey: "",
+      mandatory: false,
+      immediate: false,
+    });
+    const other = methodFrame(2, "tx.select", {});
+    const header = Buffer.from("0200010000000e003c000000000000000000000000ce", "hex");
+    const places = (...parts: Buffer[]) => [...readTrace(parts)].map(({ kind, offset }) => `${kind} ${offset}`);
+    const [second, third] = [publish.length, publish.length + other.length];
+    expect(places(publish, other, header)).toEqual([`method ${second}`, "message 0"]);
+    expect(places(publish, other, publish)).toEqual([`method ${second}`, `malformed ${third}`]);
+    expect(places(publish, Buffer.from("HTTP/1.1"))).toEqual([`malformed ${second}`]);
+    expect(places(publish, header.subarray(0, 9))).toEqual(["truncated 0", `truncated ${second}`]);
+  });
+
+  test("a rewritten message is split into frames that every connection accepts", () => {
+    const message = [...readTrace(captured())].find((entry) => entry.kind === "message");
+    const changed = { ...(message as Extract<TraceEntry, { kind: "message" }>), body: [Buffer.alloc(10_000)] };
+    expect([...readTrace(encodeEntry(changed), { maxFrameSize: 4_096 })]).toMatchObject([{ bodySize: 10_000 }]);
   });
 
   test("reserved fields show where a peer filled them", () => {

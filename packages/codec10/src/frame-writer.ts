@@ -4,6 +4,7 @@
 import type { DeliveryState, Input, PerformativeInput } from "./composites.ts";
 import { DELIVERY_TAG_MAX, FRAME_HEADER_SIZE, FrameType, type ProtocolId } from "./constants.ts";
 import { invalidField } from "./error.ts";
+import type { ProtocolHeader } from "./frames.ts";
 import { Octets } from "./octets.ts";
 import { putComposite } from "./table.ts";
 import { DESCRIBED, type FieldRow } from "./types.ts";
@@ -42,9 +43,13 @@ export function encodeFrame(
   });
 }
 
-/** The eight octets that announce a protocol, in version 1.0.0. */
-export function encodeProtocolHeader(protocolId: ProtocolId): Buffer {
-  return Buffer.from([0x41, 0x4d, 0x51, 0x50, protocolId, 1, 0, 0]);
+/** The eight octets that announce a protocol: a decoded header, or that id in version 1.0.0. */
+export function encodeProtocolHeader(header: ProtocolId | ProtocolHeader): Buffer {
+  const fields =
+    typeof header === "object" ? [header.protocolId, header.major, header.minor, header.revision] : [header, 1, 0, 0];
+  if (!fields.every((field) => field === (field & 0xff)))
+    throw new TypeError("a protocol header needs a protocol id, or a header as the decoder returns it");
+  return Buffer.from([0x41, 0x4d, 0x51, 0x50, ...fields]);
 }
 
 /** Writes frames until they are taken. A call that throws (CodecError: a value does not fit its field) has written nothing. */

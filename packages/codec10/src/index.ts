@@ -80,7 +80,14 @@ export {
 } from "./message.ts";
 export { type DecodeLimits, decodeExact, decodeValue, elements } from "./reader.ts";
 export { descriptorSymbol, toComposite, toDescribed } from "./table.ts";
-export { type Direction, readTrace, TraceDecoder, type TraceEntry, type TraceOptions } from "./trace.ts";
+export {
+  type DecodedEntry,
+  type Direction,
+  readTrace,
+  TraceDecoder,
+  type TraceEntry,
+  type TraceOptions,
+} from "./trace.ts";
 export {
   type CompositeName,
   DESCRIBED,

@@ -24,6 +24,12 @@ export type TraceEntry = { readonly direction?: Direction } & (
   | { readonly kind: "truncated"; readonly octets: number }
 );
 
+/** An entry with its place in the stream. */
+export type DecodedEntry = TraceEntry & {
+  /** The number of bytes before it. */
+  readonly offset: number;
+};
+
 const FIRST_OF_HEADER = 0x41; // "A": a frame that begins with it would have more than a billion octets
 
 /**
@@ -33,7 +39,7 @@ const FIRST_OF_HEADER = 0x41; // "A": a frame that begins with it would have mor
 export function readTrace(
   stream: AsyncIterable<Uint8Array>,
   options?: TraceOptions,
-): AsyncGenerator<TraceEntry, void, undefined>;
+): AsyncGenerator<DecodedEntry, void, undefined>;
 /**
  * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
  * Bad input gives the entries "malformed" and "truncated".
@@ -41,17 +47,17 @@ export function readTrace(
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,
   options?: TraceOptions,
-): Generator<TraceEntry, void, undefined>;
+): Generator<DecodedEntry, void, undefined>;
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   options: TraceOptions = {},
-): Iterable<TraceEntry> | AsyncIterable<TraceEntry> {
+): Iterable<DecodedEntry> | AsyncIterable<DecodedEntry> {
   const decoder = new TraceDecoder(options);
   if (stream instanceof Uint8Array) return readChunks([stream], decoder);
   return Symbol.iterator in stream ? readChunks(stream, decoder) : readStream(stream, decoder);
 }
 
-function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<TraceEntry> {
+function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Iterable<DecodedEntry> {
   for (const chunk of chunks) {
     yield* decoder.push(chunk);
     if (decoder.hasEnded) return;
@@ -59,7 +65,7 @@ function* readChunks(chunks: Iterable<Uint8Array>, decoder: TraceDecoder): Itera
   yield* decoder.end();
 }
 
-async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<TraceEntry> {
+async function* readStream(stream: AsyncIterable<Uint8Array>, decoder: TraceDecoder): AsyncIterable<DecodedEntry> {
   for await (const chunk of stream) {
     yield* decoder.push(chunk);
     if (decoder.hasEnded) return;
@@ -72,6 +78,7 @@ export class TraceDecoder {
   #hasEnded: boolean = false;
   readonly #origin: { readonly direction?: Direction };
   readonly #reader: FrameReader;
+  #pushedBytes: number = 0;
 
   constructor({ direction, maxFrameSize = 2 ** 32 - 1 }: TraceOptions = {}) {
     this.#origin = direction === undefined ? {} : { direction };
@@ -84,26 +91,28 @@ export class TraceDecoder {
   }
 
   /** Returns the entries that this chunk completes. They may share its memory, so do not overwrite it. */
-  push(chunk: Uint8Array): TraceEntry[] {
+  push(chunk: Uint8Array): DecodedEntry[] {
     if (typeof chunk === "string") throw new TypeError("a trace needs bytes, not text: set no encoding on the stream");
     if (this.#hasEnded) return [];
     this.#reader.push(chunk);
-    const entries: TraceEntry[] = [];
+    this.#pushedBytes += chunk.length;
+    const entries: DecodedEntry[] = [];
     while (!this.#hasEnded) {
+      const offset = this.#pushedBytes - this.#reader.bytesHeld;
       const entry = next(this.#reader);
       if (entry === undefined) break;
-      entries.push({ ...this.#origin, ...entry });
+      entries.push({ ...this.#origin, ...entry, offset });
       this.#hasEnded = entry.kind === "malformed" && entry.error.channel === undefined;
     }
     return entries;
   }
 
   /** Ends the trace. Returns the entries "truncated" for what is incomplete. */
-  end(): TraceEntry[] {
+  end(): DecodedEntry[] {
     if (this.#hasEnded) return [];
     this.#hasEnded = true;
     const octets = this.#reader.bytesHeld;
-    return octets > 0 ? [{ ...this.#origin, kind: "truncated", octets }] : [];
+    return octets > 0 ? [{ ...this.#origin, kind: "truncated", offset: this.#pushedBytes - octets, octets }] : [];
   }
 }
 

@@ -71,6 +71,36 @@ describe("traces", () => {
     expect(lines(CAPTURED).join()).not.toContain(SECRET);
   });
 
+  test("each entry has its offset, however the stream is cut, and encodes to the bytes there", () => {
+    for (let at = 1; at < CAPTURED.length; at += 3) {
+      const entries = [...readTrace(cut(CAPTURED, [at]))];
+      const encoded = entries.map((entry) => {
+        if (entry.kind === "protocol-header") return encodeProtocolHeader(entry.header);
+        return (
+          entry.kind === "frame" && encodeFrame(entry.frame.channel, entry.frame.performative, entry.frame.payload)
+        );
+      });
+      const slices = entries.map(({ offset }, index) => CAPTURED.subarray(offset, entries[index + 1]?.offset));
+      const printed = (pieces: readonly (Uint8Array | false)[]) =>
+        pieces.flatMap((piece) => (piece ? lines(piece) : []));
+      expect(printed(slices)).toEqual(LINES);
+      expect(printed(encoded)).toEqual(LINES);
+    }
+  });
+
+  test("an offset locates what is malformed or cut short", () => {
+    const [good, bad] = [encodeFrame(1, { type: "end" }), Buffer.from("0000000c0200000500531445", "hex")];
+    expect([...readTrace([good, bad, good.subarray(0, 5)])]).toMatchObject([
+      { kind: "frame", offset: 0 },
+      { kind: "malformed", offset: good.length },
+      { kind: "truncated", offset: good.length + bad.length },
+    ]);
+  });
+
+  test("a protocol header refuses what is neither an id nor a header", () => {
+    expect(() => encodeProtocolHeader(JSON.parse('{"kind":"protocol-header"}'))).toThrow(TypeError);
+  });
+
   test("a malformed performative ends its line, a malformed frame the trace", () => {
     const bad = Buffer.from("0000000c0200000500531445", "hex");
     const good = encodeFrame(1, { type: "end" });
