@@ -350,6 +350,9 @@ importers:
       axe-core:
         specifier: 4.14.1
         version: 4.14.1
+      buffer:
+        specifier: 6.0.3
+        version: 6.0.3
       dockerfile-utils:
         specifier: 0.16.3
         version: 0.16.3
@@ -429,7 +432,7 @@ importers:
         specifier: workspace:*
         version: link:../broker
       '@amqp/codec':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec
       '@amqp/core':
         specifier: workspace:*
@@ -502,10 +505,10 @@ importers:
         specifier: workspace:*
         version: link:../servicebus
       '@amqp/topology':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../topology
       '@amqp/translator':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../translator
       '@amqp/util':
         specifier: workspace:*
@@ -528,16 +531,16 @@ importers:
   packages/core:
     dependencies:
       '@amqp/codec':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../jetstream
       '@amqp/topology':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../topology
       '@amqp/translator':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../translator
       '@amqp/util':
         specifier: workspace:*
@@ -587,7 +590,7 @@ importers:
   packages/engine10:
     dependencies:
       '@amqp/codec10':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec10
     devDependencies:
       rhea:
@@ -597,7 +600,7 @@ importers:
   packages/jetstream:
     dependencies:
       '@amqp/codec':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec
       '@amqp/util':
         specifier: workspace:*
@@ -613,28 +616,28 @@ importers:
   packages/protocols:
     dependencies:
       '@amqp/codec':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec
       '@amqp/codec10':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec10
       '@amqp/core':
         specifier: workspace:*
         version: link:../core
       '@amqp/engine10':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../engine10
       '@amqp/jetstream':
         specifier: workspace:*
         version: link:../jetstream
       '@amqp/selector':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../selector
       '@amqp/topology':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../topology
       '@amqp/translator':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../translator
       '@amqp/util':
         specifier: workspace:*
@@ -655,13 +658,13 @@ importers:
   packages/servicebus:
     dependencies:
       '@amqp/codec10':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../codec10
       '@amqp/core':
         specifier: workspace:*
         version: link:../core
       '@amqp/engine10':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../engine10
       '@amqp/jetstream':
         specifier: workspace:*
@@ -670,10 +673,10 @@ importers:
         specifier: workspace:*
         version: link:../protocols
       '@amqp/selector':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../selector
       '@amqp/topology':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../topology
       '@amqp/util':
         specifier: workspace:*
@@ -692,7 +695,7 @@ importers:
         specifier: workspace:*
         version: link:../jetstream
       '@amqp/translator':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../translator
       '@amqp/util':
         specifier: workspace:*

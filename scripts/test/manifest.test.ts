@@ -1,10 +1,9 @@
 /** An installation from git gets its version and dependencies from the root's package.json. */
-import { globSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { RELEASES } from "../../e2e/operations/releases/releases.ts";
 import { root } from "../child.mjs";
-import { LAYERS, packageFolders } from "../workspace.mjs";
+import { packageFolders } from "../workspace.mjs";
 
 const KINDS = ["dependencies", "optionalDependencies"] as const;
 
@@ -33,13 +32,14 @@ it.each(RELEASES)("the changelog lists the release %s", (release) => {
   expect(readFileSync(new URL("apps/gateway/CHANGELOG.md", root), "utf8")).toContain(release);
 });
 
-it("a package requires the exact version of each package whose unstable exports it imports", () => {
-  const unstable = new RegExp(`from "(@amqp/(?:(?:${LAYERS.join("|")})(?=")|[\\w-]+(?=/)))`, "g");
+// With a range anywhere, a pinned gateway could get two copies of a package, at different versions.
+it("a package requires the exact version of each other package", () => {
   for (const folder of packageFolders()) {
-    const files = globSync("src/**/*.ts", { cwd: fileURLToPath(folder) });
-    const source = files.map((file) => readFileSync(new URL(file, folder), "utf8")).join("");
-    const exact = Object.fromEntries([...source.matchAll(unstable)].map(([, name]) => [name, "workspace:*"]));
-    expect(manifest(folder).dependencies ?? {}, folder.pathname).toMatchObject(exact);
+    const own = Object.entries(manifest(folder).dependencies ?? {}).filter(([name]) => name.startsWith("@amqp/"));
+    expect(
+      own.filter(([, version]) => version !== "workspace:*"),
+      folder.pathname,
+    ).toEqual([]);
   }
 });
 
