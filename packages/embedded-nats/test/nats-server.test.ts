@@ -123,6 +123,16 @@ describe("the order", () => {
     expect(await find({ env, fetchers })).toMatchObject({ version: RELEASE.version });
   });
 
+  it("a fallback to an older server is explained once, and has one warning", async () => {
+    const options = { env: { PATH: "" }, fetchers: [fails("archive"), gives("apt", "2.15.1")] };
+    await find(options);
+    await find(options);
+    expect(told).toEqual([
+      expect.stringMatching(/^nats-server \S+ is not available \(archive: .+ uses 2.15.1 instead$/),
+    ]);
+    expect(versionRisks("2.15.1")).toEqual([expect.stringMatching(/can bring back .+\. It can lose .+\. Upgrade to/)]);
+  });
+
   it("a server older than the tested one is replaced if a source has that, and never used", async () => {
     server("cache/2.14.0/nats-server", "2.14.0");
     const env = { PATH: "" };

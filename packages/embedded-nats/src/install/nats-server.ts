@@ -75,7 +75,13 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   if (found && fetchers[0] && isOutdated(found) && !existsSync(markerOf(found)))
     found = (await fromFetch(fetchers[0], cache, tell, tried)) ?? found;
   for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
-  if (found && isOutdated(found)) await writeFile(markerOf(found), "").catch(() => undefined);
+  if (found && isOutdated(found) && !existsSync(markerOf(found))) {
+    // Homebrew's binary stays in its place, so its version may have no folder yet.
+    await mkdir(join(cache, found.version), { recursive: true }).catch(() => undefined);
+    const reason = tried.find((attempt) => attempt.startsWith(`${fetchers[0]?.name}: `)) ?? "no source has it";
+    tell(`nats-server ${TESTED_VERSION} is not available (${reason}), so the gateway uses ${found.version} instead`);
+    await writeFile(markerOf(found), "").catch(() => undefined);
+  }
   return found ?? fail(tried);
 }
 

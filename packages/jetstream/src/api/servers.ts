@@ -136,15 +136,14 @@ export async function checkServer(
   }
 }
 
-/** The known faults of that version of nats-server, each as a sentence with its remedy. */
+/** One warning with the known faults of that version of nats-server and their remedy, or none. */
 export function versionRisks(version: string): readonly string[] {
   const isFixed = ({ fixedIn, backportedTo: backport }: Fault): boolean =>
     isAtLeast(version, fixedIn) ||
     (backport !== undefined && version.startsWith(`${backport[0]}.${backport[1]}.`) && isAtLeast(version, backport));
-  return KNOWN_FAULTS.filter((fault) => !isFixed(fault)).map(
-    ({ risk }) =>
-      `nats-server ${version} ${risk}. Upgrade to ${RECOMMENDED_VERSION.join(".")} or newer: ${HOW_TO_UPGRADE}`,
-  );
+  const risks = KNOWN_FAULTS.filter((fault) => !isFixed(fault)).map(({ risk }) => risk);
+  const remedy = `Upgrade to ${RECOMMENDED_VERSION.join(".")} or newer: ${HOW_TO_UPGRADE}`;
+  return risks.length === 0 ? [] : [`nats-server ${version} ${risks.join(". It ")}. ${remedy}`];
 }
 
 /** Whether the server that answered with this metadata purges as `StreamState.canPurge` says. */
