@@ -18,6 +18,7 @@ export { BootError, type Machine } from "@amqp/embedded-nats/util";
 export type { Addresses } from "./boot/addresses.ts";
 export { boot, type Gateway } from "./boot/boot.ts";
 export type { Ports } from "./boot/ports.ts";
+export type { TestAddresses } from "./boot/throwaway/throwaway.ts";
 export type { AuthConfig } from "./config/auth/auth-config.ts";
 export type { Config, LogLevel } from "./config/config.ts";
 export type { WebSocketConfig } from "./config/listeners/listeners.ts";

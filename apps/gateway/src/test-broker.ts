@@ -7,13 +7,11 @@ import { request } from "node:http";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BootError } from "@amqp/util";
-import type { Addresses } from "./boot/addresses.ts";
+import type { TestAddresses } from "./boot/throwaway/throwaway.ts";
 import type { TestBrokerOptions } from "./test-broker-options.ts";
 
 /** A running throwaway broker. `await using` stops it. */
-export interface TestBroker extends Addresses, AsyncDisposable {
-  readonly port: number;
-  readonly managementPort?: number | undefined;
+export interface TestBroker extends TestAddresses, AsyncDisposable {
   /**
    * Closes all connections, deletes all data, and creates the definitions, users and entities of the options again. The addresses stay the same.
    * @throws BootError
@@ -29,7 +27,7 @@ export interface TestBroker extends Addresses, AsyncDisposable {
 }
 
 /** The answer of the broker's process to the options: its addresses, or why it did not start. */
-export type StartResult = (Addresses & Pick<TestBroker, "port" | "managementPort">) | string;
+export type StartResult = TestAddresses | string;
 
 /**
  * Starts an empty broker with every protocol and the management API, on free ports. It ignores the settings in the environment, so

@@ -1,12 +1,16 @@
-// startTestBroker, as an application's tests use it.
+// startTestBroker and the command test-broker, as an application's tests use them.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
+import { createInterface } from "node:readline";
 import { startTestBroker } from "@amqp/gateway";
 import { ServiceBusClient } from "@azure/service-bus";
+import { jetstream } from "@nats-io/jetstream";
+import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "amqplib";
 import { afterEach, expect, test, vi } from "vitest";
 import { accepts } from "../../../apps/gateway/test/program.ts";
+import { BIN } from "../../harness/gateway.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
@@ -135,4 +139,68 @@ test("a killed test process leaves neither a nats-server nor data", async () => 
   child.kill("SIGKILL");
   await expect.poll(() => readdirSync(folder)).toEqual([]);
   await expect.poll(() => accepts(port)).toBe(false);
+});
+
+test("with users, NATS clients get a login that survives a reset", async () => {
+  await using broker = await startTestBroker({ users: [{ name: "app", password: "secret" }] });
+  await expect(connectNats({ servers: broker.natsUrl })).rejects.toThrow("Authorization Violation");
+  await broker.reset();
+  const nats = await connectNats({ servers: broker.natsUrl, ...broker.natsLogin });
+  expect(await jetstream(nats).publish("amqp._.orders", "order")).toMatchObject({ stream: "AMQP" });
+  await nats.close();
+});
+
+/** Starts the command with a temporary directory of its own, unless one is given. Nobody reads its standard error. */
+function startCommand(args: readonly string[], folder = temporaryFolder("test-broker")) {
+  const env = { ...process.env, TMPDIR: folder, NATS_URL: "nats://ignored.invalid" };
+  const child = spawn(process.execPath, [BIN, "test-broker", ...args], { env });
+  own(child);
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return {
+    child,
+    folder,
+    exited: once(child, "exit"),
+    next: async () => JSON.parse((await lines.next()).value ?? "null"),
+  };
+}
+
+test("the command prints its addresses, resets, and ends with its standard input although nobody reads its log", async () => {
+  const { child, folder, exited, next } = startCommand(["--profile=rabbitmq", "--log-level=info"]);
+  const addresses = await next();
+  expect(addresses).toMatchObject({ connectionString: expect.stringContaining("UseDevelopmentEmulator") });
+  // Each connection logs its name, which fills the pipe many times over.
+  const clientProperties = { connection_name: "n".repeat(250) };
+  for (let n = 0; n < 600; n++) await (await connect(addresses.url, { clientProperties, noDelay: true })).close();
+  for (const maxLength of [1, 2]) {
+    const connection = await connect(addresses.url);
+    await (await connection.createChannel()).assertQueue("orders.created", { maxLength });
+    await connection.close();
+    child.stdin.write("reset\n");
+    expect(await next()).toEqual(addresses);
+  }
+  child.stdin.end();
+  expect(await exited).toEqual([0, null]);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test("the command's failed start prints only its cause", async () => {
+  const { child, folder, exited, next } = startCommand(["--default-queue-type=quorum"]);
+  const log = child.stderr.toArray();
+  expect([await next(), await exited, readdirSync(folder)]).toEqual([null, [1, null], []]);
+  expect((await log).join("")).toMatch(/^amqp-gateway: --default-queue-type needs --profile rabbitmq.*\n$/);
+});
+
+test("a later start removes the folder and the nats-server of a killed broker, and spares a living one", async () => {
+  const living = startCommand([]);
+  const victim = startCommand([], living.folder);
+  const [{ port }, { natsUrl }] = [await living.next(), await victim.next()];
+  victim.child.kill("SIGKILL");
+  await victim.exited;
+  const later = startCommand([], living.folder);
+  await later.next();
+  expect(readdirSync(living.folder)).toHaveLength(2);
+  expect([await accepts(Number(new URL(natsUrl).port)), await accepts(port)]).toEqual([false, true]);
+  for (const { child } of [living, later]) child.stdin.end();
+  await Promise.all([living.exited, later.exited]);
+  expect(readdirSync(living.folder)).toEqual([]);
 });

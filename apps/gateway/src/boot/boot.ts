@@ -351,6 +351,7 @@ async function startEmbedded(
         dataDir: nats.dataDir,
         sync: config.sync ?? "confirm",
         issuerSeed,
+        applicationLogin: nats.applicationLogin,
         maxPayloadBytes: serves(config.profile, "large-messages") ? RABBITMQ_MAX_PAYLOAD_BYTES : undefined,
         log,
       }),

@@ -35,6 +35,7 @@ import { serve } from "./serve.ts";
 import { writeEntities } from "./servicebus.ts";
 import { addShovels } from "./shovels.ts";
 import { status } from "./status.ts";
+import { addTestBroker } from "./test-broker.ts";
 import { showQueues, showTopology } from "./topology.ts";
 import { addUsers } from "./users.ts";
 import { addPlace, granted, manage, readMessageLimit, readPlace, visit } from "./visit.ts";
@@ -62,6 +63,7 @@ export function program(): Command {
       writeErr: (text) => process.stderr.write(asTyped(text)),
     });
   const server = addServe(line);
+  addTestBroker(line, examples);
   addStatus(line);
   addCheck(line);
   addTopology(line);

@@ -4,6 +4,7 @@
  */
 import { createRequire } from "node:module";
 import process from "node:process";
+import { Writable } from "node:stream";
 import { type DestinationStream, type Logger, pino } from "pino";
 import type { PrettyOptions } from "pino-pretty";
 import type { LogLevel } from "../config/config.ts";
@@ -16,12 +17,33 @@ const HIDDEN_ON_TERMINAL = [
   ...["dataDir", "syncInterval", "replica", "leader", "connection", "statistics", "queues", "topics", "ca"],
 ];
 
+const MAX_UNREAD_BYTES = 1024 * 1024;
+
 const SECRETS = ["password", "pass", "token", "seed", "nkey", "creds", "response"];
 
 /** The log of a command, whose results are on standard output: on standard error, as lines of text. */
 export function createErrorLog(level: LogLevel): Logger {
-  const colorize = process.stderr.isTTY && process.stderr.hasColors();
-  const options = { destination: 2, sync: true, colorize };
+  return toErrorLog(level, { destination: 2, sync: true });
+}
+
+/** As {@link createErrorLog}, for a test broker, whose standard error may be a pipe that nobody reads. It then drops lines instead of waiting. */
+export function createNonBlockingLog(level: LogLevel): Logger {
+  const { stderr } = process;
+  if (stderr.listenerCount("error") === 0) stderr.on("error", () => undefined);
+  // On Windows, Node.js makes a standard pipe blocking, and has no public way to undo that.
+  if (process.platform === "win32" && !stderr.isTTY)
+    (stderr as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(false);
+  const destination = new Writable({
+    write: (line, _, done) => {
+      if (stderr.writableLength < MAX_UNREAD_BYTES) stderr.write(line);
+      done();
+    },
+  });
+  return toErrorLog(level, { destination });
+}
+
+function toErrorLog(level: LogLevel, output: PrettyOptions): Logger {
+  const options = { ...output, colorize: process.stderr.isTTY && process.stderr.hasColors() };
   const whole = lines(options, "time");
   if (level !== "warn") return createLog(level, whole);
   // At a command's default level, the stack traces of warnings would bury the result.

@@ -42,6 +42,8 @@ export interface EmbeddedOptions {
   readonly profile?: "hip" | "rabbitmq" | undefined;
   /** Set if the gateway has users: the server then requires a login. */
   readonly issuerSeed?: string | undefined;
+  /** A login with every right for NATS applications, if the server requires one. */
+  readonly applicationLogin?: { readonly user: string; readonly pass: string } | undefined;
   readonly log: Logger;
   /** The first delay before a restart in milliseconds; it doubles up to 50 times that. Default 100. */
   readonly delay?: number;
@@ -255,7 +257,7 @@ async function configure(options: EmbeddedOptions, port: number): Promise<string
     `max_payload: ${options.maxPayloadBytes ?? (options.profile === "rabbitmq" ? RABBITMQ_MAX_PAYLOAD_BYTES : MAX_PAYLOAD_BYTES)}`,
     // Replies and acks have unique subjects that always miss the cache; disabling it gains 5 % throughput.
     "disable_sublist_cache: true",
-    ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed)),
+    ...(options.issuerSeed === undefined ? [] : authorization(dataDir, options.issuerSeed, options.applicationLogin)),
     "jetstream {",
     `  store_dir: ${JSON.stringify(dataDir)}`,
     // The gateway watches the disk. The default is a part of the free space at the start, which a stored backlog can exceed.

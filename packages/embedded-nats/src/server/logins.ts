@@ -40,13 +40,25 @@ export async function connectEmbedded(url: string, dataDir: string): Promise<Nat
 }
 
 /** Lines of the server's configuration. Creates the gateway's key at the first start. @throws BootError */
-export function authorization(dataDir: string, issuerSeed: string): readonly string[] {
+export function authorization(
+  dataDir: string,
+  issuerSeed: string,
+  application?: { readonly user: string; readonly pass: string },
+): readonly string[] {
   const gateway = gatewayKey(join(dataDir, SEED_FILE));
+  const [users, names] = [[`{ nkey: "${gateway}" }`], [`"${gateway}"`]];
+  if (application !== undefined) {
+    const { user, pass } = application;
+    if (![user, pass].every((text) => /^[\w-]+$/.test(text)))
+      throw new BootError("the option applicationLogin may contain only A-Z, a-z, 0-9, _ and -");
+    users.push(`{ user: "${user}", password: "${pass}" }`);
+    names.push(`"${user}"`);
+  }
   return [
     "authorization {",
     `  timeout: ${CALLOUT_TIMEOUT_S}`,
-    `  users: [{ nkey: "${gateway}" }]`,
-    `  auth_callout { issuer: "${publicKey(issuerSeed)}", auth_users: ["${gateway}"] }`,
+    `  users: [${users.join(", ")}]`,
+    `  auth_callout { issuer: "${publicKey(issuerSeed)}", auth_users: [${names.join(", ")}] }`,
     "}",
   ];
 }

@@ -48,8 +48,8 @@ export class NeverReady extends Error {
   }
 }
 
-/** A warning about the gateway's own setting, on which users cannot act. */
-const LARGE_PAYLOAD = /^Maximum payloads over /;
+/** Warnings about the gateway's own settings, on which users cannot act. */
+const OWN_SETTING = /^(Maximum payloads over |Plaintext passwords detected)/;
 /** Windows can only terminate the server, which therefore rebuilds its indexes at every start. */
 const OUTDATED_INDEX = /^Filestore .* state (is )?outdated/;
 /** The server writes its ports file a moment after it reports ready. */
@@ -148,7 +148,7 @@ function listen(
   if (child.stderr === null) return;
   createInterface({ input: child.stderr }).on("line", (line) => {
     const [, level = "", text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
-    const isExpected = LARGE_PAYLOAD.test(text) || (process.platform === "win32" && OUTDATED_INDEX.test(text));
+    const isExpected = OWN_SETTING.test(text) || (process.platform === "win32" && OUTDATED_INDEX.test(text));
     if (level === "INF" || level === "DBG" || level === "TRC" || isExpected) {
       log.debug({ from: "nats-server" }, text);
       if (text === "Server is ready") isReady();

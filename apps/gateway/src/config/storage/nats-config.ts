@@ -15,7 +15,13 @@ export type Login =
 
 /** NATS: a nats-server of the gateway's own, or servers that run elsewhere (`servers` hold no credentials). */
 export type NatsConfig =
-  | { readonly kind: "embedded"; readonly port: number; readonly dataDir: string }
+  | {
+      readonly kind: "embedded";
+      readonly port: number;
+      readonly dataDir: string;
+      /** See `EmbeddedOptions.applicationLogin`. Only a test broker has one. */
+      readonly applicationLogin?: { readonly user: string; readonly pass: string } | undefined;
+    }
   | {
       readonly kind: "servers";
       readonly servers: readonly string[];

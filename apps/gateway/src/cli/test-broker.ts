@@ -1,0 +1,59 @@
+/** `amqp-gateway test-broker`: the broker of `startTestBroker` for tests in any language. It lives as long as its standard input is open. */
+
+import process from "node:process";
+import { createInterface } from "node:readline";
+import { BootError, rewordRemedies } from "@amqp/util";
+import type { Command } from "commander";
+import { type ReadConfig, ThrowawayBroker } from "../boot/throwaway/throwaway.ts";
+import { readConfig } from "../config/config.ts";
+import { type Flags, gatherSettings } from "../config/sources/gather.ts";
+import { addAllSettings, settingFlags } from "../config/sources/options.ts";
+import { withTestDefaults } from "../config/sources/presets.ts";
+import { printError } from "./output.ts";
+
+const RESET = "reset";
+
+export function addTestBroker(line: Command, examples: (line: string) => string): void {
+  addAllSettings(line.command("test-broker"))
+    .summary("start an empty broker for a test suite, until standard input closes")
+    .description(
+      `Starts an empty broker with every protocol on free ports, and prints its addresses as one line of JSON. The line "${RESET}" on standard input empties the broker, and prints them again. When standard input closes, the broker stops and deletes its data. It ignores the settings in the environment.`,
+    )
+    .addHelpText("after", examples("amqp-gateway test-broker --profile rabbitmq"))
+    .action(async (_, command: Command) => {
+      await serveTests(settingFlags(command));
+      // Log lines that nobody reads would keep the process alive.
+      process.exit();
+    });
+}
+
+async function serveTests(flags: Flags): Promise<void> {
+  rewordRemedies(adviseFlag);
+  const broker = new ThrowawayBroker();
+  const read: ReadConfig = (machine, ports) =>
+    readConfig(withTestDefaults(gatherSettings({ ...flags, ...ports }, machine.env)), machine);
+  const fail = (error: unknown): void => {
+    if (broker.isStopping) return;
+    printError(`amqp-gateway: ${adviseFlag(error instanceof Error ? error.message : String(error))}`);
+    process.exitCode = 1;
+    broker.stop();
+  };
+  const start = (): void =>
+    void broker.start(read).then((addresses) => process.stdout.write(`${JSON.stringify(addresses)}\n`), fail);
+  start();
+  createInterface({ input: process.stdin })
+    .on("line", (text) => {
+      if (text.trim() === RESET) start();
+      else if (text.trim() !== "") fail(new BootError("standard input has an unknown command", `write "${RESET}"`));
+    })
+    .on("error", () => broker.stop())
+    .on("close", () => broker.stop());
+  await broker.run();
+}
+
+/** Replaces the advice to set a variable, which a test broker ignores. */
+function adviseFlag(text: string): string {
+  return text
+    .replace(/set AMQP_PROFILE=rabbitmq( \(--profile\) or AMQP_NAMES=escaped)?/g, "pass --profile rabbitmq")
+    .replaceAll("AMQP_PROFILE=rabbitmq", "--profile rabbitmq");
+}
