@@ -1,10 +1,12 @@
 // The programs in examples/ do what they say, run as a user runs them.
 
-import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { bootGateway } from "../../harness/booted.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
@@ -83,4 +85,21 @@ it("proxy.js forwards and prints both AMQP versions, without the password", asyn
 it("nats-get.js says in one line that a subject has no message", () => {
   const { status, stderr } = spawnSync(process.execPath, ["nats-get.js", "amqp.none"], { cwd: folder, env });
   expect([status, String(stderr)]).toEqual([1, expect.stringMatching(/^.* found; .*consumed\n$/)]);
+});
+
+it("mixed.js runs one trace through NATS and AMQP, and leaves no order behind", async () => {
+  const args = ["--profile=rabbitmq", "--nats-headers=traceparent", `--definitions=${folder}mixed.json`];
+  const { url, natsUrl } = await bootGateway({ args });
+  for (let round = 0; round < 2; round++) {
+    const options = { cwd: folder, env: { ...process.env, AMQP_URL: url, NATS_URL: natsUrl } };
+    const { stdout } = await promisify(execFile)(process.execPath, ["mixed.js"], options);
+    const [trace = "none"] = / \(trace [0-9a-f]{32}\)\n/.exec(stdout) ?? [];
+    expect(stdout.split(trace)).toEqual([
+      "NATS publisher: order for tea",
+      "amqplib worker: order for tea",
+      "NATS service: price of tea",
+      "NATS consumer: invoice: tea for 12.50",
+      "",
+    ]);
+  }
 });

@@ -38,8 +38,10 @@ it("finds the programs", () => {
 });
 
 it.each(programs)("$document:$line", async ({ code }) => {
-  const { port } = profile;
-  const program = code.replaceAll(/(?<=\/\/127\.0\.0\.1)(:5672)?|(?<=port): 5672/g, `:${port}`);
+  const { port, natsUrl } = profile;
+  const program = code
+    .replaceAll(/(?<=\/\/127\.0\.0\.1)(:5672)?|(?<=port): 5672/g, `:${port}`)
+    .replace("127.0.0.1:4222", new URL(natsUrl).host);
   const { stdout } = await run(process.execPath, ["--input-type=module", "--eval", program], { NO_COLOR: "1" });
   expect(stdout).toBe([...code.matchAll(OUTPUT_COMMENTS)].map(([, line]) => `${line}\n`).join(""));
 });

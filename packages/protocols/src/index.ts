@@ -81,6 +81,7 @@ export {
 export { type Preview, Previewer } from "./management/preview.ts";
 export {
   changeProperties,
+  type DeliveryReceiver,
   type OutgoingMessage,
   type PropertyChanges,
   Relay,

@@ -2,6 +2,7 @@
 
 import { isRefusal, type Refusal, textIn } from "@amqp/core/ports";
 import {
+  type DeliveryReceiver,
   type JsonObject,
   type Management,
   type OutgoingMessage,
@@ -33,7 +34,7 @@ export interface Endpoint {
 
 /** An endpoint on this broker, which can also serve calls. It has at most one consumer. */
 export interface LocalEndpoint extends Endpoint, Pick<Relay, "send" | "openReplies" | "recordDiscard"> {
-  subscribe(queue: string, prefetch: number, receiver: Parameters<Relay["subscribe"]>[2]): Promise<void>;
+  subscribe(queue: string, prefetch: number, receiver: DeliveryReceiver): Promise<void>;
 }
 
 const MAX_BATCH_MESSAGES = 250;
