@@ -65,7 +65,7 @@ const RETRIED = [
 /** The torture test needs most of the machine. It runs after the other files, beside those that only build or compute, and have a low priority. */
 const LAST = [
   "e2e/random/torture/torture.slow.test.ts",
-  "scripts/test/{install,packages,totals}.slow.test.ts",
+  "scripts/test/{archive,install,packages,totals}.slow.test.ts",
   "packages/*/test/pack.slow.test.ts",
   "packages/broker/test/simulation/servicebus/simulation.slow.test.ts",
   "e2e/operations/releases/names.slow.test.ts",

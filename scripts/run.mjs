@@ -88,6 +88,12 @@ const verbs = {
   /** The tarball; with `--packages` also the other files of a release, and with `--publish` the release itself. */
   release: ({ env, args }) => release({ env, args }),
 
+  /** The archive for this system, which needs nothing installed. */
+  async archive({ env, node, args }) {
+    await buildPackages(env);
+    return run(node, ["scripts/archive.mjs", ...args], { env });
+  },
+
   /** Applies the changesets: raises the versions, and writes the changelogs. */
   "release:version": ({ env }) => raiseVersion(env),
 

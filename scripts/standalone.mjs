@@ -9,11 +9,10 @@ import { join } from "node:path";
 const manifestIn = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
 /**
- * Writes `standalone/` in a built checkout, and returns its path.
+ * Writes the package of a built checkout into `target`, and returns that path.
  * @param {string} checkout
  */
-export function assemble(checkout) {
-  const target = join(checkout, "standalone");
+export function assemble(checkout, target = join(checkout, "standalone")) {
   const gateway = join(checkout, "apps/gateway");
   const packages = readdirSync(join(checkout, "packages")).filter((name) => !name.startsWith("."));
   rmSync(target, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-# Publishes a version's tag: the npm packages, the image, the chart and the tarball. After a failure, run the failed jobs again.
+# Publishes a version's tag: the npm packages, the image, the chart, the tarball and the archives. After a failure, run the failed jobs again.
 name: release
 on:
   push:
@@ -88,8 +88,28 @@ jobs:
           helm push "amqp-$VERSION.tgz" "oci://$IMAGE/charts"
         env:
           VERSION: ${{ steps.image.outputs.version }}
+  archive:
+    needs: check
+    strategy:
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm, macos-latest, macos-15-intel, windows-latest]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - name: Build the archive, and start it once
+        run: npm run archive -- --for-release
+        shell: bash
+      - uses: actions/upload-artifact@v6
+        with:
+          name: archive-${{ matrix.runner }}
+          path: release/amqp-gateway-*
+          if-no-files-found: error
   packages:
-    needs: image
+    needs: [image, archive]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions:
@@ -108,14 +128,19 @@ jobs:
       - run: npm run release -- --publish
         env:
           NPM_CONFIG_PROVENANCE: "true"
+      - uses: actions/download-artifact@v6
+        with:
+          pattern: archive-*
+          merge-multiple: true
+          path: release
       - uses: actions/attest-build-provenance@v4
         with:
-          subject-path: release/*.tgz
+          subject-path: release/amqp-gateway-*
       - name: Create the release
         run: |
           case "$GITHUB_REF_NAME" in *-*) candidate=true ;; *) candidate=false ;; esac
           gh release view "$GITHUB_REF_NAME" >/dev/null ||
             gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes --prerelease="$candidate"
-          gh release upload "$GITHUB_REF_NAME" --clobber release/*.tgz release/sbom.cdx.json
+          gh release upload "$GITHUB_REF_NAME" --clobber release/amqp-gateway-* release/sbom.cdx.json
         env:
           GH_TOKEN: ${{ github.token }}

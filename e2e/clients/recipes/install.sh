@@ -10,3 +10,7 @@ mkdir -p .packages/{node,java}
 sed -n '/^<project/,/^<\/project>/p' ../../../docs/users/testcontainers.md >.packages/java/pom.xml
 bash ../servicebus/java/install.sh .packages/java
 ../go/.packages/toolchain/bin/go mod download
+
+# The test runners of the fixtures in docs/users/testing.md.
+[ -d .packages/pytest ] || python3 -m pip install -q --target .packages/pytest pytest==9.0.2 pika==1.3.2
+bash ../servicebus/java/install.sh junit

@@ -17,8 +17,13 @@ export function missingRecipeLibraries(): string | undefined {
 
 /** A new folder with the page's code blocks that have these file names. */
 export function folderWith(...names: string[]): string {
+  return folderFrom(PAGE, ...names);
+}
+
+/** As {@link folderWith}, for any page. */
+export function folderFrom(page: string, ...names: string[]): string {
   const folder = temporaryFolder("recipe");
-  const blocks = [...readFileSync(PAGE, "utf8").matchAll(/^```\w+ (\S+)\n(.*?)^```/gms)];
+  const blocks = [...readFileSync(page, "utf8").matchAll(/^```\w+ (\S+)\n(.*?)^```/gms)];
   for (const name of names) {
     const [, , code] = blocks.find((block) => block[1] === name) ?? [];
     if (code === undefined) throw new Error(`the page has no file ${name}`);

@@ -39,6 +39,7 @@ describe.skipIf(missing("promtool (e2e/operations/deployment/install.sh)", [prom
 describe.skipIf(missing("shellcheck", ["shellcheck", "--version"]))("shellcheck", () => {
   it("has nothing against the scripts of the image", () => {
     run("shellcheck", [
+      "deploy/archive/amqp-gateway",
       "deploy/docker/build.sh",
       "deploy/helm/generate.sh",
       "deploy/docker/entrypoint.sh",

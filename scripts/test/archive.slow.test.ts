@@ -1,0 +1,126 @@
+/** The archive needs nothing installed, and the manual's fixtures start their brokers from it. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename, delimiter, join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { GO, GO_ENV, missingGo } from "../../e2e/clients/go/go.ts";
+import { folderFrom, missingRecipeLibraries } from "../../e2e/clients/recipes/recipes.ts";
+import { own, releaseAll, temporaryFolder } from "../../e2e/harness/owned.ts";
+import { missing } from "../../e2e/harness/script.ts";
+import { output, root } from "../child.mjs";
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 });
+
+const checkout = fileURLToPath(root);
+const CLIENTS = join(checkout, "e2e/clients");
+const PAGE = join(checkout, "docs/users/testing.md");
+/** The libraries of glibc and of the C++ runtime. */
+const RUNTIME = /^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s)\.so.*)$/;
+
+let rootFolder: string;
+let name: string;
+let env: NodeJS.ProcessEnv;
+
+beforeAll(async () => {
+  const [out, bin] = [temporaryFolder("amqp-archive"), temporaryFolder("amqp-bin")];
+  const file = (await output(process.execPath, ["scripts/archive.mjs", "--out", out])).trim();
+  rootFolder = temporaryFolder("amqp root");
+  await output("tar", ["-xzf", file], { cwd: rootFolder });
+  name = basename(file, ".tar.gz");
+  symlinkSync(join(rootFolder, name, "amqp-gateway"), join(bin, "amqp-gateway"));
+  env = {
+    ...process.env,
+    NATS_SERVER_BIN: undefined,
+    NODE_OPTIONS: undefined,
+    PATH: `${bin}${delimiter}${process.env.PATH}`,
+  };
+});
+afterAll(releaseAll);
+
+test("it names its versions, and has their licences", async () => {
+  const folder = join(rootFolder, name);
+  const [gateway, node, nats] = await Promise.all(
+    ["amqp-gateway", "runtime/node", "runtime/nats-server"].map(async (program) =>
+      (await output(join(folder, program), ["--version"], { env })).replace(/^\D*/, ""),
+    ),
+  );
+  expect(readFileSync(join(folder, "VERSIONS.txt"), "utf8")).toBe(
+    `amqp-gateway ${gateway}Node.js ${node}nats-server ${nats}`,
+  );
+  expect(readFileSync(join(checkout, "tools/toolchain/package.json"), "utf8")).toContain(`"${node?.trim()}"`);
+  expect(readdirSync(join(folder, "licenses"))).toEqual(["amqp-gateway.txt", "nats-server.txt", "node.txt"]);
+});
+
+test("one with a nats-server that has known faults cannot be published", async () => {
+  const NATS_SERVER_BIN = join(temporaryFolder("old-nats"), "nats-server");
+  execFileSync("install", ["/dev/stdin", NATS_SERVER_BIN], { input: "#!/bin/sh\necho nats-server: v2.15.1\n" });
+  const building = output(process.execPath, ["scripts/archive.mjs", "--for-release"], {
+    env: { ...env, NATS_SERVER_BIN },
+  });
+  await expect(building).rejects.toThrow("this archive cannot be published: nats-server 2.15.1");
+});
+
+test.skipIf(missing("a network namespace", ["unshare", "--net", "--mount", "ip", "link", "set", "lo", "up"]))(
+  "it carries a message without a network, in a root that has only glibc and the C++ runtime",
+  async () => {
+    const node = `/${name}/runtime/node`;
+    for (const library of execFileSync("ldd", [join(rootFolder, node)], { encoding: "utf8" }).match(/\/\S+\.so\S*/g) ??
+      [])
+      if (RUNTIME.test(basename(library))) cpSync(library, join(rootFolder, library), { dereference: true });
+    for (const folder of ["dev", "proc", "tmp"]) mkdirSync(join(rootFolder, folder));
+    // The mounts exist only in the namespace, so deleting the folder cannot reach them.
+    const script =
+      'ip link set lo up && mount --rbind /dev "$0/dev" && mount --rbind /proc "$0/proc" && exec chroot "$0" "$@"';
+    const command = [node, `/${name}/runtime/start.mjs`, "test-broker", "--profile=rabbitmq"];
+    const broker = spawn("unshare", ["--net", "--mount", "sh", "-c", script, rootFolder, ...command], {
+      env: { PATH: process.env.PATH },
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    own(broker);
+    const exited = once(broker, "exit");
+    const { value: line } = await createInterface({ input: broker.stdout })[Symbol.asyncIterator]().next();
+    const client = `
+      const connection = await require(process.argv[1]).connect(process.argv[2]);
+      const channel = await connection.createConfirmChannel();
+      await channel.assertQueue("orders.created");
+      channel.sendToQueue("orders.created", Buffer.from("hello"));
+      await channel.waitForConfirms();
+      console.log(String((await channel.get("orders.created")).content));
+      await connection.close();`;
+    const amqplib = createRequire(new URL("e2e/", root)).resolve("amqplib");
+    const program = [process.execPath, "-e", `(async () => {${client}})()`, amqplib, JSON.parse(line).url];
+    expect(await output("nsenter", ["--target", `${broker.pid}`, "--net", ...program])).toBe("hello\n");
+    broker.stdin.end();
+    expect([await exited, readdirSync(join(rootFolder, "tmp"))]).toEqual([[0, null], []]);
+  },
+);
+
+test.skipIf(missingRecipeLibraries())("the fixture for pytest passes", async () => {
+  const options = {
+    cwd: folderFrom(PAGE, "test_orders.py"),
+    env: { ...env, PYTHONPATH: join(CLIENTS, "recipes/.packages/pytest") },
+  };
+  expect(await output("python3", ["-m", "pytest"], options)).toContain("1 passed");
+});
+
+test.skipIf(missingRecipeLibraries())("the fixture for JUnit passes", async () => {
+  const options = { cwd: folderFrom(PAGE, "OrdersTest.java"), env };
+  const path = ["-cp", `${join(CLIENTS, "recipes/junit/.packages/*")}${delimiter}.`];
+  await output("javac", ["-J-XX:TieredStopAtLevel=1", ...path, "OrdersTest.java"], options);
+  const launcher = ["org.junit.platform.console.ConsoleLauncher", "execute", "--select-class=OrdersTest"];
+  expect(await output("java", ["-XX:TieredStopAtLevel=1", ...path, ...launcher], options)).toContain(
+    " 1 tests successful",
+  );
+});
+
+test.skipIf(missingGo())("the fixture for Go passes", async () => {
+  const cwd = folderFrom(PAGE, "orders_test.go");
+  for (const file of ["go.mod", "go.sum"]) cpSync(join(CLIENTS, "frameworks/go", file), join(cwd, file));
+  expect(await output(GO, ["test", "-v", "-vet=off"], { cwd, env: { ...env, ...GO_ENV } })).toContain(
+    "--- PASS: TestConnects",
+  );
+});
