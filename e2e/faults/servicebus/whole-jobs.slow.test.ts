@@ -178,7 +178,7 @@ it("the connections of one address close together, and their idle session passes
   const queue = await queueWith([], { requiresSession: true });
   const gateway = await startStopping();
   const open = async (localAddress: string) => {
-    const connection = (await amqplib.connect(gateway.url, { localAddress} as SocketOptions)).on(
+    const connection = (await amqplib.connect(gateway.url, { localAddress } as SocketOptions)).on(
       "error",
       () => undefined,
     );
