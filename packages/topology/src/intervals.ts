@@ -5,6 +5,7 @@
  * only the open bindings, of all queues. The functions at the end query single binding records.
  */
 import { antichain, FilterIndex, implicitFilter, isFault, toFilters, toName } from "@amqp/translator";
+import { Cache } from "@amqp/util";
 import type { Binding, Exchange, Interval, Queue } from "./entities.ts";
 
 /** Sequences above `from`, up to and including `until`. */
@@ -70,7 +71,7 @@ export class Intervals {
   readonly #indexed = new Map<string, readonly (readonly [filter: string, span: Indexed])[]>();
   /** Exchange → the keys of its bindings in `#indexed`. */
   readonly #byExchange = new Map<string, Set<string>>();
-  readonly #cache = new Map<string, Known>();
+  readonly #cache: Cache<Known> = new Cache(MAX_CACHED_SUBJECTS);
   #queue: Queue | undefined;
   #filters: string[] | undefined;
   #list: readonly Binding[] | undefined;
@@ -190,7 +191,6 @@ export class Intervals {
   }
 
   #lookUp(subject: string): Known {
-    if (this.#cache.size >= MAX_CACHED_SUBJECTS) this.#cache.clear();
     const found = this.#matching(subject);
     let undecidedAbove = Number.POSITIVE_INFINITY;
     for (const { until, closing } of found) if (closing) undecidedAbove = Math.min(undecidedAbove, until);

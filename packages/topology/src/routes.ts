@@ -5,6 +5,7 @@
  * bindings too.
  */
 import { FilterIndex } from "@amqp/translator";
+import { Cache } from "@amqp/util";
 import type { Binding, Interval } from "./entities.ts";
 import { filtersOf } from "./intervals.ts";
 
@@ -24,7 +25,7 @@ export class Routes {
   readonly #index = new FilterIndex<Open>();
   readonly #indexed = new Map<string, readonly (readonly [filter: string, open: Open])[]>();
   /** Exchange → subject → the answer. */
-  readonly #caches = new Map<string, Map<string, boolean>>();
+  readonly #caches = new Map<string, Cache<boolean>>();
 
   /** `counts` says whether an open interval belongs to the current queue and exchange of its names, and both are ready. */
   constructor(root: string, counts: (open: Open) => boolean) {
@@ -52,6 +53,7 @@ export class Routes {
 
   /** The result of `counts` may have changed for this exchange's bindings. */
   forget(exchange: string): void {
+    this.#caches.get(exchange)?.clear();
     this.#caches.delete(exchange);
   }
 
@@ -61,8 +63,8 @@ export class Routes {
     const known = cache?.get(subject);
     if (known !== undefined) return known;
     const found = this.#index.some(subject, this.#counts);
-    if (cache === undefined || cache.size >= MAX_CACHED_SUBJECTS) {
-      cache = new Map();
+    if (cache === undefined) {
+      cache = new Cache(MAX_CACHED_SUBJECTS);
       this.#caches.set(exchange, cache);
     }
     cache.set(subject, found);

@@ -15,6 +15,7 @@ export const CLIENT_COUNTS = [
   "incomplete message bytes",
   "reserved output bytes",
   "transaction bytes",
+  "cached route bytes",
   "queue subscriptions",
   "credit waiters",
   "unacknowledged bytes",

@@ -12,6 +12,7 @@ export {
   watchCounts,
 } from "./books.ts";
 export { BootError } from "./boot-error.ts";
+export { Cache, CacheShare, cachedBytes, MAX_CACHE_BYTES } from "./cache.ts";
 export { isWithinDepth } from "./chain-depth.ts";
 export { Deadline } from "./deadline.ts";
 export { diskSpace } from "./disk-space.ts";

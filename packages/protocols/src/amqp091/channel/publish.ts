@@ -20,7 +20,7 @@ import {
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
-import { sleep } from "@amqp/util";
+import { CacheShare, Count, sleep } from "@amqp/util";
 import { PublishGate } from "../../publishing/gate.ts";
 import type { RoutingHeaders } from "../../publishing/routing-headers.ts";
 import type { Limits } from "../../server/limits.ts";
@@ -78,8 +78,12 @@ export class ChannelPublisher {
   readonly #gate: PublishGate;
   readonly #routes: Map<string, Map<string, Route>> = new Map<string, Map<string, Route>>();
   /** The cached routes that reach no queue. Their messages are counted as unroutable. */
-  readonly #unroutable: Set<Route> = new Set<Route>();
+  #unroutable: WeakSet<Route> | undefined;
   #cachedRoutes = 0;
+  readonly #share: CacheShare = new CacheShare(() => {
+    this.#routes.clear();
+    this.#cachedRoutes = 0;
+  }, new Count("cached route bytes"));
   #isPublisher: boolean = false;
   #routesVersion = -1;
   /** The topology was synced after all commands up to this arrival number. */
@@ -105,6 +109,7 @@ export class ChannelPublisher {
   end(): void {
     if (this.#isPublisher) this.#connection.traffic.publishers--;
     this.#isPublisher = false;
+    this.#share.clear();
   }
 
   /** On the content header, before any body is kept (HIP, Security Considerations). */
@@ -138,7 +143,7 @@ export class ChannelPublisher {
         ? this.#virtualHost.routable(route, { properties, body: content.body })
         : fields.mandatory
           ? this.#virtualHost.routable(route)
-          : this.#unroutable.size === 0 || !this.#unroutable.has(route);
+          : this.#unroutable?.has(route) !== true;
     const isProvisional = fields.mandatory && this.#upToDate < content.arrival;
     if (isProvisional && !(this.#virtualHost.isCurrent && isRouted)) return this.#publishAgain(fields, content);
     if (fields.mandatory && !isRouted) this.#return(fields, route, properties, content.body);
@@ -236,27 +241,28 @@ export class ChannelPublisher {
   #route(exchange: string, routingKey: string): Route | Refusal {
     const version = this.#virtualHost.topologyVersion;
     if (version !== this.#routesVersion || this.#cachedRoutes >= MAX_CACHED_ROUTES) {
-      this.#routes.clear();
-      this.#unroutable.clear();
-      this.#cachedRoutes = 0;
+      this.#share.clear();
+      this.#unroutable = undefined;
       this.#routesVersion = version;
     }
-    let routes = this.#routes.get(exchange);
-    const cached = routes?.get(routingKey);
+    const cached = this.#routes.get(exchange)?.get(routingKey);
     if (cached !== undefined) return cached;
     const route = this.#gate.route(exchange, routingKey);
     if (isRefusal(route)) return route;
-    if (!this.#isPublisher && this.#channel.isOpen) {
+    if (!this.#virtualHost.routable(route)) {
+      this.#unroutable ??= new WeakSet<Route>();
+      this.#unroutable.add(route);
+    }
+    if (!this.#channel.isOpen) return route;
+    if (!this.#isPublisher) {
       this.#isPublisher = true;
       this.#connection.traffic.publishers++;
       this.#connection.publisherStarted();
     }
-    if (routes === undefined) {
-      routes = new Map<string, Route>();
-      this.#routes.set(exchange, routes);
-    }
-    routes.set(routingKey, route);
-    if (!this.#virtualHost.routable(route)) this.#unroutable.add(route);
+    // The key is also a part of the route's subject.
+    this.#share.reserve(exchange.length + 2 * routingKey.length);
+    const routes = this.#routes.get(exchange) ?? new Map<string, Route>();
+    this.#routes.set(exchange, routes.set(routingKey, route));
     this.#cachedRoutes++;
     return route;
   }

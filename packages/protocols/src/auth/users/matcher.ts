@@ -3,6 +3,7 @@
  * cached, and a pattern that can backtrack runs under a time limit.
  */
 import { compilePattern, firstMatch, PatternTooSlow } from "@amqp/core";
+import { Cache } from "@amqp/util";
 
 const MAX_PATTERN_CHARS = 65_536;
 const MAX_CACHED_NAMES = 1_024;
@@ -50,7 +51,7 @@ export function escapePattern(text: string): string {
 export class Matcher {
   readonly #expression: RegExp;
   readonly #isSimple: boolean;
-  readonly #answers: Map<string, boolean> = new Map();
+  readonly #answers: Cache<boolean> = new Cache(MAX_CACHED_NAMES);
   #suspendedUntil = 0;
 
   private constructor(expression: RegExp, isSimple: boolean) {
@@ -78,7 +79,6 @@ export class Matcher {
     const isQuick = this.#isSimple && bytes.length <= MAX_NAME_BYTES;
     const answer = isQuick ? this.#expression.test(bytes) : this.#matchInTime(bytes);
     if (answer === undefined) return false;
-    if (this.#answers.size >= MAX_CACHED_NAMES) this.#answers.clear();
     if (bytes.length <= MAX_NAME_BYTES) this.#answers.set(name, answer);
     return answer;
   }

@@ -1,5 +1,7 @@
 /** The rights that a token's scopes give, as in RabbitMQ's OAuth 2 plugin: `read:VHOST/NAME` or `write:VHOST/EXCHANGE/KEY`. */
+
 import { unescape as unescapeQuery } from "node:querystring";
+import { Cache } from "@amqp/util";
 
 /** What a bearer may do. */
 export interface Scopes {
@@ -88,11 +90,10 @@ function toCheck(grants: readonly Grant[]): (right: string, key: string | undefi
 }
 
 function cached<T>(compute: (key: string) => T): (key: string) => T {
-  const values = new Map<string, T>();
+  const values = new Cache<T>(MAX_CACHED);
   return (key) => {
     let value = values.get(key);
     if (value !== undefined) return value;
-    if (values.size >= MAX_CACHED) values.clear();
     value = compute(key);
     values.set(key, value);
     return value;
