@@ -1,10 +1,12 @@
 // A key of rabbitmq.conf that protects messages or the broker is applied, stops the start, or raises a health warning.
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, it } from "vitest";
 import { bootGateway, refusalToBoot } from "../harness/booted.ts";
 import { BIN } from "../harness/gateway.ts";
 import { temporaryFolder } from "../harness/owned.ts";
+import { needs } from "../harness/platform.ts";
 import { httpOf, inImage, troublesOf } from "./logins/image.ts";
 
 const CLUSTER = `cluster_formation.peer_discovery_backend = classic_config
@@ -27,6 +29,29 @@ it("the command config refuses the keys of a cluster as a first start would", ()
   const args = [BIN, "config", "--data-dir", temporaryFolder("data")];
   const { status, stderr } = spawnSync(process.execPath, args, { env: { ...inImage(CLUSTER).env }, encoding: "utf8" });
   expect([status, stderr]).toEqual([1, expect.stringContaining("AMQP_SINGLE_NODE=1")]);
+});
+
+it("a failed join_cluster raises the same warning, because a start script may go on", async () => {
+  needs("a POSIX shell");
+  const env = { AMQP_CONTROL_SOCKET: join(temporaryFolder("control"), "socket") };
+  const http = httpOf(await bootGateway(inImage("", { env })));
+  expect(await troublesOf(http, "separate-broker")).toEqual([]);
+  const program = join(BIN, "../../dist/rabbitmqctl.js");
+  expect(spawnSync(process.execPath, [program, "join_cluster", "rabbit@one"], { env }).status).toBe(64);
+  await expect.poll(() => troublesOf(http, "separate-broker")).toEqual([expect.stringContaining("join_cluster")]);
+});
+
+it("ignored keys that refuse clients raise a warning, and the default backend needs no line", async () => {
+  const gateway = await bootGateway(
+    inImage(`default_users.app.password = secret
+      quorum_queue.property_equivalence.relaxed_checks_on_redeclaration = true
+      auth_backends.1 = rabbit_auth_backend_internal`),
+  );
+  expect(await troublesOf(httpOf(gateway), "setting-ignored")).toEqual([
+    expect.stringContaining("default_users.app.password"),
+    expect.stringContaining("relaxed_checks_on_redeclaration"),
+  ]);
+  expect(JSON.stringify(gateway.lines)).not.toMatch(/auth_backends|secret/);
 });
 
 it("the page and the API send management.hsts.policy, also with a refusal", async () => {

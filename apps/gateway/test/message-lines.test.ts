@@ -3,6 +3,7 @@ import { fromJsonLine, readBody, splitLines } from "../src/cli/message-lines.ts"
 
 it.each([
   ["[]", "must be a JSON object"],
+  ["[", "one whole object on each line"],
   ["\xff", "not UTF-8"],
   ['{"body":""}', 'unknown field "body"'],
   ['{"payload":""}', "exchange is missing"],

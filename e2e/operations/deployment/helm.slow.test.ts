@@ -54,6 +54,17 @@ function runHelm(args: readonly string[], values: object): string {
 }
 
 describe.skipIf(lacksHelm)("the chart", () => {
+  it.each([
+    [0, 40],
+    [120, 155],
+    ["2m", 155],
+    [{ configMapKeyRef: { name: "own", key: "timeout" } }, 935],
+  ])("gives a gateway with the shutdown timeout %j a grace period of %i seconds", (timeout, seconds) => {
+    const values = { mode: "cluster", gateway: { env: { AMQP_SHUTDOWN_TIMEOUT: timeout } } };
+    const text = runHelm(["template", "--show-only=templates/gateway.yaml"], values);
+    expect(text).toContain(`terminationGracePeriodSeconds: ${seconds}\n`);
+  });
+
   it("is the source of the plain files: run deploy/helm/generate.sh", () => {
     const copy = temporaryFolder("deploy");
     cpSync(join(root, "deploy"), copy, { recursive: true });

@@ -169,6 +169,18 @@ it("the detailed metrics have the node, the churn and each exchange", async () =
   expect(text).toMatch(/^rabbitmq_detailed_channel_messages_unroutable_dropped_total\{.*"amq.topic".*\} 1$/m);
 });
 
+it("the detailed metrics count the messages that reached each queue", async () => {
+  const channel = await open();
+  await channel.assertQueue("arrivals");
+  for (const body of ["a", "b"]) await publish(channel, "", "arrivals", body);
+  await channel.get("arrivals", { noAck: true });
+  const url = `http://127.0.0.1:${opsPort}/metrics/detailed?family=channel_queue_exchange_metrics&queue=arrivals`;
+  await expect
+    .poll(async () => await (await fetch(url)).text())
+    .toContain('rabbitmq_detailed_queue_messages_published_total{queue_vhost="/",queue="arrivals"} 2');
+  await channel.deleteQueue("arrivals");
+});
+
 it("the disk's limit is the reserve at which publishers are refused", async () => {
   const limits = async (): Promise<readonly unknown[]> => [
     (await scrape(opsPort)).get("rabbitmq_disk_space_available_limit_bytes"),

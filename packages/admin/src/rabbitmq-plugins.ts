@@ -56,3 +56,8 @@ export function findPlugin(plugin: string): PluginRow | undefined {
 export function isBuiltInPlugin(plugin: string): boolean {
   return findPlugin(plugin)?.isBuiltIn === true;
 }
+
+/** The file in which `rabbitmqctl join_cluster` leaves its intent for the gateway, which may not be running yet. */
+export function joinMarkerOf(controlSocket: string): string {
+  return `${controlSocket}.join-cluster`;
+}

@@ -22,6 +22,15 @@ it("takes the publish rate from the growth of a queue and what has left it", asy
   expect(history.samples("q")).toEqual([]);
 });
 
+it("knows since when a queue has been idle", () => {
+  const history = new QueueHistory();
+  history.record(reading(0, 1, 0));
+  history.record(reading(5_000, 2, 0));
+  expect(history.idleSince("q")).toBeUndefined();
+  history.record(reading(10_000, 2, 0));
+  expect(history.idleSince("q")).toBe("1970-01-01T00:00:05.000+00:00");
+});
+
 it("keeps two samples of an idle stretch, and none older than an hour", () => {
   const history = new QueueHistory();
   for (let at = 0; at <= 7_200_000; at += 5_000) history.record(reading(at, 1, 0));

@@ -19,7 +19,7 @@ const HISTORY_INTERVAL_MS = 60_000;
 
 const ALL_RATES: readonly Line[] = [
   ...RATES,
-  { label: "Returned", of: "return_unroutable", color: "--violet", dash: [10, 3] },
+  { label: "Returned", of: "return_unroutable", color: "--text", dash: [10, 3] },
 ];
 
 const ENTITY_DEPTH: typeof DEPTH = [

@@ -23,7 +23,9 @@ export function healthOptions(config: ConfigOnNats): HealthOptions {
     queueTroubleAfterMs: isDefault ? undefined : queueTroubleAfterMs,
     acceptsRemotePasswords: isReachableRemotely(config) && !config.oauth?.isExclusive,
     importedUsers: config.importedUsers,
-    settingTroubles: settingTroubles(config),
+    get settingTroubles() {
+      return settingTroubles(config);
+    },
     probeServers: (timeoutMs) => probeServers(nats, timeoutMs),
     readExpectedGateways: () => readExpectedGateways(config),
     servedCertificates: () =>

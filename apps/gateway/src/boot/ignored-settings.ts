@@ -1,9 +1,9 @@
 /** Stops the start, or raises health warnings, for those settings of RabbitMQ that it is not safe to ignore. */
 import { existsSync } from "node:fs";
 import { bucketFolder, type Trouble, trouble } from "@amqp/admin";
-import { CLUSTER_REMEDY } from "@amqp/admin/rabbitmq-plugins";
+import { CLUSTER_REMEDY, joinMarkerOf } from "@amqp/admin/rabbitmq-plugins";
 import { BootError } from "@amqp/util";
-import type { Config } from "../config/config.ts";
+import type { Config, ConfigOnNats } from "../config/config.ts";
 
 const SEPARATE =
   "is for a cluster, but a gateway on its embedded server is a separate broker, whose messages reach no other node";
@@ -16,8 +16,15 @@ export function checkPeers({ peerSetting, nats, bucket }: Config, warn: (text: s
   warn(`${fault}: ${CLUSTER_REMEDY}`);
 }
 
-export function settingTroubles({ peerSetting, ignoredSettings = [] }: Config): readonly Trouble[] {
-  const troubles: Trouble[] = peerSetting ? [trouble("separate-broker", `${peerSetting.from} ${SEPARATE}`)] : [];
+function findJoin({ controlSocket, nats, isSingleNode }: ConfigOnNats): string | undefined {
+  const isAlone = controlSocket !== undefined && nats.storeDir !== undefined && isSingleNode !== true;
+  return isAlone && existsSync(joinMarkerOf(controlSocket)) ? "the command rabbitmqctl join_cluster" : undefined;
+}
+
+export function settingTroubles(config: ConfigOnNats): readonly Trouble[] {
+  const { peerSetting, ignoredSettings = [] } = config;
+  const intent = peerSetting?.from ?? findJoin(config);
+  const troubles: Trouble[] = intent ? [trouble("separate-broker", `${intent} ${SEPARATE}`)] : [];
   // One Erlang term can stand for several keys.
   for (const [from, { risk, remedy }] of new Map(ignoredSettings.map((each) => [each.from, each])))
     troubles.push({ ...trouble("setting-ignored", `${from} has no effect: ${risk}`, { setting: from }), remedy });

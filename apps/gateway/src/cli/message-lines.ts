@@ -32,6 +32,8 @@ export function toJsonLine(message: ShownMessage): string {
   );
 }
 
+const ONE_FOR_EACH_LINE = "write one whole object on each line, as jq -c '.[]' does for an array";
+
 export function payloadToJson(body: Uint8Array): { readonly payload: string; readonly payload_encoding: string } {
   const isText = isUtf8(body);
   return {
@@ -45,8 +47,8 @@ export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: strin
   if (!isUtf8(line)) throw new Error("the input is not UTF-8");
   const json = line.toString().trim();
   if (json === "") return undefined;
-  const fields: unknown = JSON.parse(json);
-  if (!isObject(fields)) throw new Error("a message must be a JSON object");
+  const fields = parseLine(json);
+  if (!isObject(fields)) throw new Error(`a message must be a JSON object: ${ONE_FOR_EACH_LINE}`);
   const address = { exchange: exchange ?? fields.exchange, routing_key: routingKey ?? fields.routing_key };
   const message = parse(Line, { ...withExactTables(fields, json), ...address });
   return {
@@ -56,6 +58,14 @@ export function fromJsonLine(line: Buffer, exchange?: string, routingKey?: strin
     typedHeaders: message.typed_headers === undefined ? undefined : Buffer.from(message.typed_headers, "base64"),
     body: decodePayload(message),
   };
+}
+
+function parseLine(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch (error) {
+    throw new Error(`${(error as SyntaxError).message}: ${ONE_FOR_EACH_LINE}`);
+  }
 }
 
 /** Reads the whole input as one body. @throws BootError as soon as it exceeds `maxBytes` */

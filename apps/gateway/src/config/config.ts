@@ -77,6 +77,8 @@ export interface Config {
   readonly auth: AuthConfig;
   /** The operator has asked for the mode `none`. Otherwise stored users keep logins on. */
   readonly ignoresStoredUsers?: boolean;
+  /** The operator has confirmed that no other node exists. */
+  readonly isSingleNode?: boolean;
   /** Under the RabbitMQ profile, SASL ANONYMOUS is not checked as `guest:guest`, but refused. */
   readonly refusesAnonymousGuest?: boolean;
   /** The users that may log in only from this machine. Absent: `guest` under the RabbitMQ profile. */
@@ -240,6 +242,7 @@ export function readConfig(gathered: Gathered, machine: Machine, isDev: boolean 
     ...(!read(given, "singleNode") &&
       nats.kind === "embedded" &&
       peerSetting && { peerSetting: { from: peerSetting.from } }),
+    ...(read(given, "singleNode") && { isSingleNode: true }),
     ...(ignoredSettings.length > 0 && { ignoredSettings }),
     ...(defaultLimits.length > 0 && { defaultLimits }),
     ...readProfile(given),

@@ -31,12 +31,17 @@ spec:
       {{- with $values.affinity }}
       affinity: {{ toJson . }}
       {{- end }}
+      {{- $timeout := dig "AMQP_SHUTDOWN_TIMEOUT" 5 $values.env }}
+      {{- /* The value of a reference is unknown here, so it counts as the largest one. */}}
+      {{- $timeout = kindIs "map" $timeout | ternary 900 $timeout | toString }}
+      {{- $unit := regexFind "[mh]$" $timeout | default "s" | get (dict "s" 1 "m" 60 "h" 3600) }}
+      {{- $longer := sub (mulf (regexFind "^[0-9.]+" $timeout) $unit | ceil) 5 | max 0 }}
       {{- if $isSingle }}
       # The embedded server needs about 12 seconds for each 1,000 queues.
-      terminationGracePeriodSeconds: 300
+      terminationGracePeriodSeconds: {{ add 300 $longer }}
       {{- else }}
       # preStop, the gateway's own 25 seconds, and some.
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: {{ add 40 $longer }}
       {{- end }}
       {{- if or (not $isSingle) $values.topologySpreadConstraints }}
       {{- include "amqp.spread" $own | nindent 6 }}

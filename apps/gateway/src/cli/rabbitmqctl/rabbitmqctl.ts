@@ -1,6 +1,7 @@
 /** The program behind the image's `rabbitmqctl`, `rabbitmq-diagnostics` and `rabbitmq-plugins`. It loads no broker code, to start quickly. */
+import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
-import { CLUSTER_REMEDY } from "@amqp/admin/rabbitmq-plugins";
+import { CLUSTER_REMEDY, joinMarkerOf } from "@amqp/admin/rabbitmq-plugins";
 import { print, printError } from "../output.ts";
 import { CommandError, EXIT } from "./api.ts";
 import { CHANGES } from "./changes.ts";
@@ -31,10 +32,14 @@ async function main(): Promise<void> {
   // An unknown command is named first, not one of its options.
   const [name = "help"] = parseArgs({ ...parsing, strict: false }).positionals;
   if (name === "help") return print(COMMANDS.map(({ usage }) => usage).join("\n"));
-  if (name === "join_cluster")
+  if (name === "join_cluster") {
+    // A start script may ignore the error, so the gateway also raises a health warning.
+    const socket = process.env.AMQP_CONTROL_SOCKET;
+    if (socket) await writeFile(joinMarkerOf(socket), "", { flag: "wx" }).catch(() => undefined);
     throw new Error(
       `the command join_cluster is not supported, so a gateway without NATS_URL stays a separate broker: ${CLUSTER_REMEDY}`,
     );
+  }
   const command = COMMANDS.find(({ usage }) => usage.split(" ")[0] === name);
   if (command === undefined)
     throw new Error(`the command ${name} is not supported: see rabbitmqctl help and amqp-gateway --help`);

@@ -16,7 +16,7 @@ import { takeDefaultLimits } from "./default-limits.ts";
 import { applyListeners } from "./listeners.ts";
 import { applyLogins, type Logins } from "./logins.ts";
 import { findPeerSetting } from "./peers.ts";
-import { checkRestrictions, restrictAnonymous, TRUST_STORE_PLUGIN } from "./restrictions.ts";
+import { checkRestrictions, isInternal, restrictAnonymous, TRUST_STORE_PLUGIN } from "./restrictions.ts";
 import { type IgnoredSetting, takeRisky } from "./risky-keys.ts";
 import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
@@ -88,8 +88,7 @@ export function withRabbitMqSettings(
   const defaultLimits = storesQueueType(given) && given.vhosts?.text !== "*" ? takeDefaultLimits(conf) : [];
   checkRestrictions(given, conf, logins);
   restrictAnonymous(given, conf);
-  // These keys had to stay for the check above.
-  if (given.oauth !== undefined) takeAll(conf, "auth_backends.");
+  takeBackends(given, conf);
   if (take(conf, TRUST_STORE_PLUGIN) && (given.tlsTrustStore ?? given.tlsTrustProvider) === undefined)
     warnings.push(`the plugin ${TRUST_STORE_PLUGIN} has no effect without trust_store.directory or trust_store.url`);
   warnings.push(...takeInactive(given, conf));
@@ -102,6 +101,14 @@ export function withRabbitMqSettings(
   for (const from of new Set([...conf.values()].map((value) => value.from)))
     if (from !== fatal?.from) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings, ...logins, peerSetting, ignoredSettings, defaultLimits };
+}
+
+/** Takes the keys of the backends that are in effect, which had to stay for the check of restrictions. */
+function takeBackends({ oauth, auth }: Gathered, conf: Conf): void {
+  const hasStoredUsers = ["none", "users"].includes(auth?.text ?? "");
+  for (const [key, { text }] of conf)
+    if (key.startsWith("auth_backends.") && (oauth !== undefined || (hasStoredUsers && isInternal(text))))
+      conf.delete(key);
 }
 
 /** @throws BadSetting */

@@ -34,6 +34,16 @@ const TABLE: readonly Row[] = [
     remedy: "remove it, and use the limits in docs/operators/limits.md",
   },
   {
+    keys: /^default_users(\.|$)/,
+    risk: "this user is not created, so its clients are refused",
+    remedy: "move the user into the definitions",
+  },
+  {
+    keys: /^quorum_(queue\.property_equivalence\.)?relaxed_checks_on_redeclaration$/,
+    risk: "a client that declares a quorum queue again as a classic one is refused",
+    remedy: "remove it, and let those clients declare the type quorum, or none",
+  },
+  {
     keys: /^definitions\.skip_if_unchanged$/,
     matters: ({ definitions }) => definitions !== undefined,
     risk: "each start imports the definitions, which restores their deleted users and old passwords",

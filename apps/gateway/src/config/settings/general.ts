@@ -22,7 +22,8 @@ export const GENERAL_SETTINGS = group("General", {
     fallback: "5672",
     type: PORT_OR_NONE,
     isBasic: true,
-    about: "port for AMQP without TLS; 0 selects a free port, none disables it; dev also reads AMQP_PORT",
+    about:
+      "port for AMQP without TLS; 0 selects a free port, none disables it; only dev also reads AMQP_PORT, which clients and Kubernetes set for their own use",
   },
   host: {
     env: "AMQP_HOST",

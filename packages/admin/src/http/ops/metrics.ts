@@ -122,6 +122,7 @@ const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
       "queues_deleted",
     ].map((name) => `${name}_total`),
   ],
+  ["channel_queue_exchange_metrics", ["queue_messages_published_total"]],
   [
     "channel_exchange_metrics",
     ["published", "unroutable_dropped", "unroutable_returned"].map((name) => `channel_messages_${name}_total`),
@@ -136,11 +137,14 @@ export function toDetailedText(reports: readonly Report[], query: URLSearchParam
     .flatMap((family) => FAMILIES.get(family) ?? [])
     .map((name) => `${prefix}_${name}`);
   const isWanted = ({ labels }: MetricValue): boolean =>
-    ["vhost", "queue"].every((key) => !query.has(key) || !(key in labels) || query.has(key, `${labels[key]}`));
+    Object.entries({ vhost: labels.vhost ?? labels.queue_vhost, queue: labels.queue }).every(
+      ([key, value]) => !query.has(key) || value === undefined || query.has(key, `${value}`),
+    );
   const metrics = reports.map((report) =>
     [
       ...toMetrics(report, prefix).filter(({ name }) => !name.startsWith(`${prefix}_channel_messages_`)),
       ...ofExchanges(report, prefix),
+      ofArrivals(report, prefix),
       ...(report.process as Metric[]).map((metric) => ({ ...metric, name: `${prefix}_${metric.name}` })),
     ]
       .filter(({ name }) => names.includes(name))
@@ -167,6 +171,18 @@ function ofExchanges({ publishes = [] }: Report, prefix: string): readonly Metri
     metric("unroutable_dropped", "Unroutable messages that were dropped", ({ dropped }) => dropped?.count),
     metric("unroutable_returned", "Unroutable messages that were returned", ({ returned }) => returned?.count),
   ];
+}
+
+/** JetStream routes most messages, so their channel and exchange are unknown. */
+function ofArrivals({ virtualHosts }: Report, prefix: string): Metric {
+  const values = virtualHosts.flatMap(({ vhost, queues }) =>
+    queues.flatMap(({ name, published = Number.NaN }) =>
+      name === undefined || Number.isNaN(published)
+        ? []
+        : { value: published, labels: { queue_vhost: vhost, queue: name } },
+    ),
+  );
+  return many("counter", `${prefix}_queue_messages_published_total`, "Messages that reached a queue", values);
 }
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {

@@ -77,6 +77,8 @@ export interface QueueCounts {
   readonly ready: number;
   readonly unacked: number;
   readonly consumers: number;
+  /** The messages that have reached a named queue, as far as the running gateways have counted those that left. */
+  readonly published?: number | undefined;
   /** Absent until the queue is measured. */
   readonly readyBytes?: number | undefined;
   readonly unackedBytes?: number | undefined;
@@ -171,8 +173,9 @@ function toCounts(
   sizes: ReadonlyMap<string, QueueSize> | undefined,
   detail: Detail,
 ): VirtualHostCounts {
-  const each = queues.map(({ name, ready, unacked, consumers }) => ({
+  const each = queues.map(({ name, ready, unacked, consumers, counters, waitingDeadLetters }) => ({
     ...{ name, count: 1, unacked, consumers },
+    published: counters && ready + unacked + counters.removed + (waitingDeadLetters?.count ?? 0),
     ...sizes?.get(name),
     ...(Number.isNaN(ready) ? { uncounted: 1, ready: 0 } : { uncounted: 0, ready }),
   }));

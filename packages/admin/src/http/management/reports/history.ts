@@ -25,6 +25,8 @@ interface Series {
   /** The sum of their rises. */
   totals: Counts;
   time: number;
+  /** The latest reading at which a count had risen, or else the first one. */
+  activeAt: number;
   readonly timeline: Timeline;
   /** The kinds of delivery have no history, only their latest count, total and rate. */
   modes: readonly { readonly name: string; readonly raw: number; readonly total: number; readonly rate: number }[];
@@ -73,7 +75,7 @@ export class QueueHistory {
       const timeline = new Timeline(SHAPE);
       timeline.add([time, ready, unacked, ...NAMES.map(() => Number.NaN)]);
       const modes = Object.entries(byMode).map(([mode, count]) => ({ name: mode, raw: count, total: count, rate: 0 }));
-      this.#series.set(name, { raw, totals: raw, time, timeline, modes });
+      this.#series.set(name, { raw, totals: raw, time, activeAt: time, timeline, modes });
       return;
     }
     if (time - series.time < MIN_INTERVAL_MS) return;
@@ -85,6 +87,7 @@ export class QueueHistory {
       const rise = Math.max(0, count - mode.raw);
       return { name: mode.name, raw: count, total: mode.total + rise, rate: (rise * 1000) / (time - series.time) };
     });
+    if (NAMES.some((key) => rises[key] > 0)) series.activeAt = time;
     series.time = time;
     series.raw = raw;
     series.totals = mapCounts((key) => series.totals[key] + rises[key]);
@@ -119,6 +122,13 @@ export class QueueHistory {
       messages_ready_details: details(({ ready }) => ready),
       messages_unacknowledged_details: details(({ unacked }) => unacked),
     };
+  }
+
+  /** RabbitMQ's `idle_since`; undefined while messages come or go. */
+  idleSince(name: string): string | undefined {
+    const series = this.#series.get(name);
+    if (series === undefined || series.activeAt === series.time) return undefined;
+    return new Date(series.activeAt).toISOString().replace("Z", "+00:00");
   }
 
   /** RabbitMQ's `message_stats`; undefined until there are two samples. */

@@ -2,6 +2,7 @@ import type { QueueReport } from "@amqp/broker";
 import type { GatewayReport } from "@amqp/core/ports";
 import { RABBITMQ_VERSION } from "@amqp/protocols";
 import { fromMetadata } from "../../../definitions/settings.ts";
+import { withoutRefusedKey } from "../../../health/refused-keys.ts";
 import type { NamedFile } from "../../../input/named-file.ts";
 import { hasFlag } from "../../../vhosts/flags.ts";
 import type { FreeStorage } from "../../free-storage.ts";
@@ -162,7 +163,8 @@ export async function overview(
       )
       .filter(({ user }) => session.maySee(user))
       .sort((a, b) => b.time - a.time)
-      .slice(0, 50),
+      .slice(0, 50)
+      .map((each) => ({ ...each, text: withoutRefusedKey(each.text, each.vhost, session.record) })),
   };
 }
 

@@ -125,6 +125,7 @@ function toQueue(queue: QueueItem, vhost: string, history: QueueHistory, nodes: 
     messages_unacknowledged: unacked,
     consumers,
     message_stats: history.stats(name),
+    idle_since: history.idleSince(name),
     returns: queue.counters?.returns,
     discards: queue.counters?.discards,
     dead_lettered: queue.counters?.deadLettered,

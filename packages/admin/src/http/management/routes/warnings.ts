@@ -3,6 +3,7 @@ import { Rights } from "@amqp/protocols";
 import * as v from "valibot";
 import { MAX_PERIOD_SECONDS } from "../../../health/mutable.ts";
 import { clearMute, MuteError, muteToJson, readMutes, setMute } from "../../../health/mutes.ts";
+import { withoutRefusedKey } from "../../../health/refused-keys.ts";
 import { nameOf, STORAGE_REMEDY, type Trouble, titleOf, trouble } from "../../../health/troubles.ts";
 import { integer, only, text } from "../../../input/fields.ts";
 import { type Access, MONITOR, OBSERVER } from "../access.ts";
@@ -91,9 +92,12 @@ function toVisible(all: readonly Trouble[], request: ApiRequest, api: Api): read
     .map((each) => {
       const { routing_key: key, is_exclusive: isExclusive, growth, stream, ...visible } = each;
       const { kind, labels, causes } = each;
+      const hidden = (text: string): string => withoutRefusedKey(text, labels.vhost ?? "/", request.session.record);
       const general = `The ${nameOf(labels)} ${WITHOUT_KEY[kind]}. The details need the right to read it.`;
       return {
         ...visible,
+        text: hidden(each.text),
+        last_error: each.last_error && hidden(each.last_error),
         ...(kind in WITHOUT_KEY && !mayReadKey(each, request) && trouble(kind, general, labels)),
         ...(causes?.every(isShown) === false && { causes: [], remedy: STORAGE_REMEDY }),
         title: titleOf(kind),
