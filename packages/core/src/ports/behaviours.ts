@@ -38,6 +38,7 @@ const BEHAVIOURS = [
   // AMQP 0-9-1
   "transactions",
   "recover-async",
+  "rabbitmq-field-tags", // headers are delivered with the integer tags that RabbitMQ's clients read
   "blocked-publishers-only", // full storage is announced only to connections that have published
   "strict-settlements", // 406 for an ack with `multiple` that settles nothing, and 540 for a recover without requeue
 

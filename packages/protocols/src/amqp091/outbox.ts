@@ -4,12 +4,14 @@
  */
 
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
-import type { Credit, Delivery } from "@amqp/core/ports";
+import { type Credit, type Delivery, serves } from "@amqp/core/ports";
 import { Count } from "@amqp/util";
 import { contentOf } from "../message/content.ts";
+import { withRabbitMqTags } from "../message/header-tags.ts";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";
 import type { Limits } from "../server/limits.ts";
+import type { Services } from "../server/protocol.ts";
 import type { Transport } from "../server/transport.ts";
 
 /** Output beyond this size is written before the tick ends. */
@@ -22,6 +24,7 @@ export class Outbox {
   readonly #unsentMax: number;
   readonly #gate: DeliveryGate;
   readonly #reservedBytes: Count = new Count("reserved output bytes");
+  readonly #rewritesTags: boolean;
   #scheduled: boolean = false;
   #closed: boolean = false;
   /** Octets of a whole frame, as negotiated. */
@@ -29,7 +32,12 @@ export class Outbox {
   /** Rises with every write to the transport: heartbeats are due only where it does not. */
   writes = 0;
 
-  constructor(transport: Transport, limits: Limits, owner: DeliveryGateOwner) {
+  constructor(
+    transport: Transport,
+    limits: Limits,
+    owner: DeliveryGateOwner & { readonly services: Pick<Services, "profile"> },
+  ) {
+    this.#rewritesTags = serves(owner.services.profile, "rabbitmq-field-tags");
     this.#transport = transport;
     this.#gate = new DeliveryGate(owner, () => this.flush());
     this.#socket = new SocketCredit(limits.unsentDeliveries);
@@ -70,7 +78,8 @@ export class Outbox {
   deliver(channel: number, consumerTag: Shortstr, tag: number, delivery: Delivery): void {
     if (this.#closed) return;
     const { redelivered, exchange, routingKey } = delivery;
-    const { properties, body } = contentOf(delivery);
+    const { properties: stored, body } = contentOf(delivery);
+    const properties = this.#toDelivered(stored);
     this.#gate.requireLease();
     this.#writer.deliver(channel, consumerTag, tag, redelivered, exchange, routingKey, properties, body, this.frameMax);
     this.#socket.delivered(this.unsent);
@@ -80,7 +89,8 @@ export class Outbox {
   getOk(channel: number, tag: number, delivery: Delivery, messages: number): void {
     if (this.#closed) return;
     const { redelivered, exchange, routingKey } = delivery;
-    const { properties, body } = contentOf(delivery);
+    const { properties: stored, body } = contentOf(delivery);
+    const properties = this.#toDelivered(stored);
     this.#gate.requireLease();
     this.#writer.getOk(channel, tag, redelivered, exchange, routingKey, messages, properties, body, this.frameMax);
     this.#schedule();
@@ -95,8 +105,21 @@ export class Outbox {
     body: BodyPieces,
   ): void {
     if (this.#closed) return;
-    this.#writer.return(channel, 312, "NO_ROUTE", exchange, routingKey, properties, body, this.frameMax);
+    this.#writer.return(
+      channel,
+      312,
+      "NO_ROUTE",
+      exchange,
+      routingKey,
+      this.#toDelivered(properties),
+      body,
+      this.frameMax,
+    );
     this.#schedule();
+  }
+
+  #toDelivered(properties: Uint8Array): Uint8Array {
+    return this.#rewritesTags ? withRabbitMqTags(properties) : properties;
   }
 
   confirm(channel: number, tag: number, stored: boolean): void {
