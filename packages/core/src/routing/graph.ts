@@ -1,6 +1,7 @@
 /** Applies the walk to the cached topology, and remembers its results until the topology changes. */
 import type { Topology } from "@amqp/topology";
 import { implicitFilter, isFault, toName, toSubject } from "@amqp/translator";
+import { Cache } from "@amqp/util";
 import type { MessageContent, PropertyCodec, RoutingFields } from "../ports/message.ts";
 import { delayedTypeOf } from "../ports/profile.ts";
 import type { Route } from "../ports/virtual-host.ts";
@@ -8,6 +9,7 @@ import { toMatcher } from "./matchers.ts";
 import { type Delay, type ExchangeNode, walk } from "./walk.ts";
 
 const MAX_CACHED_SUBJECTS = 4_096;
+const REFERENCE_BYTES = 8;
 const NO_FIELDS: RoutingFields = { header: () => undefined, property: () => undefined };
 
 /** The routing keys of one message, on one exchange. */
@@ -38,7 +40,7 @@ export class ExchangeGraph {
   readonly #topology: Topology;
   readonly #codec: PropertyCodec;
   readonly #nodes: Map<string, ExchangeNode & { readonly isPlain: boolean }> = new Map();
-  readonly #reaches: Map<string, Reach> = new Map();
+  readonly #reaches: Cache<Reach> = new Cache(MAX_CACHED_SUBJECTS);
   readonly #queueSubjects: Map<string, string> = new Map();
   readonly #levelSubjects: Map<string, string> = new Map();
   #version = -1;
@@ -70,10 +72,8 @@ export class ExchangeGraph {
     });
     const subject = via === undefined ? undefined : this.#subjectOf(via, first.routingKey);
     const reach = { queues: [...queues], subject, via, passed, delays, readsProperties: fields !== undefined };
-    if (routes.length === 1 && (fields === undefined || content === undefined)) {
-      if (this.#reaches.size >= MAX_CACHED_SUBJECTS) this.#reaches.clear();
-      this.#reaches.set(first.subject, reach);
-    }
+    if (routes.length === 1 && (fields === undefined || content === undefined))
+      this.#reaches.set(first.subject, reach, REFERENCE_BYTES * reach.queues.length);
     return reach;
   }
 
